@@ -5,8 +5,8 @@ from typing import Final
 
 from tfraft.clusters.server.settings import SETTINGS
 from tfraft.dashboard.metrics import METRICS, PREFIX
-from tfraft.resp.command import ConnectionCommand
-from tfraft.resp.command_table import CONNECTION_COMMANDS
+from tfraft.resp.commands.declaration import ConnectionCommand
+from tfraft.resp.commands.table import CONNECTION_COMMANDS
 from tfraft.store.command import Command, Group
 from tfraft.store.commands import COMMANDS
 from tfraft.testing.chaos.faults import FAULTS

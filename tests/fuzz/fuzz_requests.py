@@ -8,9 +8,9 @@ import sys
 import atheris  # type: ignore[import-untyped, import-not-found, unused-ignore]
 
 with atheris.instrument_imports(include=["tfraft.resp"]):
-    from tfraft.resp.framing import ForeignProtocol, ProtocolError, StrictReader
     from tfraft.resp.limits import RespLimits
-    from tfraft.resp.reading import RequestReader
+    from tfraft.resp.protocol.framing import ForeignProtocol, ProtocolError, StrictReader
+    from tfraft.resp.protocol.reading import RequestReader
 
 LIMITS = RespLimits()
 Seen = tuple[list[list[bytes]], str]

@@ -16,7 +16,7 @@ from tfraft.core.messages import AppendEntries, RequestVoteReply, TimeoutNow
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientCall, ClientRequest
 from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
-from tfraft.resp.gateway import NodeGateway
+from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.store import codec
 from tfraft.store.transactions import apart
 

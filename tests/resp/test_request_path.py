@@ -25,7 +25,7 @@ from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries
 from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
-from tfraft.resp.gateway import NodeGateway
+from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.server import RespServer
 from tfraft.store.envelope import encode_plain

@@ -9,8 +9,8 @@ from tests.resp.resp_lab import Client, lab, on_both_loops, request, requests
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.resp import login_gate
 from tfraft.resp import server as server_module
-from tfraft.resp.command import ConnectionCommand
-from tfraft.resp.command_table import CONNECTION_COMMANDS
+from tfraft.resp.commands.declaration import ConnectionCommand
+from tfraft.resp.commands.table import CONNECTION_COMMANDS
 from tfraft.resp.permissions import REQUIRED_RANKS, required_rank
 from tfraft.security import users as users_module
 from tfraft.security.rank import Rank

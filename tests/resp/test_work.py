@@ -11,7 +11,7 @@ from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
 from tfraft.core.config import IN_PROCESS
 from tfraft.node.node import RaftNode
-from tfraft.resp.gateway import NodeGateway
+from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.server import RespServer
 from tfraft.store import Store, codec

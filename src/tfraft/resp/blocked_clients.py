@@ -14,8 +14,8 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.resp.answers import reply_to_write
-from tfraft.resp.resp2 import NIL_ARRAY
+from tfraft.resp.protocol.answers import reply_to_write
+from tfraft.resp.protocol.resp2 import NIL_ARRAY
 from tfraft.resp.store_commands import args_for_store
 from tfraft.store import codec, null_array, replies
 from tfraft.store.command import Command
@@ -26,7 +26,7 @@ from tfraft.store.waiting import LATER, LEAVE, WAIT
 
 if TYPE_CHECKING:
     from tfraft.resp.client_state import ClientState
-    from tfraft.resp.gateway import Gateway
+    from tfraft.resp.gateway.gateway import Gateway
 
 GRACE_S: Final = 0.2
 """How long a server has to send the command of a client whose turn it is. Then it is considered to be down."""

@@ -11,9 +11,9 @@ from typing import cast
 
 from tfraft.resp.client_state import ClientState, ConnectionInfo
 from tfraft.resp.dispatch import dispatch, dispatch_guarded
-from tfraft.resp.framing import ForeignProtocol, ProtocolError
 from tfraft.resp.limits import MAX_OPEN_COMMANDS, OUTPUT_HIGH_WATER_BYTES
-from tfraft.resp.reading import RequestReader
+from tfraft.resp.protocol.framing import ForeignProtocol, ProtocolError
+from tfraft.resp.protocol.reading import RequestReader
 from tfraft.resp.reply_queue import ReplyQueue, ReplySlot
 from tfraft.resp.server_state import ServerState
 from tfraft.store import replies

@@ -4,10 +4,10 @@ from functools import partial
 
 from tfraft.core.requests import ClientQuery
 from tfraft.resp.client_state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction
-from tfraft.resp.command import NOTHING, ClusterReply, ConnectionCommand, Order, answer_at_once, find
-from tfraft.resp.command import resolve as resolve_connection_command
-from tfraft.resp.command_table import CONNECTION_COMMANDS
+from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCommand, Order, answer_at_once, find
+from tfraft.resp.commands.declaration import resolve as resolve_connection_command
 from tfraft.resp.commands.hello import parse_login
+from tfraft.resp.commands.table import CONNECTION_COMMANDS
 from tfraft.resp.permissions import required_rank
 from tfraft.resp.pipelined_writes import execute_run
 from tfraft.resp.server_state import ClientPause

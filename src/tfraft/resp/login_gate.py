@@ -11,7 +11,7 @@ from tfraft.adapters.network.access.handshake_limit import HandshakeLimit, Hands
 from tfraft.resp.authentication import Authentication
 from tfraft.resp.client_state import ClientState
 from tfraft.resp.connection import Connection
-from tfraft.resp.framing import ForeignProtocol, ProtocolError, UnauthenticatedReader
+from tfraft.resp.protocol.framing import ForeignProtocol, ProtocolError, UnauthenticatedReader
 from tfraft.resp.server_state import ServerState
 from tfraft.store import replies
 

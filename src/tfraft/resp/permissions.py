@@ -6,8 +6,8 @@ clients.
 
 from typing import Final
 
-from tfraft.resp.command import find, resolve
-from tfraft.resp.command_table import CONNECTION_COMMANDS
+from tfraft.resp.commands.declaration import find, resolve
+from tfraft.resp.commands.table import CONNECTION_COMMANDS
 from tfraft.resp.store_commands import check, is_write
 from tfraft.security.rank import Rank
 

@@ -13,9 +13,9 @@ from time import perf_counter
 from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.resp.answers import reply_to_read, reply_to_stale_read, reply_to_write
 from tfraft.resp.limits import OUTPUT_HIGH_WATER_BYTES
-from tfraft.resp.resp2 import to_resp2
+from tfraft.resp.protocol.answers import reply_to_read, reply_to_stale_read, reply_to_write
+from tfraft.resp.protocol.resp2 import to_resp2
 from tfraft.resp.statistics import Statistics
 
 _OK: Final = AnswerStatus.OK

@@ -10,7 +10,7 @@ from tfraft.adapters.network.sockets import Listener, listen
 from tfraft.node.counters import Sample
 from tfraft.resp.commands.sentinel import LeaderWatch
 from tfraft.resp.connection import Connection
-from tfraft.resp.gateway import Gateway
+from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.login_gate import LoginGate
 from tfraft.resp.pubsub import Subscribers

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from tfraft.adapters.network.access.log_limit import LogLimit
 from tfraft.record import record
 from tfraft.resp.blocked_clients import BlockedClients
-from tfraft.resp.gateway import Gateway
+from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.pubsub import Subscribers
 from tfraft.resp.redis_addresses import RedisAddresses

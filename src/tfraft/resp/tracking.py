@@ -15,8 +15,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
+from tfraft.resp.protocol.resp2 import NIL as NIL_IN_RESP2
 from tfraft.resp.pubsub import push
-from tfraft.resp.resp2 import NIL as NIL_IN_RESP2
 from tfraft.store import replies
 from tfraft.store.members import bulks
 

@@ -17,7 +17,7 @@ from tfraft.doctor.facts_from_addresses import FactCollector
 from tfraft.doctor.rules import examine
 from tfraft.errors import Overloaded
 from tfraft.node.node import RaftNode
-from tfraft.resp.answers import OUT_OF_MEMORY, reply_to_write
+from tfraft.resp.protocol.answers import OUT_OF_MEMORY, reply_to_write
 from tfraft.store import codec
 from tfraft.store.commands import COMMANDS
 from tfraft.store.freeing import FREEING, frees

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from tfraft.resp.write_session import WriteSession
+from tfraft.resp.gateway.write_session import WriteSession
 from tfraft.testing.museum.exhibit import Patch, patched
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan
 from tfraft.testing.simulator.queue_clients import Job, Jobs

@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from tfraft.resp import write_batcher
-from tfraft.resp.write_session import WriteSession
+from tfraft.resp.gateway import write_batcher
+from tfraft.resp.gateway.write_session import WriteSession
 from tfraft.store import transactions
 from tfraft.testing.museum.exhibit import Patch, patched
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan

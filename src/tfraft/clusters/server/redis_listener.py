@@ -10,7 +10,7 @@ from tfraft.core.config import RaftConfig
 from tfraft.core.requests import NodeRequest, PubSub
 from tfraft.node.node import RaftNode
 from tfraft.ports import Handler, OnAnswer, PeerFactory, Server
-from tfraft.resp.gateway import NodeGateway, leader_wait_s
+from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.pubsub import Subscribers
 from tfraft.resp.pubsub_peers import answer_queries

@@ -18,8 +18,8 @@ from tfraft.core.requests import TransferLeadership
 from tfraft.core.state import Role
 from tfraft.node.counters import Sample
 from tfraft.node.node import RaftNode
-from tfraft.resp.answers import OUT_OF_MEMORY
 from tfraft.resp.commands.info import resident_bytes
+from tfraft.resp.protocol.answers import OUT_OF_MEMORY
 from tfraft.store.freeing import freeing_part, frees
 
 RESERVED_FILES: Final = 1_100

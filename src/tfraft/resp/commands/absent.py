@@ -5,7 +5,7 @@ create entries do not exist.
 """
 
 from tfraft.resp.client_state import ClientState
-from tfraft.resp.command import ConnectionCommand, RunCommand, container
+from tfraft.resp.commands.declaration import ConnectionCommand, RunCommand, container
 from tfraft.store import replies
 from tfraft.store.numbers import parse_integer
 

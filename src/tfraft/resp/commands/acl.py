@@ -2,7 +2,7 @@
 
 from tfraft.resp.authentication import DEFAULT_USER
 from tfraft.resp.client_state import ClientState
-from tfraft.resp.command import ConnectionCommand, container
+from tfraft.resp.commands.declaration import ConnectionCommand, container
 from tfraft.resp.server_state import ServerState
 from tfraft.store import replies
 

@@ -1,7 +1,7 @@
 """CONFIG: reads and changes the settings of this server. Changes are lost when it stops."""
 
 from tfraft.resp.client_state import ClientState
-from tfraft.resp.command import ConnectionCommand, container
+from tfraft.resp.commands.declaration import ConnectionCommand, container
 from tfraft.resp.commands.settings import ALIASES, OWN, REMEMBERED, Draft, names, value_of
 from tfraft.store import replies
 from tfraft.store.glob import compile_glob

@@ -7,8 +7,8 @@ from typing import Final
 
 from tfraft.core.requests import ClientQuery
 from tfraft.resp.client_state import ClientState
-from tfraft.resp.command import ClusterReply, ConnectionCommand, Order, RunCommand, container
 from tfraft.resp.commands.clients import verbatim
+from tfraft.resp.commands.declaration import ClusterReply, ConnectionCommand, Order, RunCommand, container
 from tfraft.resp.commands.reading import parse_seconds
 from tfraft.resp.reply_queue import Then
 from tfraft.store import codec, replies

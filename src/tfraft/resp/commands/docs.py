@@ -7,8 +7,8 @@ from typing import Final
 
 from tfraft.record import record
 from tfraft.resp.client_state import ClientState
-from tfraft.resp.command import ConnectionCommand, RunCommand, container, find
 from tfraft.resp.commands.command_flags import categories_of, flags_of_command, flags_of_keys
+from tfraft.resp.commands.declaration import ConnectionCommand, RunCommand, container, find
 from tfraft.resp.store_commands import check
 from tfraft.store import replies
 from tfraft.store.command import Command

@@ -2,7 +2,7 @@
 
 from tfraft.resp.authentication import DEFAULT_USER, WRONG_PASSWORD
 from tfraft.resp.client_state import ClientState
-from tfraft.resp.command import ConnectionCommand
+from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.security.login import Login
 from tfraft.store import replies
 

@@ -4,7 +4,7 @@ import math
 
 from tfraft.core.requests import Consistency
 from tfraft.resp.client_state import ClientState, ReadMode
-from tfraft.resp.command import ConnectionCommand
+from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.store import replies
 
 _MODES = {consistency.name.encode(): consistency for consistency in Consistency}

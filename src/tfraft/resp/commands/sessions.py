@@ -15,7 +15,7 @@ from typing import Final
 
 from tfraft.core.requests import ClientRequest, RegisterClient
 from tfraft.resp.client_state import ClientState
-from tfraft.resp.command import ClusterReply, ConnectionCommand, Order, container
+from tfraft.resp.commands.declaration import ClusterReply, ConnectionCommand, Order, container
 from tfraft.resp.commands.transactions import execute
 from tfraft.resp.store_commands import args_for_store, check
 from tfraft.store import codec, replies

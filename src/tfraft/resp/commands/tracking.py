@@ -5,7 +5,7 @@ from typing import Final
 
 from tfraft.record import record
 from tfraft.resp.client_state import ClientState
-from tfraft.resp.command import ConnectionCommand
+from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.limits import MAX_SUBSCRIBED_BYTES
 from tfraft.resp.tracking import OPT_IN, OPT_OUT, Tracking
 from tfraft.store import replies

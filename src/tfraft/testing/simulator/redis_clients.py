@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Final
 
-from tfraft.resp.resp2 import end_of_reply
+from tfraft.resp.protocol.resp2 import end_of_reply
 from tfraft.store import replies
 from tfraft.testing.judge.history import History, Words
 from tfraft.testing.simulator.client_operations import ClientOperation, as_recorded

@@ -17,7 +17,7 @@ from tfraft.node.node import RaftNode
 from tfraft.node.status import NodeStatus
 from tfraft.ports import OnAnswer, PeerFactory
 from tfraft.resp.connection import Connection
-from tfraft.resp.gateway import NodeGateway, leader_wait_s
+from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.server import RespServer
 from tfraft.resp.server_state import ServerState

@@ -8,9 +8,9 @@ import pytest
 
 from tests.adapters.network.recorder import eventually
 from tests.resp.resp_lab import STATUS, lab, on_both_loops, request, requests
-from tfraft.resp.command import ConnectionCommand
-from tfraft.resp.command_table import CONNECTION_COMMANDS
 from tfraft.resp.commands.clients import _LINES_PER_STEP, _join_in_steps, verbatim
+from tfraft.resp.commands.declaration import ConnectionCommand
+from tfraft.resp.commands.table import CONNECTION_COMMANDS
 from tfraft.store.commands import COMMANDS as STORE_COMMANDS
 
 NO_PASSWORD = (

@@ -14,8 +14,8 @@ from collections.abc import Sequence
 from itertools import chain
 from typing import Any, Final
 
-from tfraft.resp.framing import ForeignProtocol, ProtocolError, StrictReader
 from tfraft.resp.limits import SHORT_REQUEST_BYTES, SHORT_REQUEST_WORDS, RespLimits
+from tfraft.resp.protocol.framing import ForeignProtocol, ProtocolError, StrictReader
 
 try:
     import hiredis

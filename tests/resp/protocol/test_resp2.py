@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tfraft.resp.resp2 import end_of_reply, to_resp2
+from tfraft.resp.protocol.resp2 import end_of_reply, to_resp2
 from tfraft.store import replies
 
 

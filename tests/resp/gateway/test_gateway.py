@@ -21,8 +21,8 @@ from tfraft.core.requests import (
     Consistency,
     RegisterClient,
 )
-from tfraft.resp.gateway import NodeGateway, leader_wait_s
-from tfraft.resp.leader_queue import BATCH_BYTES, BATCH_REQUESTS
+from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
+from tfraft.resp.gateway.leader_queue import BATCH_BYTES, BATCH_REQUESTS
 from tfraft.store import codec
 from tfraft.store.transactions import together
 

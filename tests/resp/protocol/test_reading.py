@@ -7,9 +7,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.resp.resp_lab import request
-from tfraft.resp.framing import ForeignProtocol, ProtocolError, StrictReader, split_inline
 from tfraft.resp.limits import RespLimits
-from tfraft.resp.reading import RequestReader
+from tfraft.resp.protocol.framing import ForeignProtocol, ProtocolError, StrictReader, split_inline
+from tfraft.resp.protocol.reading import RequestReader
 
 LIMITS = RespLimits()
 

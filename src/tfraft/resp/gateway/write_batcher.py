@@ -18,7 +18,7 @@ from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.ports import OnAnswer
-from tfraft.resp.leader_queue import BATCH_BYTES, BATCH_REQUESTS, LeaderQueue
+from tfraft.resp.gateway.leader_queue import BATCH_BYTES, BATCH_REQUESTS, LeaderQueue
 from tfraft.store import replies
 from tfraft.store.transactions import replies_in, together
 

@@ -23,7 +23,7 @@ def test_reads_that_arrive_before_a_round_of_heartbeats_share_it():
 
 
 def test_after_a_batch_of_several_reads_the_next_one_waits_for_more(monkeypatch):
-    monkeypatch.setattr("tfraft.resp.read_batcher.GATHER_S", 60)
+    monkeypatch.setattr("tfraft.resp.gateway.read_batcher.GATHER_S", 60)
 
     async def story():
         async with three_gateways() as nodes:

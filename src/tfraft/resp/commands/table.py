@@ -2,7 +2,6 @@
 
 from typing import Final
 
-from tfraft.resp.command import ConnectionCommand
 from tfraft.resp.commands import (
     absent,
     acl,
@@ -20,6 +19,7 @@ from tfraft.resp.commands import (
     sessions,
     transactions,
 )
+from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.commands.docs import container_over
 
 _ALL = (

@@ -36,8 +36,8 @@ from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
 from tfraft.ports import OnAnswer
 from tfraft.record import record
-from tfraft.resp.peer_connections import PeerConnections
-from tfraft.resp.write_session import WriteSession
+from tfraft.resp.gateway.peer_connections import PeerConnections
+from tfraft.resp.gateway.write_session import WriteSession
 
 Register = Callable[[RegisterClient, OnAnswer], None]
 """Opens a session at the leader."""

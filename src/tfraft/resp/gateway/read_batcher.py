@@ -19,8 +19,8 @@ from tfraft.core.state import Role
 from tfraft.node.applying import QueryWithCallback, ReadBatch
 from tfraft.node.node import RaftNode
 from tfraft.ports import OnAnswer
-from tfraft.resp.leader_queue import LeaderQueue
-from tfraft.resp.write_batcher import GATHER_S
+from tfraft.resp.gateway.leader_queue import LeaderQueue
+from tfraft.resp.gateway.write_batcher import GATHER_S
 
 _LEADER: Final = Role.LEADER
 

@@ -7,8 +7,8 @@ from typing import cast
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.ports import OnAnswer
-from tfraft.resp.leader_queue import BATCH_BYTES, BATCH_REQUESTS, LeaderQueue
-from tfraft.resp.write_batcher import GATHER_S, WriteBatcher
+from tfraft.resp.gateway.leader_queue import BATCH_BYTES, BATCH_REQUESTS, LeaderQueue
+from tfraft.resp.gateway.write_batcher import GATHER_S, WriteBatcher
 from tfraft.store import codec
 from tfraft.store.transactions import apart
 

@@ -10,12 +10,12 @@ from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
 from tfraft.node.status import NodeStatus
 from tfraft.ports import OnAnswer, PeerFactory
-from tfraft.resp.leader_queue import LeaderQueue, RequestTimeouts
-from tfraft.resp.peer_connections import PeerConnections
+from tfraft.resp.gateway.leader_queue import LeaderQueue, RequestTimeouts
+from tfraft.resp.gateway.peer_connections import PeerConnections
+from tfraft.resp.gateway.read_batcher import ReadBatcher
+from tfraft.resp.gateway.write_batcher import WriteBatcher
 from tfraft.resp.pubsub_peers import PeerQueries, PeerReply
-from tfraft.resp.read_batcher import ReadBatcher
 from tfraft.resp.upgrade import UpgradeInProgress
-from tfraft.resp.write_batcher import WriteBatcher
 from tfraft.store import codec
 from tfraft.store.changes import OnChange
 from tfraft.store.store import Store

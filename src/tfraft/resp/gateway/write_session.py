@@ -18,7 +18,7 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientRequest
 from tfraft.ports import OnAnswer
 
 if TYPE_CHECKING:
-    from tfraft.resp.leader_queue import PendingRequest
+    from tfraft.resp.gateway.leader_queue import PendingRequest
 
 STORED_BYTES: Final = 512 * 1024
 """The session pauses after this many bytes of responses, well before the state machine refuses requests."""
