@@ -12,7 +12,7 @@ from tests.adapters.network.recorder import run
 from tests.resp.resp_lab import StoreGateway, requests
 from tfraft.resp.connection import Connection
 from tfraft.resp.limits import RespLimits
-from tfraft.resp.server_state import ServerState
+from tfraft.resp.state import ServerState
 
 WRITES = """
 SET a 1

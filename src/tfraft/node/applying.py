@@ -64,7 +64,7 @@ class Read:
 
 
 class ReadBatch:
-    """Reads that a leader confirms together, each with the callback for its answer (see `resp/gateway/read_batcher.py`).
+    """Reads that a leader confirms together, each with the callback for its answer (see `gateway/read_batcher.py`).
 
     `on_refused` gets the reads and the reason if this server cannot confirm them."""
 

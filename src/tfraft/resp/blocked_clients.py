@@ -25,8 +25,8 @@ from tfraft.store.wait_queues import SERVER_BYTES
 from tfraft.store.waiting import LATER, LEAVE, WAIT
 
 if TYPE_CHECKING:
-    from tfraft.resp.client_state import ClientState
     from tfraft.resp.gateway.gateway import Gateway
+    from tfraft.resp.state import ClientState
 
 GRACE_S: Final = 0.2
 """How long a server has to send the command of a client whose turn it is. Then it is considered to be down."""

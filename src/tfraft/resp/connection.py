@@ -9,13 +9,12 @@ output.
 import asyncio
 from typing import cast
 
-from tfraft.resp.client_state import ClientState, ConnectionInfo
 from tfraft.resp.dispatch import dispatch, dispatch_guarded
 from tfraft.resp.limits import MAX_OPEN_COMMANDS, OUTPUT_HIGH_WATER_BYTES
 from tfraft.resp.protocol.framing import ForeignProtocol, ProtocolError
 from tfraft.resp.protocol.reading import RequestReader
 from tfraft.resp.reply_queue import ReplyQueue, ReplySlot
-from tfraft.resp.server_state import ServerState
+from tfraft.resp.state import ClientState, ConnectionInfo, ServerState
 from tfraft.store import replies
 
 _TOO_MANY_CLIENTS = b"-ERR max number of clients reached\r\n"

@@ -3,14 +3,13 @@
 from functools import partial
 
 from tfraft.core.requests import ClientQuery
-from tfraft.resp.client_state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction
 from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCommand, Order, answer_at_once, find
 from tfraft.resp.commands.declaration import resolve as resolve_connection_command
 from tfraft.resp.commands.hello import parse_login
 from tfraft.resp.commands.table import CONNECTION_COMMANDS
 from tfraft.resp.permissions import required_rank
 from tfraft.resp.pipelined_writes import execute_run
-from tfraft.resp.server_state import ClientPause
+from tfraft.resp.state import QUEUED, TOO_LARGE, ClientPause, ClientState, QueuedCommand, QueuedTransaction
 from tfraft.resp.store_commands import args_for_store, check, is_write
 from tfraft.security.rank import Rank
 from tfraft.store import codec, replies

@@ -9,10 +9,9 @@ from typing import Final, cast
 
 from tfraft.adapters.network.access.handshake_limit import HandshakeLimit, HandshakeTimeout
 from tfraft.resp.authentication import Authentication
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.connection import Connection
 from tfraft.resp.protocol.framing import ForeignProtocol, ProtocolError, UnauthenticatedReader
-from tfraft.resp.server_state import ServerState
+from tfraft.resp.state import ClientState, ServerState
 from tfraft.store import replies
 
 LOGIN_S: Final = 60.0

@@ -11,11 +11,11 @@ from itertools import islice
 from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.resp.client_state import ClientState, ReplyMode
 from tfraft.resp.limits import MAX_OPEN_COMMANDS
 from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.resp.protocol.resp2 import end_of_reply
 from tfraft.resp.reply_queue import ReplyQueue, ReplySlot
+from tfraft.resp.state import ClientState, ReplyMode
 from tfraft.store import codec
 from tfraft.store.commands import COMMANDS, SHORT_BYTES
 from tfraft.store.extensions import EXTENSIONS

@@ -15,7 +15,7 @@ from tfraft.store.glob import Glob, compile_glob
 from tfraft.store.types.values import MAX_KEY_BYTES
 
 if TYPE_CHECKING:
-    from tfraft.resp.client_state import ClientState
+    from tfraft.resp.state import ClientState
 
 
 class SubscriptionKind(Enum):

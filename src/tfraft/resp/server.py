@@ -15,7 +15,7 @@ from tfraft.resp.limits import RespLimits
 from tfraft.resp.login_gate import LoginGate
 from tfraft.resp.pubsub import Subscribers
 from tfraft.resp.redis_addresses import RedisAddresses
-from tfraft.resp.server_state import ServerState
+from tfraft.resp.state import ServerState
 
 CHECK_INTERVAL_S = 1.0
 """Interval of the checks for connections that have to be closed."""

@@ -21,8 +21,7 @@ from tfraft.store import replies
 from tfraft.store.members import bulks
 
 if TYPE_CHECKING:
-    from tfraft.resp.client_state import ClientState
-    from tfraft.resp.server_state import ServerState
+    from tfraft.resp.state import ClientState, ServerState
 
 OPT_IN: Final = b"OPTIN"
 OPT_OUT: Final = b"OPTOUT"

@@ -4,8 +4,8 @@ Tools query or clear these before they start. They get the replies of a Redis th
 create entries do not exist.
 """
 
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.commands.declaration import ConnectionCommand, RunCommand, container
+from tfraft.resp.state import ClientState
 from tfraft.store import replies
 from tfraft.store.numbers import parse_integer
 

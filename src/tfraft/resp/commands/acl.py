@@ -1,9 +1,8 @@
 """ACL: shows the users of this server. They are created and changed with `tf-raft user`."""
 
 from tfraft.resp.authentication import DEFAULT_USER
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.commands.declaration import ConnectionCommand, container
-from tfraft.resp.server_state import ServerState
+from tfraft.resp.state import ClientState, ServerState
 from tfraft.store import replies
 
 

@@ -1,7 +1,7 @@
 """Simple commands that only concern the connection: PING, ECHO, SELECT, QUIT, RESET, TIME."""
 
-from tfraft.resp.client_state import QUEUED, TOO_LARGE, ClientState, QueuedCommand
 from tfraft.resp.commands.declaration import ConnectionCommand
+from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand
 from tfraft.store import replies
 from tfraft.store.selection import DATABASES, parse_database
 

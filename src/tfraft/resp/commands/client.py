@@ -1,10 +1,10 @@
 """CLIENT: reads and changes the properties of a connection."""
 
-from tfraft.resp.client_state import ClientState, ReplyMode
 from tfraft.resp.commands.clients import COMMANDS as OF_OTHERS
 from tfraft.resp.commands.declaration import NOTHING, ConnectionCommand, container
 from tfraft.resp.commands.hello import BAD_NAME, is_valid_name
 from tfraft.resp.commands.tracking import COMMANDS as OF_TRACKING
+from tfraft.resp.state import ClientState, ReplyMode
 from tfraft.store import replies
 from tfraft.store.numbers import parse_integer
 

@@ -8,11 +8,11 @@ from itertools import islice
 from typing import Final
 
 from tfraft.resp.blocked_clients import TIMED_OUT, UNBLOCKED
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.commands.acl import names_of_users
 from tfraft.resp.commands.declaration import ConnectionCommand, DelayedReply
 from tfraft.resp.protocol.reading import size_of
 from tfraft.resp.pubsub import SubscriptionKind
+from tfraft.resp.state import ClientState
 from tfraft.store import replies
 from tfraft.store.numbers import NOT_AN_INTEGER, parse_integer
 

@@ -12,9 +12,9 @@ from functools import partial
 from tfraft.core.configuration import ServerId
 from tfraft.node.status import NodeStatus
 from tfraft.record import record
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.declaration import ConnectionCommand, DelayedReply, container
+from tfraft.resp.state import ClientState
 from tfraft.store import replies
 
 _LAST_SLOT = 16383

@@ -1,8 +1,8 @@
 """CONFIG: reads and changes the settings of this server. Changes are lost when it stops."""
 
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.commands.declaration import ConnectionCommand, container
 from tfraft.resp.commands.settings import ALIASES, OWN, REMEMBERED, Draft, names, value_of
+from tfraft.resp.state import ClientState
 from tfraft.store import replies
 from tfraft.store.glob import compile_glob
 

@@ -6,11 +6,11 @@ None of them affects other clients: DEBUG SLEEP stops the whole server in Redis,
 from typing import Final
 
 from tfraft.core.requests import ClientQuery
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.declaration import ClusterReply, ConnectionCommand, Order, RunCommand, container
 from tfraft.resp.commands.reading import parse_seconds
 from tfraft.resp.reply_queue import Then
+from tfraft.resp.state import ClientState
 from tfraft.store import codec, replies
 from tfraft.store.selection import in_database
 

@@ -7,8 +7,8 @@ from typing import Literal
 
 from tfraft.core.requests import ClientCall
 from tfraft.record import record
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.reply_queue import Then
+from tfraft.resp.state import ClientState
 from tfraft.store import replies
 
 Group = Literal["connection", "server", "transactions", "cluster", "generic", "pubsub", "scripting"]

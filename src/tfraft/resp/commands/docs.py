@@ -6,9 +6,9 @@ from itertools import pairwise
 from typing import Final
 
 from tfraft.record import record
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.commands.command_flags import categories_of, flags_of_command, flags_of_keys
 from tfraft.resp.commands.declaration import ConnectionCommand, RunCommand, container, find
+from tfraft.resp.state import ClientState
 from tfraft.resp.store_commands import check
 from tfraft.store import replies
 from tfraft.store.command import Command

@@ -1,8 +1,8 @@
 """HELLO and AUTH: start a connection. Without users, they work as in a Redis without a password."""
 
 from tfraft.resp.authentication import DEFAULT_USER, WRONG_PASSWORD
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.commands.declaration import ConnectionCommand
+from tfraft.resp.state import ClientState
 from tfraft.security.login import Login
 from tfraft.store import replies
 

@@ -9,13 +9,12 @@ from typing import Final
 
 from tfraft.core.requests import ClientQuery, Consistency
 from tfraft.node.status import NodeStatus
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.cluster import node_id
 from tfraft.resp.commands.declaration import ClusterReply, ConnectionCommand
 from tfraft.resp.commands.hello import REDIS_VERSION
 from tfraft.resp.pubsub import SubscriptionKind
-from tfraft.resp.server_state import ServerState
+from tfraft.resp.state import ClientState, ServerState
 from tfraft.store import codec, replies
 
 Fields = dict[str, object]

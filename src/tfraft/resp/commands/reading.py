@@ -3,8 +3,8 @@
 import math
 
 from tfraft.core.requests import Consistency
-from tfraft.resp.client_state import ClientState, ReadMode
 from tfraft.resp.commands.declaration import ConnectionCommand
+from tfraft.resp.state import ClientState, ReadMode
 from tfraft.store import replies
 
 _MODES = {consistency.name.encode(): consistency for consistency in Consistency}

@@ -8,8 +8,8 @@ from collections.abc import Callable
 from functools import partial
 
 from tfraft.node.status import NodeStatus
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.commands.declaration import ConnectionCommand, DelayedReply, Order
+from tfraft.resp.state import ClientState
 from tfraft.store import replies
 from tfraft.store.numbers import NOT_AN_INTEGER
 

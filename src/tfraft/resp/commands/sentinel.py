@@ -11,11 +11,10 @@ from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.node.status import NodeStatus
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.commands.cluster import ClusterNode, map_of, node_id, reply_about_servers, text
 from tfraft.resp.commands.declaration import ConnectionCommand, DelayedReply, RunCommand, container
 from tfraft.resp.pubsub import SubscriptionKind
-from tfraft.resp.server_state import ServerState
+from tfraft.resp.state import ClientState, ServerState
 from tfraft.store import replies
 
 MASTER: Final = "mymaster"

@@ -14,9 +14,9 @@ from functools import partial
 from typing import Final
 
 from tfraft.core.requests import ClientRequest, RegisterClient
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.commands.declaration import ClusterReply, ConnectionCommand, Order, container
 from tfraft.resp.commands.transactions import execute
+from tfraft.resp.state import ClientState
 from tfraft.resp.store_commands import args_for_store, check
 from tfraft.store import codec, replies
 from tfraft.store.numbers import NOT_AN_INTEGER

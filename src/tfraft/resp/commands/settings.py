@@ -11,7 +11,7 @@ from typing import Final
 
 from tfraft.record import record
 from tfraft.resp.limits import MAX_BULK_BYTES, RespLimits
-from tfraft.resp.server_state import ServerState
+from tfraft.resp.state import ServerState
 
 _INTEGER = re.compile(r"-?[0-9]{1,18}")
 _MEMORY = re.compile(r"([0-9]{1,18})(b|k|kb|m|mb|g|gb|)", re.IGNORECASE)

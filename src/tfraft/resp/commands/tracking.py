@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from typing import Final
 
 from tfraft.record import record
-from tfraft.resp.client_state import ClientState
 from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.limits import MAX_SUBSCRIBED_BYTES
+from tfraft.resp.state import ClientState
 from tfraft.resp.tracking import OPT_IN, OPT_OUT, Tracking
 from tfraft.store import replies
 from tfraft.store.members import bulks

@@ -7,9 +7,9 @@ all servers get the same result.
 from functools import partial
 
 from tfraft.core.requests import ClientQuery, ClientRequest
-from tfraft.resp.client_state import ClientState, QueuedCommand, QueuedTransaction
 from tfraft.resp.commands.declaration import ClusterReply, ConnectionCommand, Order
 from tfraft.resp.protocol.resp2 import NIL_ARRAY, end_of_reply
+from tfraft.resp.state import ClientState, QueuedCommand, QueuedTransaction
 from tfraft.store import codec, replies
 from tfraft.store.selection import in_database
 from tfraft.store.transactions import transaction as words_of

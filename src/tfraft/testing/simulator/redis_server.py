@@ -20,7 +20,7 @@ from tfraft.resp.connection import Connection
 from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.server import RespServer
-from tfraft.resp.server_state import ServerState
+from tfraft.resp.state import ServerState
 from tfraft.store.transactions import apart
 from tfraft.store.wait_queues import SERVER_BYTES
 from tfraft.testing.simulator.coverage import Coverage, RareState
