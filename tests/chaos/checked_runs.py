@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 import uvloop
 
-from tests.adapters.network.recorder import DEADLINE_S
+from tests.support.recorder import DEADLINE_S
 from tfraft.testing.chaos.chaos_cluster import wait_until
 from tfraft.testing.chaos.history_check import linearizability_errors
 from tfraft.testing.chaos.plan import ChaosPlan, ChaosResult

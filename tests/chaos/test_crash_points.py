@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
 from tests.chaos.checked_runs import checked_run, short_and_long
+from tests.support.recorder import DEADLINE_S
 from tfraft.core.requests import AddServer, AnswerStatus, UpdateServer
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster, wait_until
 from tfraft.testing.chaos.plan import ChaosPlan

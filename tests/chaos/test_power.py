@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import eventually, run
 from tests.chaos.checked_runs import SMALL, answered, checked_run, short_and_long
+from tests.support.recorder import eventually, run
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
 from tfraft.testing.chaos.disk_faults import power_failure_obstacle, power_failure_of
 from tfraft.testing.chaos.disks import Disk, FileSystem, is_in_use

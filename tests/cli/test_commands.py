@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from tests.cli.test_main import restored_logging
-from tests.clusters.hosted import Hosted
-from tests.clusters.lab import run, until
+from tests.support.cluster_lab import run, until
+from tests.support.hosted import Hosted
 from tfraft.cli.commands import NEEDS_A_SESSION, NEEDS_OUR_PROCESSES, remote_verbs
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main

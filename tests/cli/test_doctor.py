@@ -9,9 +9,9 @@ import pytest
 from tests.cli.test_commands import no_variables, tf_raft
 from tests.cli.test_main import restored_logging
 from tests.cli.transcript import Shell, lines
-from tests.clusters.hosted import Hosted
-from tests.clusters.lab import run
 from tests.clusters.stored import FOUNDING, LOG, stored
+from tests.support.cluster_lab import run
+from tests.support.hosted import Hosted
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
 from tfraft.core.effects import Save

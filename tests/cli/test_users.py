@@ -10,7 +10,7 @@ import pexpect
 import pytest
 
 from tests.cli.test_main import restored_logging
-from tests.people import cheap
+from tests.support.people import cheap
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
 from tfraft.security.passwords import matches

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Coroutine
 from typing import Any
 
-from tests.adapters.network.recorder import run
+from tests.support.recorder import run
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.client.routing import ClusterClient
 from tfraft.core.messages import Message

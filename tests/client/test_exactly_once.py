@@ -8,8 +8,8 @@ import asyncio
 
 import pytest
 
-from tests.adapters.network.recorder import eventually
 from tests.client.lab import ADD, NEW, OLD, OVERLOADED, REFUSED, Leader, with_client
+from tests.support.recorder import eventually
 from tfraft.client.retry import result_of_read, result_of_write, result_or_raise
 from tfraft.client.routing import ClusterClient
 from tfraft.client.session import MAX_UNANSWERED, ClientSession

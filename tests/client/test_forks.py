@@ -8,8 +8,8 @@ from asyncio import subprocess
 
 import pytest
 
-from tests.clusters.hosted import Hosted
-from tests.clusters.lab import run
+from tests.support.cluster_lab import run
+from tests.support.hosted import Hosted
 
 pytestmark = pytest.mark.process
 

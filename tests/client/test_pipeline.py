@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from tests.adapters.network.recorder import eventually
 from tests.client.lab import ADD, GET, NEW, NOT_LEADER, OLD, OVERLOADED, REFUSED, Leader, with_client
+from tests.support.recorder import eventually
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.client.encoded_command import EncodedCommand
 from tfraft.client.pipeline import MAX_REQUEST_BYTES, MAX_REQUEST_COMMANDS, split_requests

@@ -9,7 +9,7 @@ from datetime import timedelta
 import pytest
 import redis.asyncio
 
-from tests.clusters.lab import run
+from tests.support.cluster_lab import run
 from tfraft import AsyncClient, Client, MemoryCluster
 from tfraft.client.pipeline import AsyncPipeline, BlockingPipeline
 from tfraft.client.request import normalize_names

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.adapters.network.recorder import eventually, run
+from tests.support.recorder import eventually, run
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.client import leader_search
 from tfraft.client.routing import ClusterClient

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-from tests.adapters.state.runs import loaded
+from tests.support.state_runs import loaded
 from tfraft.adapters.state.json import LocalStateManager
 from tfraft.adapters.state.wal import WalStateManager
 from tfraft.clusters.cluster_file import NodeRecord

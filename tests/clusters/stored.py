@@ -4,7 +4,7 @@ import asyncio
 from functools import partial
 from pathlib import Path
 
-from tests.adapters.state.runs import answer_of
+from tests.support.state_runs import answer_of
 from tfraft.adapters.state.memory import MemoryDisk
 from tfraft.clusters.cluster_file import StateKind
 from tfraft.clusters.node_storage import create_storage

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 import uvloop
 
-from tests.adapters.network.recorder import eventually
-from tests.clusters.hosted import Hosted
-from tests.clusters.lab import run
+from tests.support.cluster_lab import run
+from tests.support.hosted import Hosted
+from tests.support.recorder import eventually
 from tfraft import aconnect, connect
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.blocking import Client

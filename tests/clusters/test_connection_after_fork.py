@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.adapters.network.recorder import eventually
-from tests.clusters.hosted import Hosted
-from tests.clusters.lab import run
+from tests.support.cluster_lab import run
+from tests.support.hosted import Hosted
+from tests.support.recorder import eventually
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
 from tfraft.adapters.network.tcp import sessions
 from tfraft.clusters.connection_after_fork import ConnectionAfterFork

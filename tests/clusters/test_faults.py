@@ -1,6 +1,6 @@
 """Faults that last until they are healed: their effect on a node, and how they are reported."""
 
-from tests.clusters.lab import BOTH_KINDS, caught_up, leader_after, leader_of, make, others, run
+from tests.support.cluster_lab import BOTH_KINDS, caught_up, leader_after, leader_of, make, others, run
 from tfraft.trace.step import Network, Step
 
 

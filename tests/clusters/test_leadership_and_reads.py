@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable
 
 import pytest
 
-from tests.clusters.lab import BOTH_KINDS, AnyCluster, caught_up, leader_after, leader_of, make, others, run
+from tests.support.cluster_lab import BOTH_KINDS, AnyCluster, caught_up, leader_after, leader_of, make, others, run
 from tfraft.core.requests import AnswerStatus, Consistency, TransferLeadership
 from tfraft.errors import CommandError, Refused
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.clusters.lab import BOTH_KINDS, caught_up, leader_after, leader_of, make, others, run
+from tests.support.cluster_lab import BOTH_KINDS, caught_up, leader_after, leader_of, make, others, run
 from tfraft.clusters.cluster import NodeState
 from tfraft.core.requests import AnswerStatus, RemoveServer
 from tfraft.errors import CommandError, OutcomeUnknown, SettingError, Unavailable

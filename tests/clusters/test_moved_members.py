@@ -3,8 +3,8 @@
 import asyncio
 from contextlib import asynccontextmanager
 
-from tests.adapters.network.recorder import DEADLINE_S
-from tests.servers import server
+from tests.support.recorder import DEADLINE_S
+from tests.support.servers import server
 from tfraft.adapters.network.tcp.server import TcpServer
 from tfraft.clusters.moved_members import MovedMembers, track_moved_members
 from tfraft.core.config import RaftConfig

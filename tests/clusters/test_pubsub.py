@@ -2,9 +2,9 @@
 
 from contextlib import AsyncExitStack
 
-from tests.adapters.network.recorder import run
-from tests.clusters.lab import BOTH_KINDS, make
 from tests.process.redis_client import redis_client
+from tests.support.cluster_lab import BOTH_KINDS, make
+from tests.support.recorder import run
 
 
 @BOTH_KINDS

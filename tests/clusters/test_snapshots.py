@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.clusters.lab import BOTH_KINDS, AnyCluster, caught_up, leader_of, make, others, run, until
+from tests.support.cluster_lab import BOTH_KINDS, AnyCluster, caught_up, leader_of, make, others, run, until
 from tfraft.core.requests import AnswerStatus
 from tfraft.node.settings import NodeSettings
 from tfraft.node.status import Event, EventKind

@@ -6,9 +6,9 @@ from contextlib import asynccontextmanager
 import pytest
 import redis.asyncio
 
-from tests.clusters.hosted import Hosted
-from tests.clusters.lab import run
-from tests.people import users
+from tests.support.cluster_lab import run
+from tests.support.hosted import Hosted
+from tests.support.people import users
 from tfraft import Dashboard, MemoryCluster, aconnect
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
 from tfraft.adapters.network.access.guard import Guard

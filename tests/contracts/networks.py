@@ -10,8 +10,8 @@ from typing import Any
 
 import uvloop
 
-from tests.adapters.network.recorder import Recorder, run
-from tests.certificates import of_server
+from tests.support.certificates import of_server
+from tests.support.recorder import Recorder, run
 from tfraft.adapters.network import memory
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import Guard

@@ -4,9 +4,9 @@ from functools import partial
 
 import pytest
 
-from tests.adapters.network.recorder import Recorder, eventually
 from tests.contracts.networks import Network, connected, started, unused_address
 from tests.contracts.traffic import ANSWERS, REQUESTS, heartbeat
+from tests.support.recorder import Recorder, eventually
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import TfRaftError
 

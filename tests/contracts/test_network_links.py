@@ -2,9 +2,9 @@
 
 import asyncio
 
-from tests.adapters.network.recorder import Recorder
 from tests.contracts.networks import Network, started
 from tests.contracts.traffic import ANSWERS, REQUESTS, heartbeat
+from tests.support.recorder import Recorder
 from tfraft.adapters.network.links import Links
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.ports import PeerConnection

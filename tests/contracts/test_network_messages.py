@@ -3,9 +3,9 @@ ports.py)."""
 
 import asyncio
 
-from tests.adapters.network.recorder import Recorder, eventually
 from tests.contracts.networks import Network, connected, started, unused_address
 from tests.contracts.traffic import MESSAGES, heartbeat
+from tests.support.recorder import Recorder, eventually
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, InstallSnapshot, Message
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest

@@ -6,9 +6,9 @@ from itertools import cycle
 
 import pytest
 
-from tests.adapters.network.recorder import Recorder
 from tests.contracts.networks import Network, connected, unused_address
 from tests.contracts.traffic import ANSWERS, REQUESTS
+from tests.support.recorder import Recorder
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientRequest
 
 

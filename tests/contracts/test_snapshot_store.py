@@ -9,8 +9,8 @@ from typing import TypeVar
 
 import pytest
 
-from tests.adapters.state.runs import answer_of
 from tests.adapters.state.snapshot_runs import base_at, finish, made, read, snapshot_of, write
+from tests.support.state_runs import answer_of
 from tfraft.adapters.state.memory import MemoryDisk, MemorySnapshotStore
 from tfraft.adapters.state.snapshots import FileSnapshotStore
 from tfraft.core.base import Base, Snapshot

@@ -12,7 +12,7 @@ import pytest
 from hypothesis import given
 
 from tests.adapters.state.oracle import Step, as_told, histories
-from tests.adapters.state.runs import answer_of
+from tests.support.state_runs import answer_of
 from tfraft.adapters.state.json import LocalStateManager
 from tfraft.adapters.state.json_format import Codec
 from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager

@@ -1,6 +1,6 @@
 """The core returns committed entries in parts, so that applying them never takes a turn long."""
 
-from tests.servers import accepted, append, followed_leader, log, receive, server, settle
+from tests.support.servers import accepted, append, followed_leader, log, receive, server, settle
 from tfraft.core.effects import Committed
 from tfraft.core.entry import Entries, Entry, EntryKind
 

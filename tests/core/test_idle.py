@@ -1,10 +1,10 @@
-"""`is_idle` skips only turns without effects. tests/raftlab.py also checks this for each of its turns."""
+"""`is_idle` skips only turns without effects. tests/support/raftlab.py also checks this for each of its turns."""
 
 from collections.abc import Callable
 
 import pytest
 
-from tests.servers import (
+from tests.support.servers import (
     accepted,
     append,
     effects,

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.paper.snapshots import KEEP_NONE, snapshot_at
-from tests.servers import (
+from tests.support.servers import (
     candidate,
     configuration_entry,
     followed_leader,

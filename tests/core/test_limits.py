@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests.servers import (
+from tests.support.servers import (
     CONFIG,
     accepted,
     effects,

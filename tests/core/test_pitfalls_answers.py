@@ -1,7 +1,7 @@
 """Answers: every token is answered exactly once, and correctly. The test lab fails on a second answer."""
 
-from tests.raftlab import Done, Lab, Read
-from tests.servers import (
+from tests.support.raftlab import Done, Lab, Read
+from tests.support.servers import (
     accepted,
     acknowledge,
     append,

@@ -4,8 +4,8 @@ import inspect
 
 import pytest
 
-from tests.raftlab import Done, Lab
-from tests.servers import (
+from tests.support.raftlab import Done, Lab
+from tests.support.servers import (
     append,
     ask,
     candidate,

@@ -1,7 +1,7 @@
 """Membership: histories that have broken other Raft systems."""
 
-from tests.raftlab import Done, Lab
-from tests.servers import (
+from tests.support.raftlab import Done, Lab
+from tests.support.servers import (
     CONFIG,
     accepted,
     acknowledge,

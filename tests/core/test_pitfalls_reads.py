@@ -1,7 +1,7 @@
 """Reads: histories that have broken other Raft systems. The test lab compares each read with the committed entries."""
 
-from tests.raftlab import Lab, Read
-from tests.servers import (
+from tests.support.raftlab import Lab, Read
+from tests.support.servers import (
     accepted,
     append,
     effects,

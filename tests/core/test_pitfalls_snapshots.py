@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from tests.paper.snapshots import snapshot_at
-from tests.raftlab import Lab
-from tests.servers import (
+from tests.support.raftlab import Lab
+from tests.support.servers import (
     PRE_VOTE,
 )
 from tfraft.core.base import Base

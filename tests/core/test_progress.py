@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from tests.paper.snapshots import snapshot_at
-from tests.servers import CONFIG
+from tests.support.servers import CONFIG
 from tfraft.core.config import RaftConfig
 from tfraft.core.progress import Progress, Sending
 

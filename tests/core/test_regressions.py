@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
-from tests.raftlab import Done, Lab, Read
-from tests.servers import (
+from tests.support.raftlab import Done, Lab, Read
+from tests.support.servers import (
     CONFIG,
     PRE_VOTE,
     accepted,

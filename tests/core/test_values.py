@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests.servers import accepted, append, ask, command, configuration_entry, joined, log, no_op, vote
+from tests.support.servers import accepted, append, ask, command, configuration_entry, joined, log, no_op, vote
 from tfraft.core.configuration import EMPTY, MAX_NAME_BYTES, Configuration, name_fault
 from tfraft.core.effects import Save
 from tfraft.core.entry import NO_ENTRIES, Entries, Entry, EntryKind

@@ -7,7 +7,7 @@ from http.client import HTTPConnection
 from typing import Any
 from urllib.parse import urlsplit
 
-from tests.adapters.network.recorder import DEADLINE_S
+from tests.support.recorder import DEADLINE_S
 from tfraft.dashboard.guard import TOKEN_HEADER
 from tfraft.record import record
 

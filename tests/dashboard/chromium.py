@@ -12,8 +12,8 @@ from typing import Any, Final, NoReturn
 import pytest
 from playwright.async_api import Browser, HttpCredentials, Page, Playwright, async_playwright
 
-from tests.adapters.network.recorder import run_on
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
+from tests.support.recorder import run_on
 
 PICTURES: Final = ROOT / "build" / "screenshots"
 DEADLINE_MS: Final = 25_000

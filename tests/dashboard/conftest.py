@@ -12,7 +12,7 @@ from threading import Thread
 import pytest
 
 from tests.dashboard.chromium import CHROMIUM
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
 
 PATH = "under/a/path"
 BUILD_S = 600

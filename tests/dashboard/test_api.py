@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from tests.clusters.lab import leader_of, others, run, until
 from tests.dashboard.browser import Browser
+from tests.support.cluster_lab import leader_of, others, run, until
 from tfraft.clusters.cluster import ClusterInfo
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.core.config import IN_PROCESS

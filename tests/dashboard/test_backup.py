@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.clusters.lab import leader_of, others, run
 from tests.dashboard.test_api import CALM, client_of
+from tests.support.cluster_lab import leader_of, others, run
 from tfraft.adapters.state.backup_places import LocalFile
 from tfraft.clusters.data.restore import check, restore
 from tfraft.clusters.local.memory import MemoryCluster

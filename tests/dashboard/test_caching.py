@@ -5,8 +5,8 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from tests.clusters.lab import run
 from tests.dashboard.browser import Browser
+from tests.support.cluster_lab import run
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.dashboard.page_server import Dashboard
 

@@ -7,9 +7,9 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from tests.clusters.lab import caught_up, leader_of, run, until
 from tests.dashboard.browser import Browser
 from tests.dashboard.test_api import CALM
+from tests.support.cluster_lab import caught_up, leader_of, run, until
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.dashboard import forks
 from tfraft.dashboard.guard import TOKEN_HEADER

@@ -10,8 +10,8 @@ import pytest
 from starlette.responses import PlainTextResponse
 
 from tests.dashboard.test_modules import NODE
-from tests.people import cheap, password_of, users
-from tests.tooling.project import SOURCE
+from tests.support.people import cheap, password_of, users
+from tests.support.project import SOURCE
 from tfraft.adapters.network.access.guard import NO_GUARD
 from tfraft.adapters.network.access.guard import Guard as NodeGuard
 from tfraft.dashboard.guard import TOKEN_HEADER, HttpGuard, minimum_rank

@@ -7,7 +7,7 @@ from contextlib import AsyncExitStack, asynccontextmanager
 import pytest
 from starlette.responses import PlainTextResponse
 
-from tests.adapters.network.recorder import DEADLINE_S, run
+from tests.support.recorder import DEADLINE_S, run
 from tfraft.dashboard import http_connection
 from tfraft.dashboard.page_server import PageServer
 from tfraft.dashboard.server import MAX_REQUESTS

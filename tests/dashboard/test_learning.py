@@ -4,7 +4,7 @@ import pytest
 from playwright.async_api import expect
 
 from tests.dashboard.chromium import DEADLINE_MS, DESK, PHONE, browsing, run
-from tests.tooling.project import SOURCE
+from tests.support.project import SOURCE
 from tfraft.dashboard.page_server import TracePageServer
 from tfraft.testing.museum.registry import EXHIBITS
 from tfraft.testing.simulator.trace import Trace

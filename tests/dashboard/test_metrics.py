@@ -5,10 +5,10 @@ import re
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from tests.clusters.lab import leader_of, run
 from tests.dashboard.browser import Browser
 from tests.dashboard.test_api import CALM
-from tests.tooling.project import ROOT
+from tests.support.cluster_lab import leader_of, run
+from tests.support.project import ROOT
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.dashboard.app import why_not_ready
 from tfraft.dashboard.deploy import ALERTS, FILES, PANELS

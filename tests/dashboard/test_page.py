@@ -11,8 +11,8 @@ import pytest
 from playwright.async_api import HttpCredentials, Locator, Page, expect
 
 from tests.dashboard.chromium import DEADLINE_MS, DESK, PHONE, browsing, run, take_picture
-from tests.people import cheap, password_of, users
-from tests.tooling.project import SOURCE
+from tests.support.people import cheap, password_of, users
+from tests.support.project import SOURCE
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.core.config import RaftConfig

@@ -2,9 +2,9 @@
 
 import asyncio
 
-from tests.adapters.network.recorder import eventually, run
-from tests.clusters.hosted import Hosted
 from tests.dashboard.browser import Browser
+from tests.support.hosted import Hosted
+from tests.support.recorder import eventually, run
 from tfraft.core.config import RaftConfig
 from tfraft.dashboard.cluster_view import ClusterOfNode
 from tfraft.dashboard.page_server import ClusterPageServer
@@ -13,7 +13,7 @@ from tfraft.dashboard.page_server import ClusterPageServer
 def test_write_in_progress_is_answered_before_the_dashboard_of_a_server_ends(monkeypatch):
     monkeypatch.setattr("tfraft.dashboard.server.SHUTDOWN_TIMEOUT_S", 20)
     # Without its follower the leader soon steps down, so the write must have arrived by then.
-    monkeypatch.setattr("tests.clusters.hosted.IN_PROCESS", RaftConfig(election_timeout_s=1.0))
+    monkeypatch.setattr("tests.support.hosted.IN_PROCESS", RaftConfig(election_timeout_s=1.0))
 
     async def story():
         async with Hosted("a", "b") as servers:

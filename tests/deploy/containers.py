@@ -17,9 +17,9 @@ from typing import Self
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
-from tests.process.servers import eventually
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
+from tests.support.recorder import DEADLINE_S
+from tests.support.server_processes import eventually
 
 needs_namespaces = pytest.mark.skipif(
     os.geteuid() != 0 or any(shutil.which(tool) is None for tool in ("ip", "nsenter", "setpriv")),

@@ -9,7 +9,7 @@ from typing import Any
 import yaml
 
 from tests.deploy.containers import Spec
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
 
 DEPLOY = ROOT / "deploy"
 

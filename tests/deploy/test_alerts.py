@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
 
 pytestmark = [
     pytest.mark.process,

@@ -6,7 +6,7 @@ import pytest
 
 from tests.deploy.containers import Machine, needs_namespaces
 from tests.deploy.manifests import Compose, Image
-from tests.process.servers import eventually
+from tests.support.server_processes import eventually
 
 PROBE = """
 import ssl, urllib.request

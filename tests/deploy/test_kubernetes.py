@@ -15,8 +15,8 @@ import pytest
 
 from tests.deploy.containers import USER, Container, Machine, needs_namespaces
 from tests.deploy.manifests import Kubernetes
-from tests.process.servers import eventually
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
+from tests.support.server_processes import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.process, needs_namespaces]
 

@@ -13,7 +13,7 @@ from jsonschema.validators import Draft202012Validator
 from referencing import Registry, Resource
 
 from tests.deploy.manifests import DEPLOY
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
 
 pytestmark = pytest.mark.slow
 

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
-from tests.tooling.project import ROOT, SOURCE
+from tests.support.project import ROOT, SOURCE
+from tests.support.recorder import DEADLINE_S
 
 pytestmark = [pytest.mark.slow, pytest.mark.process]
 

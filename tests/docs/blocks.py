@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from tests.docs.lessons import Typed
-from tests.tooling.project import from_root, project_files
+from tests.support.project import from_root, project_files
 
 PAGES = {from_root(path): path.read_text(encoding="utf-8") for path in sorted(project_files()) if path.suffix == ".md"}
 

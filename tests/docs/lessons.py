@@ -12,7 +12,7 @@ from pathlib import Path
 
 from tests.e2e.processes import PATIENCE_S
 from tests.e2e.terminal import Terminal
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
 from tfraft.cli.verbs.table import VERBS
 
 LESSONS = sorted((ROOT / "docs" / "tutorial").glob("[0-9][0-9]-*.md"))

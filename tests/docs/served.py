@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from tests.process.servers import Site, eventually
+from tests.support.server_processes import Site, eventually
 
 SERVERS = ("n1", "n2", "n3")
 

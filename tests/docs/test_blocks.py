@@ -18,7 +18,7 @@ import pytest
 import typer
 
 from tests.docs.blocks import BLOCKS, PAGES, the_block
-from tests.tooling.project import ROOT, SOURCE, source_files
+from tests.support.project import ROOT, SOURCE, source_files
 from tfraft.cli.app import app
 from tfraft.core.raft import Raft
 from tfraft.trace.trace_file import read_header

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from tests.docs.blocks import the_block
+from tests.support.project import ROOT
 from tests.testing.judge.notation import operation
-from tests.tooling.project import ROOT
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.testing.judge import json_lines

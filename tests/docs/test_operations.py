@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
-from tests.process.servers import Site, eventually
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
+from tests.support.recorder import DEADLINE_S
+from tests.support.server_processes import Site, eventually
 from tfraft.cli.commands import remote_verbs
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.clusters.server.setting_sources import from_file

@@ -11,10 +11,10 @@ from pathlib import Path
 import pexpect
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
 from tests.docs.blocks import BLOCKS, changed
 from tests.docs.served import ports, served
-from tests.process.servers import Site, eventually
+from tests.support.recorder import DEADLINE_S
+from tests.support.server_processes import Site, eventually
 
 pytestmark = pytest.mark.process
 

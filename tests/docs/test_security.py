@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
 from tests.docs.test_operations import local
-from tests.process.servers import Site, eventually
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
+from tests.support.recorder import DEADLINE_S
+from tests.support.server_processes import Site, eventually
 from tfraft.security.rank import ROLES
 
 PAGE = (ROOT / "docs" / "security.md").read_text()

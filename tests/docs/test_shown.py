@@ -11,7 +11,7 @@ import pytest
 from tests.docs.blocks import the_block
 from tests.docs.lessons import Shell, Typed, missing, play, sit_down, typed_in
 from tests.docs.served import ports, served
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.testing.museum.registry import EXHIBITS

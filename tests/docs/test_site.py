@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
 
 ASKS_ELSEWHERE = re.compile(r'<(?:script|img|iframe|link)\b[^>]* (?:src|href)="(?:https?:)?//[^>]*>')
 """An element that makes a browser ask another server."""

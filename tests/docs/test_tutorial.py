@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.docs.lessons import LESSONS, play, typed_in
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
 
 PARTS = ("At the prompt", "Break it", "Why", "The lines that do it", "Your turn")
 every_lesson = pytest.mark.parametrize("lesson", LESSONS, ids=[lesson.stem for lesson in LESSONS])

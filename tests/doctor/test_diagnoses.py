@@ -13,11 +13,11 @@ from typing import Any
 
 import pytest
 
-from tests.clusters.hosted import Hosted
-from tests.clusters.lab import AnyCluster, caught_up, leader_of, make, others, run, until
 from tests.clusters.stored import FOUNDING, LOG, stored
-from tests.node.lab import NOW_S, Lab
 from tests.process.test_disk_full import may_mount
+from tests.support.cluster_lab import AnyCluster, caught_up, leader_of, make, others, run, until
+from tests.support.hosted import Hosted
+from tests.support.node_lab import NOW_S, Lab
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.segments_on_disk import LogFiles, segment_name
 from tfraft.adapters.state.wal import MeteredFiles, WalStateManager

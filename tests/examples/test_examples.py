@@ -7,7 +7,7 @@ import sys
 import pytest
 
 import tfraft
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
 
 EXAMPLES = sorted((ROOT / "examples").glob("*.py"))
 

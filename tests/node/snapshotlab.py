@@ -3,7 +3,7 @@ snapshot."""
 
 from collections.abc import Iterable, Iterator
 
-from tests.node.lab import CONFIG, Lab, ManualSnapshotStore, ManualWriter
+from tests.support.node_lab import CONFIG, Lab, ManualSnapshotStore, ManualWriter
 from tfraft.adapters.state.memory import MemorySnapshotStore
 from tfraft.core.config import RaftConfig
 from tfraft.core.requests import ClientQuery, ClientRequest

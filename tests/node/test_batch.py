@@ -1,6 +1,6 @@
 """Batches of client requests forwarded by another server: each request is handled like a single one."""
 
-from tests.node.lab import Lab
+from tests.support.node_lab import Lab
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientQuery, ClientRequest, RegisterClient
 from tfraft.node.batch import MAX_ANSWERS_BYTES, request_all
 from tfraft.store import codec

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from tests.node.lab import CONFIG, NOW_S, VOTERS, Lab, asks_vote, heartbeat
+from tests.support.node_lab import CONFIG, NOW_S, VOTERS, Lab, asks_vote, heartbeat
 from tfraft.core.configuration import Configuration
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, PreVoteReply, RequestVoteReply

@@ -1,8 +1,8 @@
 """While many keys expire at once, in steps, the node still replies to its leader, and its clients wait."""
 
-from tests.node.lab import NOW_S, Lab, ManualSnapshotStore, heartbeat
 from tests.node.snapshotlab import write_pieces
 from tests.node.test_restore_steps import StepwiseMachine
+from tests.support.node_lab import NOW_S, Lab, ManualSnapshotStore, heartbeat
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply
 from tfraft.core.requests import AnswerStatus, ClientQuery, ClientRequest

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.node.lab import Lab
+from tests.support.node_lab import Lab
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, Message
 from tfraft.core.raft import Raft

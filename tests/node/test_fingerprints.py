@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.node.lab import Lab
 from tests.node.snapshotlab import ThreePieceMachine
+from tests.support.node_lab import Lab
 from tfraft.core.messages import AppendEntriesReply
 from tfraft.core.requests import ClientRequest
 from tfraft.errors import SettingError

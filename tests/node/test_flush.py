@@ -4,7 +4,7 @@ import gc
 import sys
 from itertools import pairwise
 
-from tests.node.lab import Lab, ManualSnapshotStore
+from tests.support.node_lab import Lab, ManualSnapshotStore
 from tfraft.store import codec
 
 KEYS = 100_000

@@ -5,7 +5,7 @@ import socket
 
 import pytest
 
-from tests.adapters.network.recorder import eventually
+from tests.support.recorder import eventually
 from tfraft.adapters.network.grpc import server as grpc
 from tfraft.adapters.network.tcp import server as tcp
 from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from tests.node.lab import NOW_S, VOTERS, Lab, ManualSnapshotStore
 from tests.node.snapshotlab import GET, SET, ThreePieceMachine, finish, write_pieces
+from tests.support.node_lab import NOW_S, VOTERS, Lab, ManualSnapshotStore
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, InstallSnapshotReply

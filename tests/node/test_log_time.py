@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests.node.lab import NOW_S, Lab, heartbeat
+from tests.support.node_lab import NOW_S, Lab, heartbeat
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, ReadIndex, ReadIndexReply, RequestVoteReply
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, Consistency

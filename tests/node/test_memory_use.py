@@ -2,8 +2,8 @@
 
 import gc
 
-from tests.node.lab import VOTERS, Lab
 from tests.node.snapshotlab import in_memory
+from tests.support.node_lab import VOTERS, Lab
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries
 from tfraft.node.memory_use import MemoryUse

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from tests.node.lab import NOW_S, VOTERS, Lab, ManualDisk, asks_vote, heartbeat
+from tests.support.node_lab import NOW_S, VOTERS, Lab, ManualDisk, asks_vote, heartbeat
 from tfraft.core.base import Base
 from tfraft.core.configuration import EMPTY, Configuration
 from tfraft.core.effects import Save, Saved

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.node.lab import VOTERS, ManualDisk, ManualSnapshotStore
+from tests.support.node_lab import VOTERS, ManualDisk, ManualSnapshotStore
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind

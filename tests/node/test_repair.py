@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.state.runs import contents, saves
-from tests.node.lab import Lab, ManualDisk
+from tests.support.node_lab import Lab, ManualDisk
+from tests.support.state_runs import contents, saves
 from tfraft.adapters.state.segments_on_disk import END_NAME, METADATA_NAME, REPAIR_NAME, segment_name
 from tfraft.adapters.state.snapshots import FileSnapshotStore
 from tfraft.adapters.state.snapshots_on_disk import snapshot_path

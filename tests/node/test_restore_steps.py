@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable, Iterator
 
-from tests.node.lab import Lab, ManualSnapshotStore
 from tests.node.snapshotlab import ThreePieceMachine
 from tests.node.test_install_snapshot import piece, snapshot_of
+from tests.support.node_lab import Lab, ManualSnapshotStore
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply
 from tfraft.node.status import EventKind

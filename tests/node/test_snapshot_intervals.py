@@ -4,8 +4,8 @@ from itertools import pairwise
 
 import pytest
 
-from tests.node.lab import Lab
 from tests.node.snapshotlab import in_memory
+from tests.support.node_lab import Lab
 from tfraft.core.configuration import Configuration
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries

@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from tests.node.lab import CONFIG, VOTERS, Lab, ManualSnapshotStore
 from tests.node.snapshotlab import EVERY_3, GET, SET, ThreePieceMachine, due, finish, in_memory, started, write_pieces
+from tests.support.node_lab import CONFIG, VOTERS, Lab, ManualSnapshotStore
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import EMPTY
 from tfraft.core.entry import Entries, Entry, EntryKind

@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from tests.adapters.network.recorder import eventually, run
-from tests.node.lab import Lab
+from tests.support.node_lab import Lab
+from tests.support.recorder import eventually, run
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.memory import MemoryStateManager
 from tfraft.client.routing import ClusterClient

@@ -4,8 +4,8 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any
 
-from tests.adapters.network.recorder import eventually, run
-from tests.node.lab import Lab, ManualDisk, ManualSnapshotStore, asks_vote
+from tests.support.node_lab import Lab, ManualDisk, ManualSnapshotStore, asks_vote
+from tests.support.recorder import eventually, run
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.memory import MemoryStateManager
 from tfraft.core.config import IN_PROCESS

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.node.lab import VOTERS, Lab, ManualSnapshotStore
 from tests.node.snapshotlab import GET, SET, finish, in_memory, write_pieces
+from tests.support.node_lab import VOTERS, Lab, ManualSnapshotStore
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, ReadIndex, ReadIndexReply

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from tests.servers import CONFIG
+from tests.support.servers import CONFIG
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import Configuration
 from tfraft.core.messages import InstallSnapshotReply

@@ -1,7 +1,7 @@
 """§10.2: writing to the leader's disk in parallel (10.2.1), batching and pipelining (10.2.2)."""
 
-from tests.raftlab import Done, Lab
-from tests.servers import (
+from tests.support.raftlab import Done, Lab
+from tests.support.servers import (
     accepted,
     append,
     effects,

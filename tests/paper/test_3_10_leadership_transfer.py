@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from tests.raftlab import Done, Lab
-from tests.servers import (
+from tests.support.raftlab import Done, Lab
+from tests.support.servers import (
     CONFIG,
     PRE_VOTE,
     accepted,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.servers import (
+from tests.support.servers import (
     accepted,
     append,
     ask,

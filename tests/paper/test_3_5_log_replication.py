@@ -1,6 +1,6 @@
 """§3.5: log replication on the leader, and its answers to clients."""
 
-from tests.servers import (
+from tests.support.servers import (
     accepted,
     append,
     command,

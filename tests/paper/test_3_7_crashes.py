@@ -1,7 +1,7 @@
 """§3.7: follower and candidate crashes: requests are retried, and a repeated request has no further effect."""
 
-from tests.raftlab import Done, Lab
-from tests.servers import (
+from tests.support.raftlab import Done, Lab
+from tests.support.servers import (
     accepted,
     append,
     ask,

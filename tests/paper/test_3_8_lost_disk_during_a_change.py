@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests.servers import CONFIG, accepted, acknowledge, followed_leader, receive, role, settle, tick
+from tests.support.servers import CONFIG, accepted, acknowledge, followed_leader, receive, role, settle, tick
 from tfraft.core.effects import ConfirmedReads
 from tfraft.core.raft import Raft
 from tfraft.core.requests import AddServer, AnswerStatus, Consistency

@@ -1,7 +1,7 @@
 """§3.8: persisted state, and the order of saves and replies."""
 
-from tests.raftlab import Done, Lab
-from tests.servers import (
+from tests.support.raftlab import Done, Lab
+from tests.support.servers import (
     TIMEOUT_S,
     accepted,
     append,

@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from tests.raftlab import Lab
-from tests.servers import CONFIG, TIMEOUT_S, append, followed_leader, follower_of, receive, server, tick
+from tests.support.raftlab import Lab
+from tests.support.servers import CONFIG, TIMEOUT_S, append, followed_leader, follower_of, receive, server, tick
 from tfraft.core.config import AT_LEAST_ONE, IN_PROCESS, MAX_ENTRY_BYTES, RaftConfig
 from tfraft.errors import SettingError
 

@@ -4,7 +4,7 @@ from itertools import combinations
 
 import pytest
 
-from tests.servers import (
+from tests.support.servers import (
     CONFIG,
     accepted,
     all_acknowledge,

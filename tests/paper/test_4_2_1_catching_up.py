@@ -1,7 +1,7 @@
 """§4.2.1: catching up new servers: at first without a vote, so that they cannot delay commits."""
 
 from tests.paper.snapshots import KEEP_NONE, snapshot_at, wants
-from tests.servers import (
+from tests.support.servers import (
     CONFIG,
     accepted,
     acknowledge,

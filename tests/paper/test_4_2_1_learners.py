@@ -1,7 +1,7 @@
 """§4.2.1: non-voting members receive the log, but do not count towards majorities."""
 
-from tests.raftlab import Done, Lab, Read
-from tests.servers import (
+from tests.support.raftlab import Done, Lab, Read
+from tests.support.servers import (
     PRE_VOTE,
     accepted,
     append,

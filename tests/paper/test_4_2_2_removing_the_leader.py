@@ -1,7 +1,7 @@
 """§4.2.2: removing the current leader, which manages for a while a cluster that does not include itself."""
 
-from tests.raftlab import Done, Lab
-from tests.servers import (
+from tests.support.raftlab import Done, Lab
+from tests.support.servers import (
     PRE_VOTE,
     accepted,
     append,

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.raftlab import Lab
-from tests.servers import (
+from tests.support.raftlab import Lab
+from tests.support.servers import (
     append,
     ask,
     effects,

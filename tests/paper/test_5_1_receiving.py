@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.paper.snapshots import KEEP_NONE, snapshot_at, wants
-from tests.servers import (
+from tests.support.servers import (
     CONFIG,
     accepted,
     all_acknowledge,

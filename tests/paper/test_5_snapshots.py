@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from tests.paper.snapshots import KEEP_NONE, VOTERS, snapshot_at, wants
-from tests.raftlab import Lab
-from tests.servers import (
+from tests.support.raftlab import Lab
+from tests.support.servers import (
     CONFIG,
     PRE_VOTE,
     Chance,

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from tests.raftlab import Lab, Read
-from tests.servers import (
+from tests.support.raftlab import Lab, Read
+from tests.support.servers import (
     CONFIG,
     PRE_VOTE,
     accepted,

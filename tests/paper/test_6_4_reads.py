@@ -1,7 +1,7 @@
 """§6.4: processing linearizable read-only queries without the log."""
 
-from tests.raftlab import Lab, Read
-from tests.servers import (
+from tests.support.raftlab import Lab, Read
+from tests.support.servers import (
     accepted,
     acknowledge,
     append,

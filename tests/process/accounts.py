@@ -5,9 +5,9 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequen
 from contextlib import AsyncExitStack, asynccontextmanager
 from time import monotonic
 
-from tests.adapters.network.recorder import DEADLINE_S, eventually
-from tests.clusters.lab import caught_up, leader_of
 from tests.process.lab import kill_9
+from tests.support.cluster_lab import caught_up, leader_of
+from tests.support.recorder import DEADLINE_S, eventually
 from tfraft.adapters.network.grpc.server import connect
 from tfraft.client.routing import ClusterClient
 from tfraft.clusters.cluster import NodeState

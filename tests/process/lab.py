@@ -8,8 +8,8 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from tests.adapters.network.recorder import DEADLINE_S, eventually
-from tests.clusters.lab import AnyCluster
+from tests.support.cluster_lab import AnyCluster
+from tests.support.recorder import DEADLINE_S, eventually
 from tfraft.errors import OutcomeUnknown, Unavailable
 
 

@@ -15,10 +15,10 @@ from typing import Final
 
 import pytest
 
-from tests.certificates import of_server
-from tests.people import password_of, users_file
 from tests.process.redis_client import redis_client
-from tests.process.servers import Site, eventually
+from tests.support.certificates import of_server
+from tests.support.people import password_of, users_file
+from tests.support.server_processes import Site, eventually
 from tfraft.adapters.network.tcp.frames import GREETING
 
 pytestmark = pytest.mark.process

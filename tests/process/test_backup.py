@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
-from tests.process.servers import Site, eventually
 from tests.process.test_serve import founded
+from tests.support.recorder import DEADLINE_S
+from tests.support.server_processes import Site, eventually
 
 pytestmark = pytest.mark.process
 

@@ -5,8 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import eventually
-from tests.clusters.lab import others, run, until
 from tests.process.accounts import (
     accounts,
     acknowledged,
@@ -20,6 +18,8 @@ from tests.process.accounts import (
     state_of,
     under_load,
 )
+from tests.support.cluster_lab import others, run, until
+from tests.support.recorder import eventually
 from tfraft.adapters.state.segments_on_disk import METADATA_NAME, REPAIR_NAME
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local.processes import TcpCluster

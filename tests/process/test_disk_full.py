@@ -13,7 +13,6 @@ from typing import Protocol
 
 import pytest
 
-from tests.clusters.lab import caught_up, leader_after, others, run
 from tests.process.accounts import (
     Account,
     accounts,
@@ -26,6 +25,7 @@ from tests.process.accounts import (
     under_load,
 )
 from tests.process.lab import is_alive, wait_until_gone
+from tests.support.cluster_lab import caught_up, leader_after, others, run
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local import node_process as supervisor
 from tfraft.clusters.local.processes import TcpCluster

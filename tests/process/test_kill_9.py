@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.clusters.lab import leader_of, run, until
 from tests.process.lab import Writer, children_of, kill_9, more_acknowledged, wait_until_gone, writing
+from tests.support.cluster_lab import leader_of, run, until
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local.processes import TcpCluster
 

@@ -5,9 +5,9 @@ from random import Random
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
-from tests.clusters.lab import run
 from tests.process.accounts import accounts, acknowledged, killed, settled, under_load
+from tests.support.cluster_lab import run
+from tests.support.recorder import DEADLINE_S
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.config import RaftConfig
 from tfraft.node.settings import NodeSettings

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.process.servers import Site, eventually
 from tests.process.test_serve import founded
+from tests.support.server_processes import Site, eventually
 
 pytestmark = [pytest.mark.process, pytest.mark.slow]
 

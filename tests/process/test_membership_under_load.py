@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.clusters.lab import others, run, until
 from tests.process.accounts import accounts, acknowledged, failures, leader_now, settled, under_load
+from tests.support.cluster_lab import others, run, until
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import ServerId

@@ -10,12 +10,12 @@ from pathlib import Path
 import hiredis
 import pytest
 
-from tests.adapters.network.recorder import eventually, run
-from tests.clusters.lab import leader_after, leader_of, make
 from tests.process.lab import kill_9
 from tests.process.redis_client import RedisClient, redis_client
-from tests.process.servers import Server, Site
-from tests.process.servers import eventually as wait_until
+from tests.support.cluster_lab import leader_after, leader_of, make
+from tests.support.recorder import eventually, run
+from tests.support.server_processes import Server, Site
+from tests.support.server_processes import eventually as wait_until
 from tfraft.clusters.local.ports import HOST
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.errors import SettingError

@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
-from tests.process.servers import Site, eventually
+from tests.support.recorder import DEADLINE_S
+from tests.support.server_processes import Site, eventually
 from tfraft.clusters.local.ports import HOST
 from tfraft.clusters.server.server_directory import SERVER_FILE, decode
 

@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from tests.people import password_of, users_file
-from tests.process.servers import Server, Site, eventually
+from tests.support.people import password_of, users_file
+from tests.support.server_processes import Server, Site, eventually
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.dashboard.guard import TOKEN_HEADER
 from tfraft.security.login import Login

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.clusters.lab import caught_up, others, run, until
 from tests.process.accounts import accounts, acknowledged, equal, killed, settled, under_load
+from tests.support.cluster_lab import caught_up, others, run, until
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import ServerId

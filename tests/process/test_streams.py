@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
-from tests.process.servers import Site, eventually
+from tests.support.recorder import DEADLINE_S
+from tests.support.server_processes import Site, eventually
 
 pytestmark = pytest.mark.process
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
-from tests.clusters.lab import caught_up, leader_of, make_saves_fail, others, run, until
 from tests.process.lab import children_of, is_alive
+from tests.support.cluster_lab import caught_up, leader_of, make_saves_fail, others, run, until
+from tests.support.recorder import DEADLINE_S
 from tfraft.adapters.network.links import LinkFaults
 from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.cluster_file import StateKind

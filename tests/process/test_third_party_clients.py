@@ -22,10 +22,10 @@ from redis.backoff import NoBackoff
 from redis.exceptions import RedisError
 from redis.retry import Retry
 
-from tests.adapters.network.recorder import run
-from tests.clusters.lab import leader_after, leader_of
 from tests.process.lab import kill_9
 from tests.process.test_redis import redis_addresses
+from tests.support.cluster_lab import leader_after, leader_of
+from tests.support.recorder import run
 from tfraft.clusters.local.processes import TcpCluster
 
 pytestmark = pytest.mark.process

@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import eventually
-from tests.clusters.lab import leader_after, run
 from tests.process.accounts import accounts, acknowledged, detail_of, failed, failures, leader_now, settled, under_load
+from tests.support.cluster_lab import leader_after, run
+from tests.support.recorder import eventually
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.adapters.network.grpc.server import connect
 from tfraft.client.routing import ClusterClient

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from tests.process.servers import Site, eventually
+from tests.support.server_processes import Site, eventually
 
 JOBS = Path(__file__).parent / "jobs"
 SERVERS = ("n1", "n2", "n3")

@@ -11,8 +11,8 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
-from tests.raftlab import Lab, Packet
-from tests.servers import CONFIG, PRE_VOTE
+from tests.support.raftlab import Lab, Packet
+from tests.support.servers import CONFIG, PRE_VOTE
 from tfraft.core.requests import Consistency
 
 names = st.sampled_from("abc")

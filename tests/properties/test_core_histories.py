@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from tests.raftlab import Lab
+from tests.support.raftlab import Lab
 from tfraft.core.config import RaftConfig
 from tfraft.core.effects import Saved
 from tfraft.core.requests import Consistency

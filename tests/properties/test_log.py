@@ -4,7 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
-from tests.servers import joined
+from tests.support.servers import joined
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.log import Log
 

@@ -7,7 +7,7 @@ from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 from redis.exceptions import ConnectionError, RedisError
 
-from tests.adapters.network.recorder import eventually
+from tests.support.recorder import eventually
 
 
 class CountingClients:

@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 from functools import partial
 from random import Random
 
-from tests.adapters.network.recorder import Recorder, eventually
+from tests.support.recorder import Recorder, eventually
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
 from tfraft.core.config import IN_PROCESS, RaftConfig

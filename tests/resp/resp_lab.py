@@ -9,7 +9,7 @@ from typing import Any, ParamSpec, assert_never
 
 import uvloop
 
-from tests.adapters.network.recorder import eventually, run
+from tests.support.recorder import eventually, run
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, ClientRequest, PubSub, RegisterClient
 from tfraft.node.status import NodeStatus, PeerStatus

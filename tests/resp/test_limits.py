@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from tests.adapters.network.recorder import eventually
 from tests.resp.resp_lab import Client, Lab, lab, on_both_loops, request, requests
+from tests.support.recorder import eventually
 from tfraft.core.requests import ClientRequest
 from tfraft.errors import SettingError
 from tfraft.resp.limits import MAX_OPEN_COMMANDS, RespLimits

@@ -2,8 +2,8 @@
 
 import re
 
-from tests.adapters.network.recorder import eventually
 from tests.resp.resp_lab import Client, Lab, lab, on_both_loops, request, requests
+from tests.support.recorder import eventually
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.pubsub import SubscriptionKind
 

@@ -2,8 +2,8 @@
 
 import asyncio
 
-from tests.adapters.network.recorder import eventually
 from tests.resp.resp_lab import Lab, lab, on_both_loops, request, requests
+from tests.support.recorder import eventually
 
 LONG = "100000000"
 

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.people import cheap, password_of, users
 from tests.resp.resp_lab import Lab, lab, on_both_loops, request, requests
+from tests.support.people import cheap, password_of, users
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.resp.limits import RespLimits

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.adapters.network.recorder import run
 from tests.resp.resp_lab import StoreGateway, requests
+from tests.support.recorder import run
 from tfraft.resp.connection import Connection
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.state import ServerState

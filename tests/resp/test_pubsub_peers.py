@@ -6,8 +6,8 @@ from functools import partial
 
 import msgspec
 
-from tests.adapters.network.recorder import eventually, run
 from tests.resp.gateway_lab import Follower, follower, three_gateways
+from tests.support.recorder import eventually, run
 from tfraft.core.requests import Answer, AnswerStatus, PubSub
 from tfraft.resp.pubsub_peers import MAX_WAITING_BYTES, PeerReply
 from tfraft.store import codec

@@ -14,9 +14,9 @@ from random import Random
 import pytest
 
 import tfraft
-from tests.adapters.network.recorder import eventually, run
 from tests.resp.gateway_lab import Follower
 from tests.resp.resp_lab import request
+from tests.support.recorder import eventually, run
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
 from tfraft.core.config import IN_PROCESS

@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from tests.adapters.network.recorder import run
-from tests.clusters.lab import until
 from tests.resp.counting import CountingClients
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
+from tests.support.cluster_lab import until
+from tests.support.recorder import run
 from tfraft import AnswerStatus, MemoryCluster, TcpCluster
 
 

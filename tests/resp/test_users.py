@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.people import cheap, password_of, users, users_file
 from tests.resp.resp_lab import Client, lab, on_both_loops, request, requests
+from tests.support.people import cheap, password_of, users, users_file
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.resp import login_gate
 from tfraft.resp import server as server_module

@@ -5,8 +5,8 @@ import sys
 
 import pytest
 
-from tests.adapters.network.recorder import eventually, run
 from tests.resp.resp_lab import Client, request
+from tests.support.recorder import eventually, run
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
 from tfraft.core.config import IN_PROCESS

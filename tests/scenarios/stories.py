@@ -5,8 +5,8 @@ from collections.abc import Iterable, Iterator
 from functools import partial
 from pathlib import Path
 
-from tests.raftlab import Lab
 from tests.scenarios.transcript import INDENT, Transcript
+from tests.support.raftlab import Lab
 from tfraft.core.configuration import ServerId
 from tfraft.trace.rate_limit import StepRateLimit
 from tfraft.trace.sections import SECTIONS

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.scenarios.stories import STORIES, contents, explanations, trace_of
-from tests.tooling.project import SOURCE
+from tests.support.project import SOURCE
 
 FOLDER = SOURCE / "dashboard" / "static" / "stories"
 ADVICE = "update the stories: make test ARGS='tests/scenarios --rewrite'"

@@ -12,9 +12,9 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from typing import assert_never
 
-from tests.raftlab import Done, Lab, Outcome, Packet, Read
 from tests.scenarios.sessions import REGISTRATION, name_of, reply_at, request_of
-from tests.servers import PRE_VOTE, log
+from tests.support.raftlab import Done, Lab, Outcome, Packet, Read
+from tests.support.servers import PRE_VOTE, log
 from tfraft.core.base import NO_BASE, Base
 from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Saved

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.people import cheap
+from tests.support.people import cheap
 from tfraft.security.login import Login
 from tfraft.security.login_delays import FREE_ATTEMPTS, LONGEST_DELAY_S, MAX_ADDRESSES, RESET_AFTER_S, LoginDelays
 from tfraft.security.passwords import HASHED_PATTERN, hash_password, matches, unmatchable_hash

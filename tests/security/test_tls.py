@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import run
-from tests.certificates import DAYS, HERE, authority, of_client, of_server, write
+from tests.support.certificates import DAYS, HERE, authority, of_client, of_server, write
+from tests.support.recorder import run
 from tfraft.errors import SettingError
 from tfraft.security.authority import Authority, KeyPair
 from tfraft.security.tls import Tls, expiry_of

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import run
-from tests.people import ROLES, cheap, password_of, users, users_file
+from tests.support.people import ROLES, cheap, password_of, users, users_file
+from tests.support.recorder import run
 from tfraft.errors import Overloaded, SettingError
 from tfraft.security import users as users_module
 from tfraft.security.passwords import matches

@@ -6,7 +6,7 @@ Therefore `tfraft.record.inspected` inspects each decoded type while its module 
 import subprocess
 import sys
 
-from tests.tooling.project import SOURCE, source_files
+from tests.support.project import SOURCE, source_files
 
 PROGRAM = """
 import gc, importlib, sys

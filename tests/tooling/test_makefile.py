@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.tooling.project import ROOT
+from tests.support.project import ROOT
 
 pytestmark = pytest.mark.process
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.tooling.project import SOURCE, from_root, source_files, syntax_tree
+from tests.support.project import SOURCE, from_root, source_files, syntax_tree
 
 CODECS = ["network/wire/messages.py", *(f"state/{name}.py" for name in ("json_format", "metadata", "saves", "segment"))]
 PURE_FILES = [*source_files("core", "store"), *(SOURCE / "adapters" / name for name in CODECS)]

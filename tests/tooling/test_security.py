@@ -3,7 +3,7 @@
 import ast
 import re
 
-from tests.tooling.project import ROOT, syntax_tree
+from tests.support.project import ROOT, syntax_tree
 
 ROWS = [line for line in (ROOT / "SECURITY.md").read_text(encoding="utf-8").splitlines() if line.startswith("| ")][1:]
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.tooling.project import ROOT, from_root, project_files, source_files, syntax_tree
+from tests.support.project import ROOT, from_root, project_files, source_files, syntax_tree
 
 MAX_LINES_OF_A_FILE = 600
 MAX_LINES_OF_A_FUNCTION = 60

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.tooling.project import SOURCE
+from tests.support.project import SOURCE
 from tfraft.testing.museum.registry import EXHIBITS
 from tfraft.trace.sections import SECTIONS, TERMS, sections_in, sections_of
 

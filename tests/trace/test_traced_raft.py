@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.node.lab import Lab, asks_vote, heartbeat
+from tests.support.node_lab import Lab, asks_vote, heartbeat
 from tfraft.clusters.trace.history import state_after
 from tfraft.core.configuration import ServerId
 from tfraft.core.entry import Entries, Entry, EntryKind

@@ -13,8 +13,8 @@ from typing import Final
 
 from hypothesis.errors import NonInteractiveExampleWarning
 
-from tests.process.servers import Site, eventually
 from tests.properties.test_wire import MESSAGES
+from tests.support.server_processes import Site, eventually
 from tfraft import __version__
 from tfraft.adapters.network.wire import messages as wire
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.process.servers import Site, eventually
+from tests.support.server_processes import Site, eventually
 from tests.upgrade.keep import HERE
 from tfraft.adapters.network.wire import messages as wire
 from tfraft.trace.trace_file import read_header

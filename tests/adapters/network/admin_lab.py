@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
 
 from tests.adapters.network.grpc_lab import OK, serving
-from tests.adapters.network.recorder import Recorder
+from tests.support.recorder import Recorder
 from tfraft.adapters.network.grpc.admin import AdminClient, AdminServer
 from tfraft.adapters.network.grpc.server import GrpcServer
 from tfraft.core.base import Snapshot

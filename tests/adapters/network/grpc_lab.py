@@ -8,7 +8,7 @@ import grpc
 import pytest
 from grpc import StatusCode
 
-from tests.adapters.network.recorder import Recorder
+from tests.support.recorder import Recorder
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc.server import GrpcServer
 from tfraft.adapters.network.raft_pb2_grpc import RaftNodeStub

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 import uvloop
 
-from tests.adapters.network import recorder
-from tests.adapters.network.recorder import DEADLINE_S, Recorder
+from tests.support import recorder
+from tests.support.recorder import DEADLINE_S, Recorder
 from tfraft.adapters.network.tcp.frames import GREETING, Frame, FrameKind, FrameReader, frame, write_hello
 from tfraft.adapters.network.tcp.server import TcpServer
 from tfraft.adapters.network.wire.identity import Claim

@@ -3,8 +3,8 @@
 import socket
 from contextlib import ExitStack
 
-from tests.adapters.network.recorder import Recorder, run
 from tests.adapters.network.tcp_lab import OK, serving
+from tests.support.recorder import Recorder, run
 from tfraft.adapters.network.tcp.server import connect
 from tfraft.core.requests import ClientQuery
 

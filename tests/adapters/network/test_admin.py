@@ -11,7 +11,7 @@ import pytest
 from grpc import StatusCode
 
 from tests.adapters.network.admin_lab import Node, administered, event, running, status
-from tests.adapters.network.recorder import Recorder, eventually, run, vote
+from tests.support.recorder import Recorder, eventually, run, vote
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import admin as admin_module
 from tfraft.adapters.network.grpc.admin import MAX_EVENTS, AdminClient, AdminServer

@@ -7,7 +7,7 @@ from contextlib import aclosing, asynccontextmanager
 import pytest
 
 from tests.adapters.network.admin_lab import Node, administered
-from tests.adapters.network.recorder import Recorder, eventually, run
+from tests.support.recorder import Recorder, eventually, run
 from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.network.grpc.admin import AdminClient, AdminServer
 from tfraft.adapters.network.grpc.server import GrpcServer

@@ -9,8 +9,8 @@ import grpc
 import pytest
 
 from tests.adapters.network.grpc_lab import foreign_server, serving, streaming
-from tests.adapters.network.recorder import Recorder, eventually, run, vote
 from tests.adapters.network.relay import Relay
+from tests.support.recorder import Recorder, eventually, run, vote
 from tfraft.adapters.network import outbox
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import channel, running_server

@@ -5,8 +5,8 @@ import socket
 import pytest
 
 from tests.adapters.network.grpc_lab import OK, serving
-from tests.adapters.network.recorder import Recorder, run, vote
 from tests.adapters.network.relay import Relay
+from tests.support.recorder import Recorder, run, vote
 from tfraft.adapters.network.grpc import server as network
 from tfraft.adapters.network.grpc.server import GrpcServer, connect, connector
 from tfraft.core.requests import AnswerStatus, ClientRequest

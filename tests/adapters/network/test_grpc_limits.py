@@ -4,7 +4,7 @@ import pytest
 from grpc import StatusCode
 
 from tests.adapters.network.grpc_lab import OK, raw_client, serving, status_of
-from tests.adapters.network.recorder import Recorder, eventually, run, vote
+from tests.support.recorder import Recorder, eventually, run, vote
 from tfraft.adapters.network import outbox
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import peer as peer_module

@@ -9,7 +9,7 @@ import pytest
 from grpc import StatusCode
 
 from tests.adapters.network.grpc_lab import OK, foreign_server, raw_client, serving, status_of, unary
-from tests.adapters.network.recorder import Recorder, run, vote
+from tests.support.recorder import Recorder, run, vote
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc.server import connect
 from tfraft.adapters.network.raft_pb2_grpc import RaftNodeStub

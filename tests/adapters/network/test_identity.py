@@ -9,7 +9,7 @@ import pytest
 from grpc import StatusCode
 
 from tests.adapters.network.grpc_lab import OK, foreign_server, raw_client, serving, status_of, streaming, unary
-from tests.adapters.network.recorder import Recorder, eventually, run, vote
+from tests.support.recorder import Recorder, eventually, run, vote
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import peer as peer_module
 from tfraft.adapters.network.grpc.channel import Context

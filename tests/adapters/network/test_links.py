@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from tests.adapters.network.recorder import eventually, run
+from tests.support.recorder import eventually, run
 from tfraft.adapters.network.links import Links
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message, RequestVote

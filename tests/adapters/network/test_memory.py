@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from tests.adapters.network.recorder import Recorder, run, vote
+from tests.support.recorder import Recorder, run, vote
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.adapters.network.recorder import vote
+from tests.support.recorder import vote
 from tfraft.adapters.network import outbox
 from tfraft.adapters.network.outbox import MAX_WAITING_BYTES, MAX_WAITING_MESSAGES, Outbox
 from tfraft.adapters.network.wire.messages import decode, encode

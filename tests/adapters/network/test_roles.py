@@ -11,9 +11,9 @@ import grpc
 import pytest
 from grpc import StatusCode
 
-from tests.adapters.network.recorder import Recorder, vote
 from tests.adapters.network.tcp_lab import OK, LoopFactory, hello, on_each_loop, raw_connection, run, serving
-from tests.people import cheap, password_of, users, users_file
+from tests.support.people import cheap, password_of, users, users_file
+from tests.support.recorder import Recorder, vote
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import Guard

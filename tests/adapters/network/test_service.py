@@ -6,7 +6,7 @@ import pytest
 from grpc import StatusCode
 
 from tests.adapters.network.grpc_lab import OK, Replies, raw_client, serving, status_of
-from tests.adapters.network.recorder import Recorder, run
+from tests.support.recorder import Recorder, run
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.wire.messages import pack_entries
 from tfraft.core.base import Base, Snapshot

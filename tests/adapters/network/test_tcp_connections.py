@@ -11,7 +11,6 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from tests.adapters.network.recorder import Recorder, eventually, vote
 from tests.adapters.network.relay import Relay
 from tests.adapters.network.tcp_lab import (
     OK,
@@ -26,6 +25,7 @@ from tests.adapters.network.tcp_lab import (
     run,
     serving,
 )
+from tests.support.recorder import Recorder, eventually, vote
 from tfraft.adapters.network import sockets
 from tfraft.adapters.network.tcp import peer as tcp_peer
 from tfraft.adapters.network.tcp.frames import GREETING, FrameKind, frame

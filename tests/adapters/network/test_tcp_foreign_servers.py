@@ -3,7 +3,6 @@
 import pytest
 
 from tests.adapters.network.grpc_lab import serving as serving_grpc
-from tests.adapters.network.recorder import Recorder, eventually, vote
 from tests.adapters.network.tcp_lab import (
     OK,
     WELCOME,
@@ -16,6 +15,7 @@ from tests.adapters.network.tcp_lab import (
     on_each_loop,
     run,
 )
+from tests.support.recorder import Recorder, eventually, vote
 from tfraft.adapters.network.tcp.frames import GREETING, MAX_FRAME_BYTES, MAX_HELLO_BYTES, FrameKind, frame, header
 from tfraft.adapters.network.tcp.requests import write_answer
 from tfraft.adapters.network.tcp.server import connect

@@ -6,7 +6,6 @@ import logging
 
 import pytest
 
-from tests.adapters.network.recorder import Recorder, eventually, vote
 from tests.adapters.network.tcp_lab import (
     OK,
     WELCOME,
@@ -19,6 +18,7 @@ from tests.adapters.network.tcp_lab import (
     run,
     serving,
 )
+from tests.support.recorder import Recorder, eventually, vote
 from tfraft.adapters.network.tcp import peer as tcp_peer
 from tfraft.adapters.network.tcp.frames import FrameKind, frame
 from tfraft.adapters.network.tcp.requests import write_request

@@ -6,7 +6,6 @@ import socket
 import pytest
 
 from tests.adapters.network.grpc_lab import raw_client
-from tests.adapters.network.recorder import Recorder, eventually, vote
 from tests.adapters.network.tcp_lab import (
     MIB,
     OK,
@@ -19,6 +18,7 @@ from tests.adapters.network.tcp_lab import (
     run,
     serving,
 )
+from tests.support.recorder import Recorder, eventually, vote
 from tfraft.adapters.network import outbox, sockets
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.tcp import peer as tcp_peer

@@ -8,8 +8,8 @@ from contextlib import asynccontextmanager, suppress
 import pytest
 
 from tests.adapters.network.grpc_lab import raw_client
-from tests.adapters.network.recorder import DEADLINE_S, Recorder, eventually
 from tests.adapters.network.tcp_lab import MIB, OK, LoopFactory, on_each_loop, raw_connection, run, serving
+from tests.support.recorder import DEADLINE_S, Recorder, eventually
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc.relay import RelayEnd
 from tfraft.adapters.network.grpc.server import connect as connect_grpc

@@ -7,7 +7,6 @@ from contextlib import asynccontextmanager, suppress
 import pytest
 
 from tests.adapters.network.grpc_lab import raw_client
-from tests.adapters.network.recorder import Recorder, vote
 from tests.adapters.network.tcp_lab import (
     OK,
     WELCOME,
@@ -18,6 +17,7 @@ from tests.adapters.network.tcp_lab import (
     run,
     serving,
 )
+from tests.support.recorder import Recorder, vote
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc.server import Identification, identify
 from tfraft.adapters.network.tcp import sessions

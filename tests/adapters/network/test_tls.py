@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import Recorder, vote
 from tests.adapters.network.tcp_lab import OK, LoopFactory, hello, on_each_loop, run
-from tests.certificates import DAYS, HERE, authority, long_ago, of_client, of_server, write
+from tests.support.certificates import DAYS, HERE, authority, long_ago, of_client, of_server, write
+from tests.support.recorder import Recorder, vote
 from tfraft.adapters.network.access import tls_listener
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.access.guard import Guard

@@ -7,7 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from tests.adapters.state.disks import FailingFiles, SlowFiles
-from tests.adapters.state.runs import acknowledged
+from tests.support.state_runs import acknowledged
 from tfraft.core.effects import Save
 from tfraft.errors import DataLocked, TfRaftError
 from tfraft.ports import StateManager

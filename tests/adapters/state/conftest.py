@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.state.runs import saves
 from tests.adapters.state.wal_runs import SMALL
+from tests.support.state_runs import saves
 from tfraft.adapters.state.wal import WalStateManager
 
 

@@ -4,8 +4,8 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from tests.adapters.state.oracle import as_told
-from tests.adapters.state.runs import entries
 from tests.adapters.state.wal_disks import DIRECTORY, MARK, VirtualLogFiles, found_in, opened_log
+from tests.support.state_runs import entries
 from tfraft.adapters.state.segment import CorruptLog
 from tfraft.adapters.state.segments_on_disk import METADATA_NAME, segment_name
 from tfraft.adapters.state.wal_reader import LogReader

@@ -4,7 +4,7 @@ import asyncio
 from functools import partial
 from pathlib import Path
 
-from tests.adapters.state.runs import answer_of
+from tests.support.state_runs import answer_of
 from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.state.segments_on_disk import LogFiles
 from tfraft.adapters.state.snapshots import FileSnapshotStore

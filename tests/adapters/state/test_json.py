@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.state.runs import SMALL, STORED, contents, entry, loaded, saves
+from tests.support.state_runs import SMALL, STORED, contents, entry, loaded, saves
 from tfraft.adapters.state.json import LocalStateManager
 from tfraft.adapters.state.json_format import Codec
 from tfraft.core.base import Base

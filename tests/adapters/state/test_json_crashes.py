@@ -13,7 +13,7 @@ from tests.adapters.state.bad_disks import (
     saves_around_a_failure,
 )
 from tests.adapters.state.disks import FailingFiles, FullFiles, RecordingFiles, SlowFiles, VirtualFiles
-from tests.adapters.state.runs import SMALL, STORED, acknowledged, contents, entry, loaded, saves
+from tests.support.state_runs import SMALL, STORED, acknowledged, contents, entry, loaded, saves
 from tfraft.adapters.state.json import LocalStateManager
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from tests.adapters.network.recorder import eventually, run
+from tests.support.recorder import eventually, run
 from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
 from tfraft.adapters.state.slow_disk import SlowDisk
 from tfraft.core.effects import Save, Saved

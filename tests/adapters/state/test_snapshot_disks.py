@@ -10,9 +10,9 @@ from random import Random
 import pytest
 
 from tests.adapters.state.disks import FailingFiles, SlowFiles
-from tests.adapters.state.runs import answer_of
 from tests.adapters.state.snapshot_runs import base_at, finish, found, made, make, names_in, read, snapshot_of, write
 from tests.adapters.state.wal_disks import LOSSES, VirtualLogFiles, nothing_unsynced
+from tests.support.state_runs import answer_of
 from tfraft.adapters.state.segments_on_disk import LogFiles
 from tfraft.adapters.state.snapshots import FileSnapshotStore
 from tfraft.core.base import Snapshot

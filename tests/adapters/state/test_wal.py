@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.state.runs import contents, loaded, saves
 from tests.adapters.state.wal_disks import MARK
 from tests.adapters.state.wal_runs import SMALL, STORED
+from tests.support.state_runs import contents, loaded, saves
 from tfraft.adapters.state.wal import WalStateManager
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration

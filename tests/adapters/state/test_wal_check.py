@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given, settings
 
 from tests.adapters.state.oracle import Step, as_told, histories
-from tests.adapters.state.runs import contents
 from tests.adapters.state.snapshot_runs import base_at, made, snapshot_of
+from tests.support.state_runs import contents
 from tfraft.adapters.state.lock import DirectoryLock
 from tfraft.adapters.state.segment import CorruptLog
 from tfraft.adapters.state.snapshots import FileSnapshotStore

@@ -5,7 +5,6 @@ from random import Random
 import pytest
 
 from tests.adapters.state.oracle import Step, as_told
-from tests.adapters.state.runs import entries
 from tests.adapters.state.wal_disks import (
     LOSSES,
     PowerCut,
@@ -15,6 +14,7 @@ from tests.adapters.state.wal_disks import (
     nothing_unsynced,
     opened_log,
 )
+from tests.support.state_runs import entries
 from tfraft.adapters.state.wal_writer import LogWriter
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration

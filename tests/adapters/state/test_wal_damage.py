@@ -30,7 +30,7 @@ from tests.adapters.state.damaged_log import (
     with_zeros,
 )
 from tests.adapters.state.framed import runs_of
-from tests.adapters.state.runs import entries
+from tests.support.state_runs import entries
 from tfraft.adapters.state.metadata import decode
 from tfraft.adapters.state.saves import encode_save
 from tfraft.adapters.state.segment import (

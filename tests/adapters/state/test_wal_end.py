@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.adapters.state.runs import entries, loaded, saves
+from tests.support.state_runs import entries, loaded, saves
 from tfraft.adapters.state.segment import FIRST_RECORD, CorruptLog
 from tfraft.adapters.state.segments_on_disk import LogFiles
 from tfraft.adapters.state.wal import WalStateManager

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from tests.adapters.state.disks import RecordingFiles
-from tests.adapters.state.runs import acknowledged, loaded, saves
 from tests.adapters.state.wal_runs import SMALL
+from tests.support.state_runs import acknowledged, loaded, saves
 from tfraft.adapters.state.files import Files, make_directory
 from tfraft.adapters.state.wal import WalStateManager
 from tfraft.core.effects import Save

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.state.runs import contents, loaded, saves
 from tests.adapters.state.wal_runs import SMALL, STORED
+from tests.support.state_runs import contents, loaded, saves
 from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.state.wal import WalStateManager
 from tfraft.errors import CorruptState, DataError, DataLocked, ForeignData

@@ -17,8 +17,8 @@ from tests.adapters.state.damaged_log import (
     state_after,
     with_bytes,
 )
-from tests.adapters.state.runs import entries, loaded, saves
 from tests.adapters.state.wal_disks import LOSSES, MARK, PowerCut, VirtualLogFiles
+from tests.support.state_runs import entries, loaded, saves
 from tfraft.adapters.state.segment import HEADER_BYTES, CorruptLog
 from tfraft.adapters.state.segments_on_disk import LogFiles
 from tfraft.adapters.state.wal import WalStateManager

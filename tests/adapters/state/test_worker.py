@@ -6,7 +6,7 @@ import weakref
 
 import pytest
 
-from tests.adapters.network.recorder import eventually
+from tests.support.recorder import eventually
 from tfraft.adapters.state import worker as worker_module
 from tfraft.adapters.state.worker import Worker
 

@@ -1,6 +1,6 @@
 """The first save of a server to a write-ahead log, for the tests of later ones."""
 
-from tests.adapters.state.runs import entry
+from tests.support.state_runs import entry
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, EntryKind
 

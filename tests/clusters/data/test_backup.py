@@ -9,9 +9,9 @@ from uuid import uuid4
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
-from tests.clusters.hosted import CLUSTER, Hosted
-from tests.clusters.lab import run
+from tests.support.cluster_lab import run
+from tests.support.hosted import CLUSTER, Hosted
+from tests.support.recorder import DEADLINE_S
 from tfraft.adapters.network.grpc.server import connector
 from tfraft.adapters.state.backup_file import Backup, BackupReader, file_bytes
 from tfraft.adapters.state.backup_places import BackupPlace, LocalFile, LocalSink, place_of

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.state.runs import contents
-from tests.clusters.hosted import Hosted
-from tests.clusters.lab import run
 from tests.clusters.stored import FOUNDING, LOG, NO_OP, OLD, THREE, command, stored
+from tests.support.cluster_lab import run
+from tests.support.hosted import Hosted
+from tests.support.state_runs import contents
 from tfraft.adapters.network.grpc.server import connector
 from tfraft.adapters.state.memory import MemoryDisk
 from tfraft.adapters.state.new_cluster import NewCluster

@@ -6,7 +6,17 @@ from typing import Any
 
 import pytest
 
-from tests.clusters.lab import BOTH_KINDS, AnyCluster, caught_up, leader_of, make, make_saves_fail, others, run, until
+from tests.support.cluster_lab import (
+    BOTH_KINDS,
+    AnyCluster,
+    caught_up,
+    leader_of,
+    make,
+    make_saves_fail,
+    others,
+    run,
+    until,
+)
 from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.local import managed_cluster
 from tfraft.clusters.local.memory import MemoryCluster

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.clusters.lab import BOTH_KINDS, caught_up, make, run
+from tests.support.cluster_lab import BOTH_KINDS, caught_up, make, run
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.clusters.local.processes import TcpCluster

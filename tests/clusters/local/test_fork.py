@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.clusters.lab import caught_up, leader_after, leader_of, others, run, until
+from tests.support.cluster_lab import caught_up, leader_after, leader_of, others, run, until
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local.fork import Fork
 from tfraft.clusters.local.memory import MemoryCluster

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.clusters.lab import caught_up, make, run
 from tests.clusters.stored import FOUNDING, LOG, OLD, TIME_MS, command, stored
+from tests.support.cluster_lab import caught_up, make, run
 from tfraft.adapters.state.lock import DirectoryLock
 from tfraft.adapters.state.wal import WalStateManager
 from tfraft.clusters.cluster_file import StateKind

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import tfraft
-from tests.clusters.lab import run
+from tests.support.cluster_lab import run
 from tfraft.adapters.network.links import LinkFaults
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.clusters.cluster_file import StateKind

@@ -5,7 +5,7 @@ from time import monotonic, sleep
 
 import pytest
 
-from tests.clusters.lab import BOTH_KINDS, leader_after, leader_of, others, run, until
+from tests.support.cluster_lab import BOTH_KINDS, leader_after, leader_of, others, run, until
 from tfraft.clusters.cluster import Cluster, NodeState
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.clusters.local.processes import TcpCluster

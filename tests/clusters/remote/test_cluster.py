@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.clusters.hosted import Hosted
-from tests.clusters.lab import run, until
+from tests.support.cluster_lab import run, until
+from tests.support.hosted import Hosted
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.adapters.network.links import LinkFaults
 from tfraft.clusters.cluster import NodeState

@@ -2,8 +2,8 @@
 
 from contextlib import asynccontextmanager
 
-from tests.clusters.hosted import Hosted
-from tests.clusters.lab import run
+from tests.support.cluster_lab import run
+from tests.support.hosted import Hosted
 from tfraft.clusters import health
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.configuration import Configuration

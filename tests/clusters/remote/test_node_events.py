@@ -2,7 +2,7 @@
 
 import socket
 
-from tests.adapters.network.recorder import Recorder, eventually, run
+from tests.support.recorder import Recorder, eventually, run
 from tfraft.adapters.network.grpc.admin import AdminClient, AdminServer
 from tfraft.adapters.network.grpc.server import GrpcServer
 from tfraft.adapters.network.links import Links

@@ -5,8 +5,8 @@ from json import loads
 from typing import Any
 
 from tests.adapters.network.admin_lab import status
-from tests.clusters.hosted import Hosted
-from tests.clusters.lab import run
+from tests.support.cluster_lab import run
+from tests.support.hosted import Hosted
 from tfraft.clusters.cluster_status import ClusterStatus
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.clusters.remote.survey import Presence

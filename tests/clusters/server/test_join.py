@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from tests.clusters.hosted import CLUSTER, Hosted
-from tests.clusters.lab import run, until
+from tests.support.cluster_lab import run, until
+from tests.support.hosted import CLUSTER, Hosted
 from tfraft.adapters.network.grpc.server import connector
 from tfraft.clusters.server.join import (
     ID_USED_BEFORE,

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 from redis import Redis
 
-from tests.clusters.hosted import CLUSTER
+from tests.support.hosted import CLUSTER
 from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
 from tfraft.clusters.server.node_host import HostSettings, start_node
 from tfraft.core.config import IN_PROCESS

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import eventually
-from tests.clusters.hosted import Hosted
-from tests.clusters.lab import run
+from tests.support.cluster_lab import run
+from tests.support.hosted import Hosted
+from tests.support.recorder import eventually
 from tfraft.clusters import health
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.clusters.server.resource_limits import ResourceMonitor

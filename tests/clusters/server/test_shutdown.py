@@ -8,8 +8,8 @@ import sys
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
-from tests.clusters.lab import run
+from tests.support.cluster_lab import run
+from tests.support.recorder import DEADLINE_S
 from tfraft.clusters.server.shutdown import Shutdown
 from tfraft.errors import StorageFailed
 

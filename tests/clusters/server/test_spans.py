@@ -14,9 +14,9 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from opentelemetry.sdk.trace.sampling import ALWAYS_OFF, ALWAYS_ON, Sampler
 
-from tests.clusters.hosted import CLUSTER, Hosted
-from tests.clusters.lab import run, until
-from tests.process.servers import Site, eventually
+from tests.support.cluster_lab import run, until
+from tests.support.hosted import CLUSTER, Hosted
+from tests.support.server_processes import Site, eventually
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.clusters.server.spans import RootIdGenerator, create_provider, trace_writes
 from tfraft.clusters.server.telemetry import telemetry

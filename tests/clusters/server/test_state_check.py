@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.state.runs import loaded
-from tests.clusters.hosted import CLUSTER, Hosted
-from tests.clusters.lab import run, until
 from tests.clusters.stored import FOUNDING, LOG, OLD, THREE, stored
-from tests.node.lab import Lab
+from tests.support.cluster_lab import run, until
+from tests.support.hosted import CLUSTER, Hosted
+from tests.support.node_lab import Lab
+from tests.support.state_runs import loaded
 from tfraft.adapters.state.memory import MemoryDisk
 from tfraft.adapters.state.wal import WalStateManager
 from tfraft.clusters.cluster_file import StateKind

@@ -7,7 +7,7 @@ from contextlib import aclosing
 from pathlib import Path
 from typing import Any
 
-from tests.clusters.lab import BOTH_KINDS, leader_after, leader_of, make, others, run, until
+from tests.support.cluster_lab import BOTH_KINDS, leader_after, leader_of, make, others, run, until
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.clusters.trace.feed import Feed, TraceBatch
 from tfraft.clusters.trace.history import StepHistory

@@ -6,8 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.adapters.network.recorder import eventually
 from tests.resp.resp_lab import STATUS, lab, on_both_loops, request, requests
+from tests.support.recorder import eventually
 from tfraft.resp.commands.clients import _LINES_PER_STEP, _join_in_steps, verbatim
 from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.commands.table import CONNECTION_COMMANDS

@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from tests.adapters.network.recorder import eventually
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
+from tests.support.recorder import eventually
 from tfraft.core.requests import Answer, AnswerStatus
 
 NOT_A_TIME = b"-ERR value is not a number of seconds from 0 on\r\n"

@@ -6,8 +6,8 @@ from functools import partial
 
 import pytest
 
-from tests.adapters.network.recorder import eventually, run
 from tests.resp.gateway_lab import RecordingMachine, follower, three_gateways
+from tests.support.recorder import eventually, run
 from tfraft.core.config import IN_PROCESS, RaftConfig
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries

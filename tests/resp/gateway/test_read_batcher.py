@@ -3,8 +3,8 @@
 import asyncio
 from functools import partial
 
-from tests.adapters.network.recorder import eventually, run
 from tests.resp.gateway_lab import follower, three_gateways
+from tests.support.recorder import eventually, run
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientQuery
 
 

@@ -5,9 +5,9 @@ from functools import partial
 
 import pytest
 
-from tests.adapters.network.recorder import eventually, run
 from tests.resp.counting import CountingClients
 from tests.resp.gateway_lab import follower, three_gateways
+from tests.support.recorder import eventually, run
 from tfraft import TcpCluster
 from tfraft.client.session import MAX_UNANSWERED
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, RegisterClient

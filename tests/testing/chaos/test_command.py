@@ -12,8 +12,8 @@ from xml.etree import ElementTree
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S
 from tests.process.lab import children_of, wait_until_gone
+from tests.support.recorder import DEADLINE_S
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 import uvloop
 
-from tests.adapters.network.recorder import DEADLINE_S
+from tests.support.recorder import DEADLINE_S
 from tfraft.adapters.network.tcp.frames import GREETING, FrameKind, frame, write_hello
 from tfraft.adapters.network.wire.identity import Claim
 from tfraft.testing.chaos.relay import Relay, RelayLinks

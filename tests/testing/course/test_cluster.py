@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from tests.adapters.network.recorder import eventually, run
+from tests.support.recorder import eventually, run
 from tests.testing.course.solutions import answer, changed
 from tfraft.clusters.cluster import NodeState
 from tfraft.core.requests import AnswerStatus

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.recorder import run
-from tests.certificates import of_server
-from tests.people import cheap, password_of, users
 from tests.resp.resp_lab import lab
+from tests.support.certificates import of_server
+from tests.support.people import cheap, password_of, users
+from tests.support.recorder import run
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.errors import CommandError, Unavailable

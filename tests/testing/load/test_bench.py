@@ -15,8 +15,8 @@ import pexpect
 import pytest
 
 from tests.cli.test_main import restored_logging
+from tests.support.project import ROOT
 from tests.testing.load.fake_redis import FakeRedis, closed_port
-from tests.tooling.project import ROOT
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
 

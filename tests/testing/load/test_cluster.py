@@ -2,7 +2,7 @@
 
 import asyncio
 
-from tests.clusters.lab import leader_after, leader_of, run, until
+from tests.support.cluster_lab import leader_after, leader_of, run, until
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.testing.load.plan import LoadPlan
 from tfraft.testing.load.progress import NoProgress

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from distributed import LocalCluster
 
-from tests.process.servers import eventually
+from tests.support.server_processes import eventually
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.testing.museum.registry import EXHIBITS

@@ -4,7 +4,7 @@ import socket
 from types import TracebackType
 from typing import Self
 
-from tests.clusters.lab import until
+from tests.support.cluster_lab import until
 from tfraft.adapters.state.memory import MemoryDisk, MemorySnapshotStore, MemoryStateManager
 from tfraft.clusters.local.ports import HOST
 from tfraft.clusters.server.node_host import HostSettings, start_node

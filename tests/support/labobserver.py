@@ -1,6 +1,6 @@
 """Checks that need a view of all servers and their disks, which no single server has."""
 
-from tests.labdisk import Machine, holds, last_index
+from tests.support.labdisk import Machine, holds, last_index
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.effects import Envelope
 from tfraft.core.invariants import ClusterInvariants

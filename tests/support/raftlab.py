@@ -9,10 +9,10 @@ import zlib
 from collections.abc import Iterable
 from dataclasses import replace
 
-from tests.labcallers import Callers, Done, Outcome, Read
-from tests.labdisk import File, Machine, applied_in, file_of, saved_on, trimmed
-from tests.servers import CONFIG, Chance
-from tests.servers import effects as nothing
+from tests.support.labcallers import Callers, Done, Outcome, Read
+from tests.support.labdisk import File, Machine, applied_in, file_of, saved_on, trimmed
+from tests.support.servers import CONFIG, Chance
+from tests.support.servers import effects as nothing
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, ServerId

@@ -2,7 +2,7 @@
 
 from abc import ABC, abstractmethod
 
-from tests.labobserver import Observer
+from tests.support.labobserver import Observer
 from tfraft.core.configuration import ServerId
 from tfraft.core.entry import EntryKind
 from tfraft.core.requests import (

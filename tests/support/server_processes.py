@@ -13,7 +13,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
 
-from tests.adapters.network.recorder import DEADLINE_S
+from tests.support.recorder import DEADLINE_S
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.cli.event_watcher import EventWatcher
 from tfraft.cli.json_lines import JsonOutput

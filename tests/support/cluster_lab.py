@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.adapters.network.recorder import DEADLINE_S, run
+from tests.support.recorder import DEADLINE_S, run
 from tfraft.adapters.state.files import temporary_of
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local.memory import MemoryCluster
