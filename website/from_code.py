@@ -12,7 +12,7 @@ from sphinx.application import Sphinx
 
 import tfraft
 from tfraft.cli.app import app
-from tfraft.cli.museum_run import seeds_text
+from tfraft.cli.commands.museum_run import seeds_text
 from tfraft.testing.museum.registry import CHAPTERS
 from tfraft.testing.museum.search_results import known
 from website.from_openapi import http_api

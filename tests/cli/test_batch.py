@@ -10,13 +10,13 @@ from pathlib import Path
 import pytest
 
 from tests.cli.fake_cluster import FakeCluster
-from tfraft.cli.batch import BatchStreams, run_batch
-from tfraft.cli.event_watcher import EventWatcher
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.cli.session import UserSession
-from tfraft.cli.stdin import MAX_LINE_BYTES, lines
-from tfraft.cli.verb import Context
-from tfraft.cli.verbs.table import VERBS
+from tfraft.cli.prompt.batch import BatchStreams, run_batch
+from tfraft.cli.prompt.event_watcher import EventWatcher
+from tfraft.cli.prompt.session import UserSession
+from tfraft.cli.prompt.stdin import MAX_LINE_BYTES, lines
+from tfraft.cli.prompt.verb import Context
+from tfraft.cli.prompt.verbs.table import VERBS
 
 
 def run(

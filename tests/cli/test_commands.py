@@ -13,10 +13,10 @@ import pytest
 from tests.cli.test_main import restored_logging
 from tests.support.cluster_lab import run, until
 from tests.support.hosted import Hosted
-from tfraft.cli.commands import NEEDS_A_SESSION, NEEDS_OUR_PROCESSES, remote_verbs
+from tfraft.cli.commands.verbs import NEEDS_A_SESSION, NEEDS_OUR_PROCESSES, remote_verbs
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
-from tfraft.cli.verbs.table import VERBS
+from tfraft.cli.prompt.verbs.table import VERBS
 from tfraft.clusters.server.settings import SETTINGS
 
 __all__ = ["restored_logging"]

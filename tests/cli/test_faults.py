@@ -5,7 +5,7 @@ from collections.abc import Callable
 import pytest
 
 from tests.cli.transcript import Shell
-from tfraft.cli.session import Result
+from tfraft.cli.prompt.session import Result
 from tfraft.clusters.cluster import NodeState
 from tfraft.node.status import EventKind
 
@@ -47,7 +47,7 @@ def test_events_of_a_deposed_leader_do_not_end_the_wait_for_a_new_one(
 
 
 def test_waiting_for_an_election_has_a_timeout(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("tfraft.cli.verbs.election_progress.LEADER_TIMEOUT_S", 0.01)
+    monkeypatch.setattr("tfraft.cli.prompt.verbs.election_progress.LEADER_TIMEOUT_S", 0.01)
     monkeypatch.setattr(shell.cluster, "emit", lambda *args: None)
     assert shell.type("KILL n1").splitlines() == [
         "n1 killed. 2 of 3 left: still a quorum.",
@@ -78,7 +78,7 @@ def test_restart_starts_a_node_that_was_stopped(shell: Shell) -> None:
 
 
 def test_waiting_for_a_node_to_catch_up_has_a_timeout(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("tfraft.cli.verbs.nodes._CATCH_UP_TIMEOUT_S", 0.01)
+    monkeypatch.setattr("tfraft.cli.prompt.verbs.nodes._CATCH_UP_TIMEOUT_S", 0.01)
     shell.type("STOP n3")
     shell.cluster.silent = {"n3"}
     assert shell.type("START n3") == (
@@ -97,7 +97,7 @@ def test_start_without_a_quorum_does_not_wait(shell: Shell) -> None:
 
 
 def test_a_disk_failure_is_shown_during_an_election(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("tfraft.cli.verbs.election_progress.LEADER_TIMEOUT_S", 0.01)
+    monkeypatch.setattr("tfraft.cli.prompt.verbs.election_progress.LEADER_TIMEOUT_S", 0.01)
     failed = EventKind.STORAGE_FAILED, "n2 stops: no space left", "§3.8"
     before_a_kill(shell, monkeypatch, lambda: shell.cluster.emit("n2", *failed))
     assert "n2 stops: no space left" in shell.type("KILL n1")

@@ -8,10 +8,10 @@ from prompt_toolkit.document import Document
 
 from tests.cli.fake_cluster import FakeCluster
 from tests.cli.transcript import Shell
-from tfraft.cli.completion import LineCompleter
-from tfraft.cli.json_lines import JsonOutput
-from tfraft.cli.session import Result
-from tfraft.cli.verb import Context
+from tfraft.cli.output.json_lines import JsonOutput
+from tfraft.cli.prompt.completion import LineCompleter
+from tfraft.cli.prompt.session import Result
+from tfraft.cli.prompt.verb import Context
 from tfraft.core.requests import Answer, AnswerStatus, Consistency, TransferLeadership
 
 # --- TRANSFER (§3.10) ---

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
+from tfraft.cli.commands.start_arguments import StartSettings
 from tfraft.cli.exit_codes import ExitCode, exit_code_of
 from tfraft.cli.main import main
-from tfraft.cli.start_arguments import StartSettings
 from tfraft.cli.state_files import history_file
 from tfraft.errors import CorruptState, DataLocked, ForeignData, Refused, SettingError, StorageFailed, Unavailable
 
@@ -162,7 +162,7 @@ def test_each_setting_of_start_can_be_an_argument_or_a_variable(
         seen.append(settings)
         return ExitCode.COMMAND_FAILED
 
-    monkeypatch.setattr("tfraft.cli.start.start", start)
+    monkeypatch.setattr("tfraft.cli.commands.start.start", start)
     for name, value in environ.items():
         monkeypatch.setenv(name, value)
     assert main(["start", *args]) == ExitCode.COMMAND_FAILED
@@ -188,7 +188,7 @@ def test_each_error_is_one_line_with_its_exit_code(
     async def start(settings: StartSettings) -> ExitCode:
         raise error
 
-    monkeypatch.setattr("tfraft.cli.start.start", start)
+    monkeypatch.setattr("tfraft.cli.commands.start.start", start)
     assert main(["start"]) == code
     assert capsys.readouterr() == ("", told)
 
@@ -199,7 +199,7 @@ def test_an_internal_error_is_one_line_with_the_traceback_in_the_log(
     async def start(settings: StartSettings) -> ExitCode:
         raise RuntimeError("boom")
 
-    monkeypatch.setattr("tfraft.cli.start.start", start)
+    monkeypatch.setattr("tfraft.cli.commands.start.start", start)
     log = state_home / "tf-raft" / "tf-raft.log"
     assert main(["start"]) == ExitCode.INTERNAL
     assert capsys.readouterr() == ("", f"error: internal: RuntimeError('boom') (details in {log})\n")

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tfraft.cli import museum_run
 from tfraft.cli.app import run
+from tfraft.cli.commands import museum_run
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.testing.museum.registry import EXHIBITS
 from tfraft.testing.museum.script import BugScript, script

@@ -6,8 +6,8 @@ Those that need processes are in tests/e2e.
 import pytest
 
 from tests.cli.transcript import Shell
+from tfraft.cli.commands.start_arguments import checked_network
 from tfraft.cli.main import main
-from tfraft.cli.start_arguments import checked_network
 
 
 def test_a_command_for_another_type_is_refused_without_a_crash(shell: Shell) -> None:

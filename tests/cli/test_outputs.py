@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from tfraft.cli.json_lines import JsonOutput, document_of
-from tfraft.cli.outputs import Failure, FailureOutcome, Table, TableRow
-from tfraft.cli.plain_output import PlainOutput, raw
-from tfraft.cli.terminal_output import TerminalOutput, typed
+from tfraft.cli.output.answers import Failure, FailureOutcome, Table, TableRow
+from tfraft.cli.output.json_lines import JsonOutput, document_of
+from tfraft.cli.output.plain import PlainOutput, raw
+from tfraft.cli.output.terminal import TerminalOutput, typed
 from tfraft.errors import CommandError, NotLeader, OutcomeUnknown, Refused, SettingError, Unavailable
 from tfraft.store.replies import ErrorReply, Reply, Simple
 from tfraft.terminal.style import Style, wants_colour

@@ -8,11 +8,11 @@ import pytest
 import typer
 
 from tests.cli.test_main import restored_logging
-from tfraft.cli import banner
 from tfraft.cli.app import app
-from tfraft.cli.backup_run import next_steps
-from tfraft.cli.check_run import drawing_of
+from tfraft.cli.commands.backup_run import next_steps
+from tfraft.cli.commands.check_run import drawing_of
 from tfraft.cli.main import main
+from tfraft.cli.prompt import banner
 from tfraft.clusters.cluster import ClusterInfo
 from tfraft.clusters.server.setting_sources import read_settings
 
@@ -36,7 +36,7 @@ def data_of_start(args, monkeypatch):
         seen.append(settings.data)
         return 0
 
-    monkeypatch.setattr("tfraft.cli.start.start", start)
+    monkeypatch.setattr("tfraft.cli.commands.start.start", start)
     assert main(["start", *args]) == 0
     return seen[0]
 

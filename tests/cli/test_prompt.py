@@ -14,7 +14,7 @@ from prompt_toolkit.output import DummyOutput
 from tests.cli.fake_cluster import FakeCluster
 from tests.cli.transcript import Shell
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.cli.prompt import Prompt
+from tfraft.cli.prompt.interactive import Prompt
 from tfraft.cli.signals import Signals
 from tfraft.node.status import EventKind
 

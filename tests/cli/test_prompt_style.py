@@ -7,9 +7,9 @@ from prompt_toolkit.formatted_text import fragment_list_to_text
 
 from tests.cli.fake_cluster import FakeCluster
 from tests.cli.transcript import Shell
-from tfraft.cli import banner, prompt_style
-from tfraft.cli.argument_hints import missing_arguments
-from tfraft.cli.event_watcher import EventWatcher
+from tfraft.cli.prompt import banner, style
+from tfraft.cli.prompt.argument_hints import missing_arguments
+from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.clusters.cluster import ClusterInfo, Member, NodeState
 from tfraft.node.status import Event, EventKind
 
@@ -47,25 +47,25 @@ def test_the_hint_shows_the_remaining_arguments(typed: str, hint: str) -> None:
 
 
 def test_the_prompt_shows_the_leader_and_the_term(shell: Shell) -> None:
-    assert fragment_list_to_text(prompt_style.message(shell.context)) == "n1★ t1> "
+    assert fragment_list_to_text(style.message(shell.context)) == "n1★ t1> "
     shell.type("KILL n1")
-    assert fragment_list_to_text(prompt_style.message(shell.context)) == "n2★ t2> "
+    assert fragment_list_to_text(style.message(shell.context)) == "n2★ t2> "
     shell.type("KILL n2")
-    assert fragment_list_to_text(prompt_style.message(shell.context)) == "no leader> "
+    assert fragment_list_to_text(style.message(shell.context)) == "no leader> "
 
 
 def test_the_toolbar_shows_the_role_of_every_node(shell: Shell) -> None:
-    assert fragment_list_to_text(prompt_style.toolbar(shell.context)) == "n1 ★ leader · n2 · n3"
+    assert fragment_list_to_text(style.toolbar(shell.context)) == "n1 ★ leader · n2 · n3"
     shell.cluster.emit("n3", EventKind.FOLLOWER, "n3 follows n1")
     shell.type("STOP n2", "PARTITION n1 | n3")
-    assert fragment_list_to_text(prompt_style.toolbar(shell.context)) == (
+    assert fragment_list_to_text(style.toolbar(shell.context)) == (
         "n1 leader · n2 stopped · n3 follower · network partitioned: HEAL repairs it"
     )
 
 
 def test_the_toolbar_marks_an_isolated_leader_as_an_old_one(shell: Shell) -> None:
     shell.type("PARTITION n1 | n2 n3")
-    assert fragment_list_to_text(prompt_style.toolbar(shell.context)).startswith("n1 old leader · n2 ★ leader")
+    assert fragment_list_to_text(style.toolbar(shell.context)).startswith("n1 old leader · n2 ★ leader")
 
 
 def members(*addresses: str) -> list[Member]:
@@ -143,7 +143,7 @@ def test_an_event_follower_receives_events_until_it_stops() -> None:
 def test_known_keys_are_kept_if_the_cluster_does_not_answer(
     cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("tfraft.cli.known_keys._TIMEOUT_S", 0.01)
+    monkeypatch.setattr("tfraft.cli.prompt.known_keys._TIMEOUT_S", 0.01)
     shell = Shell(cluster)
     cluster.holding = {"execute"}
 

@@ -9,7 +9,7 @@ import pytest
 
 from tests.cli.fake_cluster import FakeCluster
 from tests.cli.transcript import Shell
-from tfraft.cli.session import Result
+from tfraft.cli.prompt.session import Result
 from tfraft.errors import NotLeader, OutcomeUnknown, Refused, Unavailable
 
 
@@ -136,7 +136,7 @@ def test_an_internal_error_is_one_line_with_details_in_the_log_file(
 
 
 def test_a_command_without_a_reply_times_out(cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("tfraft.cli.session._COMMAND_GRACE_S", 0.0)
+    monkeypatch.setattr("tfraft.cli.prompt.session._COMMAND_GRACE_S", 0.0)
     shell = Shell(cluster, timeout_s=0.01)
     cluster.holding = {"execute"}
     assert shell.type("GET a") == "(error) no answer in 0.01 s; nothing was changed"
@@ -172,7 +172,7 @@ def test_an_interrupted_command_shows_that_it_may_still_take_effect(shell: Shell
 
 
 def test_a_command_without_a_quorum_shows_what_is_missing(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("tfraft.cli.session._NOTICE_AFTER_S", 0.0)
+    monkeypatch.setattr("tfraft.cli.prompt.session._NOTICE_AFTER_S", 0.0)
     shell.type("STOP n2", "STOP n3")
     shell.cluster.holding = {"execute"}
 

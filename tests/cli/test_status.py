@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from tests.cli.transcript import Shell, lines
-from tfraft.cli.event_watcher import EventWatcher
+from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.clusters.cluster import NodeState
 from tfraft.node.status import LogEntry, NodeStatus, PeerStatus
 from tfraft.store import codec

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tfraft.cli.tokens import split, word_at_end
+from tfraft.cli.prompt.tokens import split, word_at_end
 from tfraft.errors import CommandError
 from tfraft.terminal.escapes import as_word, quoted
 

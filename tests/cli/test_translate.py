@@ -2,9 +2,9 @@
 
 import pytest
 
-from tfraft.cli.suggestions import most_similar, unknown_command
-from tfraft.cli.tokens import split
-from tfraft.cli.translate import to_store_command
+from tfraft.cli.prompt.suggestions import most_similar, unknown_command
+from tfraft.cli.prompt.tokens import split
+from tfraft.cli.prompt.translate import to_store_command
 from tfraft.errors import CommandError
 from tfraft.store import MAX_KEY_BYTES, MAX_VALUE_BYTES
 

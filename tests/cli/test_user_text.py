@@ -12,7 +12,7 @@ import pytest
 
 from tfraft.cli.main import main
 from tfraft.cli.passwords import new_password, password_of
-from tfraft.cli.stdin import lines
+from tfraft.cli.prompt.stdin import lines
 from tfraft.clusters.server.setting_sources import from_file
 from tfraft.errors import SettingError
 from tfraft.security.passwords import hash_password

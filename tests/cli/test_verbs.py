@@ -6,7 +6,7 @@ import pytest
 
 from tests.cli.fake_cluster import FakeCluster
 from tests.cli.transcript import Shell
-from tfraft.cli.session import Result
+from tfraft.cli.prompt.session import Result
 from tfraft.clusters.cluster import NodeState
 
 
@@ -87,7 +87,7 @@ def test_a_verb_without_an_answer_times_out(cluster: FakeCluster, monkeypatch: p
     async def never(server_id: str) -> None:
         await asyncio.get_running_loop().create_future()
 
-    monkeypatch.setattr("tfraft.cli.session._VERB_GRACE_S", 0.0)
+    monkeypatch.setattr("tfraft.cli.prompt.session._VERB_GRACE_S", 0.0)
     monkeypatch.setattr(cluster, "stop_node", never)
     assert Shell(cluster, timeout_s=0.01).type("STOP n1") == (
         "(error) UNKNOWN outcome: no answer in 0.01 s. STOP may still take effect: see STATUS."

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.cli.transcript import Shell
-from tfraft.cli.verbs.election_progress import WIDTH, event_lines
+from tfraft.cli.prompt.verbs.election_progress import WIDTH, event_lines
 from tfraft.node.status import Event, EventKind
 
 

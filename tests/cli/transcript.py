@@ -4,11 +4,11 @@ import asyncio
 import re
 
 from tests.cli.fake_cluster import FakeCluster
-from tfraft.cli.event_watcher import EventWatcher
-from tfraft.cli.session import Result, UserSession
-from tfraft.cli.terminal_output import TerminalOutput
-from tfraft.cli.verb import Context
-from tfraft.cli.verbs.table import VERBS
+from tfraft.cli.output.terminal import TerminalOutput
+from tfraft.cli.prompt.event_watcher import EventWatcher
+from tfraft.cli.prompt.session import Result, UserSession
+from tfraft.cli.prompt.verb import Context
+from tfraft.cli.prompt.verbs.table import VERBS
 from tfraft.terminal.style import Style
 
 _TIMES = re.compile(r" +[0-9.]+ ms$", re.MULTILINE)

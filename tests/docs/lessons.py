@@ -13,7 +13,7 @@ from pathlib import Path
 from tests.e2e.processes import PATIENCE_S
 from tests.e2e.terminal import Terminal
 from tests.support.project import ROOT
-from tfraft.cli.verbs.table import VERBS
+from tfraft.cli.prompt.verbs.table import VERBS
 
 LESSONS = sorted((ROOT / "docs" / "tutorial").glob("[0-9][0-9]-*.md"))
 LOOKS = ("STATUS", "LOG")

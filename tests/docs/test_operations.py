@@ -13,7 +13,7 @@ import pytest
 from tests.support.project import ROOT
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import Site, eventually
-from tfraft.cli.commands import remote_verbs
+from tfraft.cli.commands.verbs import remote_verbs
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.clusters.server.setting_sources import from_file
 

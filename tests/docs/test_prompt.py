@@ -10,7 +10,7 @@ import pytest
 
 from tests.docs.blocks import the_block
 from tests.support.project import ROOT
-from tfraft.cli.verbs.table import VERBS
+from tfraft.cli.prompt.verbs.table import VERBS
 from tfraft.store.commands import COMMANDS
 from website.tables import commands_by_type, connection_commands, redis_commands
 

@@ -15,11 +15,11 @@ from typing import Any, Self
 
 from tests.support.recorder import DEADLINE_S
 from tfraft.adapters.network.grpc.admin import AdminClient
-from tfraft.cli.event_watcher import EventWatcher
-from tfraft.cli.json_lines import JsonOutput
-from tfraft.cli.verb import Context
-from tfraft.cli.verbs.status import status
-from tfraft.cli.verbs.table import VERBS
+from tfraft.cli.output.json_lines import JsonOutput
+from tfraft.cli.prompt.event_watcher import EventWatcher
+from tfraft.cli.prompt.verb import Context
+from tfraft.cli.prompt.verbs.status import status
+from tfraft.cli.prompt.verbs.table import VERBS
 from tfraft.clusters.local.ports import HOST
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.errors import TfRaftError

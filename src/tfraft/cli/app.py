@@ -14,23 +14,17 @@ import typer
 from typer.completion import shell_complete
 
 from tfraft.cli import state_files
-from tfraft.cli.bench import add_bench
-from tfraft.cli.certificates import add_cert
-from tfraft.cli.chaos import add_chaos
-from tfraft.cli.check import add_check
-from tfraft.cli.commands import AsJson, Timeout, Yes, add_commands
-from tfraft.cli.data_commands import add_data_commands
-from tfraft.cli.doctor import add_doctor
-from tfraft.cli.exit_codes import ExitCode, exit_code_of
-from tfraft.cli.json_lines import JsonOutput
-from tfraft.cli.learn import add_learn
-from tfraft.cli.museum import add_museum
-from tfraft.cli.outputs import Failure
-from tfraft.cli.plain_arguments import with_plain_arguments
-from tfraft.cli.replay import add_replay
-from tfraft.cli.result_output import print_line
-from tfraft.cli.simulate import add_simulate
-from tfraft.cli.start_arguments import (
+from tfraft.cli.commands.bench import add_bench
+from tfraft.cli.commands.cert import add_cert
+from tfraft.cli.commands.chaos import add_chaos
+from tfraft.cli.commands.check import add_check
+from tfraft.cli.commands.data_commands import add_data_commands
+from tfraft.cli.commands.doctor import add_doctor
+from tfraft.cli.commands.learn import add_learn
+from tfraft.cli.commands.museum import add_museum
+from tfraft.cli.commands.replay import add_replay
+from tfraft.cli.commands.simulate import add_simulate
+from tfraft.cli.commands.start_arguments import (
     StartSettings,
     checked_dashboard,
     checked_network,
@@ -39,7 +33,13 @@ from tfraft.cli.start_arguments import (
     checked_state,
     checked_timeout,
 )
-from tfraft.cli.users import add_users
+from tfraft.cli.commands.user import add_users
+from tfraft.cli.commands.verbs import AsJson, Timeout, Yes, add_commands
+from tfraft.cli.exit_codes import ExitCode, exit_code_of
+from tfraft.cli.output.answers import Failure
+from tfraft.cli.output.json_lines import JsonOutput
+from tfraft.cli.output.results import print_line
+from tfraft.cli.plain_arguments import with_plain_arguments
 from tfraft.clusters.local.redis_ports import ANY_REDIS_PORT
 from tfraft.errors import CommandError, SettingError, TfRaftError
 from tfraft.terminal.escapes import safe
@@ -266,7 +266,7 @@ def start_command(
         trace=None if trace is None else Path(trace),
         dashboard="" if dashboard is None else checked_dashboard(dashboard),
     )
-    from tfraft.cli.start import start
+    from tfraft.cli.commands.start import start
 
     return asyncio.run(start(settings))
 

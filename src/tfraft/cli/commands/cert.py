@@ -1,0 +1,53 @@
+"""The command `cert`: creates certificates for trying out TLS, signed by a certificate authority of its own."""
+
+from pathlib import Path
+from typing import Annotated, Final
+
+import typer
+
+from tfraft.errors import SettingError
+from tfraft.user_text import items_in
+
+_CA: Final = "ca"
+
+_EPILOG = """
+\b
+Examples:
+  tf-raft cert n1 n2 n3                             for three servers on this machine
+  tf-raft cert n1 --host 10.0.0.1,n1.example        for a server that clients reach at these addresses
+  tf-raft cert --client ada                         for a client, if servers require a certificate
+  tf-raft serve --id n1 --tls-ca certs/ca.crt --tls-cert certs/n1.crt --tls-key certs/n1.key …
+
+\b
+The first call also creates the certificate authority, ca.crt and ca.key. With ca.key anyone can create a valid server,
+so keep it away from the servers. A repeated call for the same name renews the certificate. Running servers load it.
+"""
+
+
+def add_cert(app: typer.Typer) -> None:
+    """Add the command to `app`."""
+    app.command(name="cert", epilog=_EPILOG)(cert_command)
+
+
+def cert_command(
+    names: Annotated[list[str], typer.Argument(metavar="NAME…", help="The ids of servers, or the names of clients.")],
+    directory: Annotated[str, typer.Option("--dir", metavar="DIR", help="The directory of all files.")] = "certs",
+    client: Annotated[
+        bool, typer.Option("--client", help="Create certificates for clients, which servers cannot use.")
+    ] = False,
+    host: Annotated[
+        str | None, typer.Option("--host", metavar="HOST,…", help="Other hosts at which clients reach the server.")
+    ] = None,
+    days: Annotated[int, typer.Option("--days", metavar="N", min=1, max=3650, help="The validity in days.")] = 365,
+) -> int:
+    """Create certificates for servers or clients."""
+    from tfraft.cli.output.results import print_result
+    from tfraft.clusters.server.certificate_files import CertificateFiles
+
+    hosts = items_in(host) if host else []
+    if client and hosts:
+        raise SettingError("--host is only for servers, not for clients")
+    files = CertificateFiles(Path(directory), days)
+    made = [files.client(name) if client else files.server(name, hosts) for name in names]
+    print_result({}, [f"{pair[0]}  {pair[1]}" for pair in made], as_json=False)
+    return 0

@@ -1,0 +1,92 @@
+"""Runs `recover --force-new-cluster`: explains the consequences, asks for confirmation, and creates the cluster."""
+
+import sys
+from pathlib import Path
+
+from tfraft.cli.commands.backup_run import next_steps
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.output.results import print_result
+from tfraft.clusters.data.recover import Recovered, Recovery, Remains
+from tfraft.core.configuration import ServerId
+from tfraft.errors import SettingError
+from tfraft.terminal.escapes import safe
+from tfraft.terminal.streams import print_to_stderr
+
+
+def recover(data_dir: Path, server_id: ServerId, advertise: str | None, *, yes: bool, as_json: bool) -> ExitCode:
+    """Turn a surviving server into a new cluster, if the user confirms it."""
+    with Recovery.open(data_dir, server_id) as recovery:
+        address = advertise or recovery.remains.address
+        if not address:
+            raise SettingError(
+                f"the cluster has no address for {server_id}: set the address at which others reach it   "
+                "(--advertise HOST:PORT)"
+            )
+        for line in warnings(recovery.remains):
+            print_to_stderr(safe(line))
+        if not yes and not _confirm():
+            print_result({"recovered": False}, ["nothing was changed"], as_json=as_json)
+            return ExitCode.OK
+        recovered = recovery.force_new_cluster(address)
+    print_result(
+        facts_of(recovered, server_id, address), sentences_of(recovered, server_id, data_dir, address), as_json=as_json
+    )
+    return ExitCode.OK
+
+
+def warnings(remains: Remains) -> list[str]:
+    """What may be lost, and which uncommitted entries become committed."""
+    lines = [f"{remains.server_id} has the log up to entry {remains.last_index} (term {remains.current_term})."]
+    if remains.others:
+        lines[0] += " Later entries that the others have committed and acknowledged are LOST."
+    if remains.damage:
+        lines.append(
+            f"The log is damaged there, at {remains.damage}. Later entries are LOST, even acknowledged ones. "
+            "They are moved "
+            "to a separate file."
+        )
+    if remains.uncommitted:
+        first, last = remains.known_committed + 1, remains.last_index
+        lines.append(
+            f"Entries {first} to {last} may never have been committed. They will be from now on, although clients may "
+            "have received no reply, or an unknown outcome. tf-raft log show lists them."
+        )
+    lines.append(f"The new cluster has a new id, and {remains.server_id} as its only server.")
+    if remains.others:
+        lines[-1] += (
+            " These servers must not be started again, except with new ids and empty data directories: "
+            f"{' '.join(remains.others)}. If a majority of them still exists, start it instead."
+        )
+    return lines
+
+
+def facts_of(recovered: Recovered, server_id: ServerId, address: str) -> dict[str, object]:
+    """The result as JSON."""
+    return {
+        "recovered": True,
+        "cluster_id": recovered.cluster_id,
+        "server_id": server_id,
+        "address": address,
+        "term": recovered.new.current_term,
+        "index": recovered.new.index,
+        "left": list(recovered.new.left),
+        "uncommitted": recovered.new.uncommitted,
+    }
+
+
+def sentences_of(recovered: Recovered, server_id: ServerId, data_dir: Path, address: str) -> list[str]:
+    """The result as text."""
+    return [
+        f"{server_id} is the only server of the new cluster {recovered.cluster_id}, which starts at entry "
+        f"{recovered.new.index} of term "
+        f"{recovered.new.current_term}",
+        *next_steps(server_id, data_dir, address),
+    ]
+
+
+def _confirm() -> bool:
+    """Ask for confirmation. Raises SettingError without a terminal."""
+    if not (sys.stdin and sys.stdin.isatty()):
+        raise SettingError("there is no terminal to ask for confirmation: add --yes")
+    print("Type yes to continue: ", end="", file=sys.stderr, flush=True)
+    return sys.stdin.readline().strip().lower() == "yes"

@@ -1,0 +1,63 @@
+"""The command `replay`: shows a trace in the browser, until Ctrl-C."""
+
+import asyncio
+from pathlib import Path
+from typing import Annotated, Final
+
+import typer
+
+from tfraft.cli.commands.start_arguments import checked_dashboard
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.errors import SettingError
+
+_EPILOG: Final = """
+\b
+Examples:
+  tf-raft start --trace demo.trace                       record a cluster
+  tf-raft simulate --seed 7 --trace seed-7.trace         record a simulated cluster
+  tf-raft replay demo.trace                              show the recording step by step
+"""
+
+
+def add_replay(app: typer.Typer) -> None:
+    """Add the command to `app`."""
+    app.command(name="replay", epilog=_EPILOG)(replay_command)
+
+
+def replay_command(
+    trace: Annotated[str, typer.Argument(metavar="TRACE", help="A file written by --trace.")],
+    dashboard: Annotated[
+        str | None,
+        typer.Option(
+            "--dashboard",
+            metavar="HOST:PORT",
+            envvar="TFRAFT_DASHBOARD",
+            help="The address of the page.  [default: the first free port from 7070 on]",
+        ),
+    ] = None,
+) -> int:
+    """Play a trace in the browser.
+
+    You can go forwards and backwards in it, and slow it down. Ctrl-C ends the command."""
+    from tfraft.trace.trace_file import read_header
+
+    address = "" if dashboard is None else checked_dashboard(dashboard)
+    if address is None:
+        raise SettingError("replay needs a dashboard   (--dashboard 127.0.0.1:7070)")
+    header = read_header(Path(trace))
+    return asyncio.run(_show(Path(trace), header.title, address or None))
+
+
+async def _show(trace: Path, title: str, address: str | None) -> ExitCode:
+    from tfraft.cli.prompt.session_runner import run_until_signal
+    from tfraft.cli.signals import Signals
+    from tfraft.dashboard.page_server import TracePageServer
+    from tfraft.terminal.escapes import safe
+
+    async def work(signals: Signals) -> ExitCode:
+        async with TracePageServer(trace, address) as player:
+            typer.echo(f"{safe(title) or trace.name}: {player.url}   (Ctrl-C stops it)")
+            await asyncio.get_running_loop().create_future()
+        return ExitCode.OK
+
+    return await run_until_signal(work)

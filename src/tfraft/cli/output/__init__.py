@@ -1,0 +1,1 @@
+"""How answers and results are printed: for a terminal, for a pipe, or as JSON."""

@@ -1,0 +1,65 @@
+"""Formats answers for a pipe: one line per value, nothing else. A missing value is `(nil)`, an empty one an empty line.
+
+Values are written as raw bytes, or escaped if the output is a terminal. Use `--json` to distinguish values that contain
+line ends, or the string `(nil)`.
+"""
+
+from collections.abc import Callable
+
+from tfraft.cli.output.answers import Failure, Table, TableRow
+from tfraft.cli.output.terminal import cell_text
+from tfraft.store.replies import ErrorReply, Reply, Simple, shortest
+from tfraft.terminal.escapes import safe, shown
+
+
+def raw(reply: Reply) -> list[bytes]:
+    """`reply` as lines: one, or one per member of a list."""
+    match reply:
+        case Simple(text):
+            return [text.encode()]
+        case ErrorReply(code, message):
+            return [f"{code} {message}".encode()]
+        case bool():
+            return [b"true" if reply else b"false"]
+        case int():
+            return [b"%d" % reply]
+        case float():
+            return [shortest(reply).encode()]
+        case None:
+            return [b"(nil)"]
+        case bytes():
+            return [reply]
+        case list():
+            return [line for member in reply for line in raw(member)]
+
+
+class PlainOutput:
+    """The `Output` for a pipe. `write` takes bytes, `fail_line` the sentence of a failure."""
+
+    def __init__(self, write: Callable[[bytes], None], fail_line: Callable[[str], None], *, escape: bool) -> None:
+        self._write = write
+        self._fail_line = fail_line
+        self._escape = escape
+
+    def reply(self, reply: Reply, took_s: float) -> None:
+        for line in raw(reply):
+            self._write((shown(line).encode() if self._escape else line) + b"\n")
+
+    def say(self, sentence: str) -> None:
+        self._write(safe(sentence).encode() + b"\n")
+
+    def table(self, table: Table) -> None:
+        for row in [TableRow(table.columns), *table.rows]:
+            self._write("\t".join(safe(cell_text(cell)) for cell in row.cells).encode() + b"\n")
+
+    def progress(self, line: str) -> None:
+        pass
+
+    def hint(self, sentence: str) -> None:
+        pass
+
+    def fail(self, failure: Failure) -> None:
+        self._fail_line(safe(failure.text))
+
+    def end(self) -> None:
+        pass

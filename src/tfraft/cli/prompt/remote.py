@@ -1,0 +1,113 @@
+"""Runs `prompt --connect`, and verbs as commands, on a remote cluster."""
+
+import os
+import sys
+import time
+from collections.abc import Callable, Sequence
+
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.output.answers import Failure, Output
+from tfraft.cli.output.json_lines import JsonOutput
+from tfraft.cli.output.plain import PlainOutput
+from tfraft.cli.output.terminal import TerminalOutput
+from tfraft.cli.prompt import banner
+from tfraft.cli.prompt.event_watcher import EventWatcher
+from tfraft.cli.prompt.session import Result, UserSession
+from tfraft.cli.prompt.session_runner import SessionSettings, run_session, run_until_signal
+from tfraft.cli.prompt.verb import Context
+from tfraft.cli.prompt.verbs.table import VERBS
+from tfraft.cli.signals import Signals
+from tfraft.clusters import health
+from tfraft.clusters.cluster import Cluster
+from tfraft.clusters.remote.cluster import RemoteCluster
+from tfraft.errors import CommandError
+from tfraft.terminal.escapes import as_word, safe
+from tfraft.terminal.streams import print_to_stderr
+from tfraft.terminal.style import Style, wants_colour
+from tfraft.version import __version__
+
+
+class RemoteMessages:
+    """The messages for a cluster that runs independently of this program."""
+
+    def greeting(self, cluster: Cluster, watcher: EventWatcher, started_s: float) -> Sequence[str]:
+        members = " · ".join(f"{member.server_id} {safe(member.address)}" for member in cluster.members)
+        leader = cluster.leader
+        leader_line = (
+            f"{leader[0]} leads term {leader[1]}" if leader else "no leader now: STATUS shows the state of each node"
+        )
+        return [f"tf-raft {__version__} — {members}", leader_line, banner.HINT + "\n"]
+
+    def pipe_greeting(self, cluster: Cluster) -> Sequence[str]:
+        return []
+
+    def farewell(self, cluster: Cluster, running: int, took_s: float) -> str:
+        return ""
+
+
+async def run_prompt(addresses: Sequence[str], settings: SessionSettings, credentials: Credentials) -> ExitCode:
+    """Answer lines from a terminal or a pipe at the cluster at `addresses`, until the user ends the session."""
+
+    async def work(signals: Signals) -> ExitCode:
+        return await run_session(RemoteCluster(addresses, credentials), RemoteMessages(), settings, signals)
+
+    return await run_until_signal(work)
+
+
+async def run_verb(
+    name: str, args: Sequence[str], addresses: Sequence[str], settings: SessionSettings, credentials: Credentials
+) -> ExitCode:
+    """Run one verb at the cluster at `addresses`, as if typed at its prompt; returns the exit code.
+
+    A failure is one line on standard error, or with JSON an answer on standard output. STATUS returns UNHEALTHY if
+    there is no leader. Raises CommandError for invalid arguments, before any request."""
+    verb = VERBS[name]
+    if not verb.takes(len(args)):
+        raise CommandError(f"{name} has wrong arguments. Usage: {verb.usage}   (such as {verb.example})")
+    words = [os.fsencode(arg) for arg in args]
+
+    async def work(signals: Signals) -> ExitCode:
+        async with RemoteCluster(addresses, credentials) as cluster:
+            watcher = EventWatcher(time.time())
+            cluster.observe(watcher.on_event)
+            answers: list[bytes] = []
+            output = _output(settings, answers.append)
+            session = UserSession(Context(cluster, output, watcher, VERBS, settings.timeout_s))
+            result = await session.answer(" ".join([name, *map(as_word, words)]))
+            # Write after the session: inside it, an error of standard output would count as a failed verb.
+            _write(b"".join(answers))
+            if result is Result.FAILED:
+                return ExitCode.COMMAND_FAILED
+            if name != "STATUS":
+                return ExitCode.OK
+            # Use the status of the nodes: `cluster.leader` may still be the previous one.
+            status = await health.request_health(cluster)
+            return ExitCode.OK if status.leader and health.quorum_in(status).holds else ExitCode.UNHEALTHY
+
+    return await run_until_signal(work)
+
+
+class CommandOutput(TerminalOutput):
+    """The `Output` of one command at a terminal: failures go to standard error."""
+
+    def fail(self, failure: Failure) -> None:
+        _print_failure(safe(failure.text))
+
+
+def _output(settings: SessionSettings, collect: Callable[[bytes], None]) -> Output:
+    """The output for the answer: directly to a terminal, so that progress is visible; otherwise to `collect`."""
+    if settings.as_json:
+        return JsonOutput(lambda line: collect(f"{line}\n".encode()))
+    if sys.stdout.isatty():
+        return CommandOutput(lambda text: _write(text.encode()), Style(wants_colour(sys.stdout, os.environ)))
+    return PlainOutput(collect, _print_failure, escape=False)
+
+
+def _print_failure(text: str) -> None:
+    print_to_stderr(f"error: {text}")
+
+
+def _write(data: bytes) -> None:
+    sys.stdout.buffer.write(data)
+    sys.stdout.buffer.flush()

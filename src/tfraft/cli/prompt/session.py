@@ -1,0 +1,174 @@
+"""Executes the lines of one user and answers each exactly once, for a prompt as well as for a pipe."""
+
+import asyncio
+import logging
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from enum import Enum, auto
+from time import perf_counter
+
+from tfraft.cli import state_files
+from tfraft.cli.output.answers import Failure, FailureOutcome
+from tfraft.cli.prompt import explain
+from tfraft.cli.prompt.known_keys import KnownKeys
+from tfraft.cli.prompt.suggestions import unknown_command
+from tfraft.cli.prompt.tokens import split
+from tfraft.cli.prompt.translate import StoreCommand, to_store_command
+from tfraft.cli.prompt.verb import Context, Verb
+from tfraft.clusters import health
+from tfraft.errors import CommandError, TfRaftError
+from tfraft.store import COMMANDS, replies
+from tfraft.terminal.escapes import shown
+
+logger = logging.getLogger(__name__)
+
+# The cluster enforces the timeout itself. These are added to it as a safety margin; a verb takes several steps.
+_COMMAND_GRACE_S = 5.0
+_VERB_GRACE_S = 20.0
+_NOTICE_AFTER_S = 1.0
+
+
+class Result(Enum):
+    """The result of a line."""
+
+    NOTHING = auto()
+    OK = auto()
+    FAILED = auto()
+    EXIT = auto()
+
+
+class UserSession:
+    """Answers lines, one at a time. `interactive` adds hints, and explanations for answers that are late."""
+
+    def __init__(self, context: Context, *, interactive: bool = False) -> None:
+        self.context = context
+        self.keys = KnownKeys(context.cluster)
+        self._interactive = interactive
+        self._pending: StoreCommand | Verb | None = None
+        self._timeout_s = 0.0
+
+    async def answer(self, line: str) -> Result:
+        """Execute `line` and send its answer, or its failure, to the output. Never raises.
+
+        Empty lines and those that begin with # have no answer. After a cancellation, call `interrupted`."""
+        if not line.strip() or line.lstrip().startswith("#"):
+            return Result.NOTHING
+        self._pending = None
+        try:
+            await self._execute(split(line))
+        except TfRaftError as error:
+            return self._failed(Failure.of(error))
+        except TimeoutError:
+            return self._failed(self._unfinished(f"no answer in {self._timeout_s:g} s"))
+        except Exception as error:
+            logger.exception("unexpected error while executing a line")
+            outcome = self._unfinished("").outcome
+            return self._failed(Failure(outcome, f"internal: {error!r} (details in {state_files.log_file()})"))
+        self.context.output.end()
+        return Result.EXIT if self.context.ended else Result.OK
+
+    def interrupted(self) -> None:
+        """Tell a user who stopped waiting whether the command may still take effect."""
+        self._failed(self._unfinished("you stopped waiting"))
+
+    async def _execute(self, words: list[bytes]) -> None:
+        name = shown(words[0])
+        verb = self.context.verbs.get(name.upper())
+        if verb is not None:
+            await self._run_verb(verb, [shown(word) for word in words[1:]])
+            return
+        command = to_store_command(words)
+        if command is None:
+            usages = {command.name: command.usage for command in COMMANDS.values()}
+            usages.update((verb.name, verb.usage) for verb in self.context.verbs.values())
+            raise CommandError(unknown_command(name, usages))
+        await self._run_store_command(command)
+
+    async def _run_verb(self, verb: Verb, args: list[str]) -> None:
+        if not verb.takes(len(args)):
+            raise CommandError(f"{verb.name} has wrong arguments. Usage: {verb.usage}   (such as {verb.example})")
+        if not await self._is_confirmed(verb, args):
+            self.context.output.say(f"{verb.name} was cancelled.")
+            return
+        async with self._with_timeout(verb, _VERB_GRACE_S):
+            await verb.run(self.context, args)
+
+    async def _is_confirmed(self, verb: Verb, args: list[str]) -> bool:
+        """Whether to run the verb; asks the user only if its effect cannot be undone."""
+        context = self.context
+        if not verb.asks_first or context.confirm is None or context.cluster.info.data_dir is None:
+            return True
+        return await context.confirm(
+            f"{' '.join([verb.name, *args])}: this changes a cluster with stored data. Continue?"
+        )
+
+    async def _run_store_command(self, command: StoreCommand) -> None:
+        started = perf_counter()
+        async with self._with_timeout(command, _COMMAND_GRACE_S), self._explain_delay(command):
+            context = self.context
+            read_mode = context.consistency, context.max_staleness_s
+            reply = replies.parse(await context.cluster.execute(command.args, context.timeout_s, *read_mode))
+        took_s = perf_counter() - started
+        self._pending = None
+        if isinstance(reply, replies.ErrorReply):
+            raise CommandError(await self._explain(command, reply))
+        self.keys.add(command.keys)
+        self.context.output.reply(reply, took_s)
+        if reply is None and self._interactive:
+            hint = await explain.other_case(self.context.cluster, command)
+            if hint:
+                self.context.output.hint(hint)
+
+    async def _explain(self, command: StoreCommand, reply: replies.ErrorReply) -> str:
+        explained = None
+        if reply.code == "WRONGTYPE":
+            explained = await explain.wrong_type(self.context.cluster, command)
+        elif reply.message == "syntax error":
+            explained = explain.syntax_error(command)
+        return explained or f"{reply.code} {reply.message}"
+
+    @asynccontextmanager
+    async def _with_timeout(self, request: StoreCommand | Verb, grace_s: float) -> AsyncIterator[None]:
+        """Record the request as pending during the block, and limit it to the timeout plus `grace_s`."""
+        self._pending = request
+        self._timeout_s = self.context.timeout_s + grace_s
+        async with asyncio.timeout(self._timeout_s):
+            yield
+
+    @asynccontextmanager
+    async def _explain_delay(self, command: StoreCommand) -> AsyncIterator[None]:
+        """During the block, if the answer is late, tell the user what the command is waiting for."""
+        if not self._interactive:
+            yield
+            return
+        task = asyncio.create_task(self._print_delay_reason(command))
+        try:
+            yield
+        finally:
+            task.cancel()
+            await asyncio.gather(task, return_exceptions=True)
+
+    async def _print_delay_reason(self, command: StoreCommand) -> None:
+        await asyncio.sleep(_NOTICE_AFTER_S)
+        quorum = await health.quorum_of(self.context.cluster)
+        needed = f"need {quorum.majority} of {len(quorum.voters)}, have {len(quorum.connected)}"
+        missing = "a leader" if quorum.holds else f"a quorum ({needed})"
+        still = ", but the write may still be executed later" if command.command.writes else ""
+        self.context.output.progress(f"waiting for {missing} … Ctrl-C stops waiting{still}")
+
+    def _failed(self, failure: Failure) -> Result:
+        self.context.output.fail(failure)
+        self.context.output.end()
+        return Result.FAILED
+
+    def _unfinished(self, why: str) -> Failure:
+        """The failure of a line without a result. Commands that had not begun, or only read, have changed nothing."""
+        match self._pending:
+            case StoreCommand() as command if command.command.writes:
+                advice = "read the value later, or use HEAL"
+            case Verb(changes=True):
+                advice = "see STATUS"
+            case _:
+                return Failure(FailureOutcome.REFUSED, f"{why}; nothing was changed")
+        name = self._pending.name
+        return Failure(FailureOutcome.UNKNOWN, f"UNKNOWN outcome: {why}. {name} may still take effect: {advice}.")

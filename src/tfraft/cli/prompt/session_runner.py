@@ -1,0 +1,135 @@
+"""Connects the user to a cluster, with a prompt on a terminal or with answers to the lines of a pipe."""
+
+import asyncio
+import os
+import sys
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import asynccontextmanager, suppress
+from time import perf_counter, time
+from typing import Protocol
+
+from tfraft.cli import state_files
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.output.json_lines import JsonOutput
+from tfraft.cli.output.terminal import TerminalOutput
+from tfraft.cli.prompt.batch import BatchStreams, run_batch
+from tfraft.cli.prompt.event_watcher import EventWatcher
+from tfraft.cli.prompt.session import UserSession
+from tfraft.cli.prompt.stdin import lines
+from tfraft.cli.prompt.verb import Context
+from tfraft.cli.prompt.verbs.table import VERBS
+from tfraft.cli.signals import Signals
+from tfraft.clusters.cluster import Cluster, NodeState
+from tfraft.clusters.remote.unsupported import UnsupportedOperations
+from tfraft.record import record
+from tfraft.terminal.streams import print_to_stderr, require_open
+from tfraft.terminal.style import Style, wants_colour
+
+PrintLine = Callable[[str], None]
+
+
+@record
+class SessionSettings:
+    """The format of answers, whether to skip confirmations, and the timeout of a command."""
+
+    as_json: bool = False
+    yes: bool = False
+    timeout_s: float = 10.0
+
+
+class SessionMessages(Protocol):
+    """The messages before the first line and after the last."""
+
+    def greeting(self, cluster: Cluster, watcher: EventWatcher, started_s: float) -> Sequence[str]:
+        """The lines above the first prompt; `started_s` is the time when the cluster was started."""
+
+    def pipe_greeting(self, cluster: Cluster) -> Sequence[str]:
+        """The lines that are written to standard error before the first answer to a pipe."""
+
+    def farewell(self, cluster: Cluster, running: int, took_s: float) -> str:
+        """The last line, given the number of nodes that were running; empty for none."""
+
+
+async def run_until_signal(work: Callable[[Signals], Awaitable[ExitCode]]) -> ExitCode:
+    """Run `work` until it ends or a signal cancels it; returns the exit code."""
+    with Signals() as signals:
+        try:
+            return await work(signals)
+        except asyncio.CancelledError:
+            if signals.ended_by is None:
+                raise
+            return signals.ended_by
+
+
+async def run_session(
+    cluster: Cluster, messages: SessionMessages, settings: SessionSettings, signals: Signals
+) -> ExitCode:
+    """Enter the cluster, answer lines until the user ends the session, and leave it."""
+    require_open(sys.stdin)
+    watcher = EventWatcher(time() if isinstance(cluster, UnsupportedOperations) else 0.0)
+    cluster.observe(watcher.on_event)
+    if sys.stdin.isatty() and sys.stdout.isatty():
+        return await _with_prompt(cluster, watcher, messages, settings, signals)
+    return await _with_pipe(cluster, watcher, messages, settings)
+
+
+async def _with_prompt(
+    cluster: Cluster, watcher: EventWatcher, messages: SessionMessages, settings: SessionSettings, signals: Signals
+) -> ExitCode:
+    from tfraft.cli.prompt.interactive import Prompt
+    from tfraft.cli.prompt.style import TerminalWithoutQuestions
+
+    colour = wants_colour(sys.stdout, os.environ)
+    started_s = time()
+    async with _running_cluster(cluster, messages, _write_line):
+        for line in messages.greeting(cluster, watcher, started_s):
+            _write_line(line)
+        output = JsonOutput(_write_line) if settings.as_json else TerminalOutput(_write, Style(colour))
+        context = Context(cluster, output, watcher, VERBS, settings.timeout_s)
+        session = UserSession(context, interactive=True)
+        terminal = TerminalWithoutQuestions.of_this_process()
+        history = state_files.history_file()
+        prompt = Prompt(session, _write, colour=colour, history=history, terminal_output=terminal)
+        context.confirm = None if settings.yes else prompt.confirm
+        await prompt.run(signals)
+    return ExitCode.OK
+
+
+async def _with_pipe(
+    cluster: Cluster, watcher: EventWatcher, messages: SessionMessages, settings: SessionSettings
+) -> ExitCode:
+    async with _running_cluster(cluster, messages, print_to_stderr):
+        for line in messages.pipe_greeting(cluster):
+            print_to_stderr(line)
+        streams = BatchStreams(sys.stdout.buffer, print_to_stderr, as_json=settings.as_json)
+        context = Context(cluster, streams.output, watcher, VERBS, settings.timeout_s)
+        return await run_batch(UserSession(context), streams, lines(sys.stdin.fileno()))
+
+
+@asynccontextmanager
+async def _running_cluster(cluster: Cluster, messages: SessionMessages, print_line: PrintLine) -> AsyncIterator[None]:
+    """Run the cluster during the block, and report its end."""
+    stopping_since: float | None = None
+    running = 0
+    try:
+        async with cluster:
+            try:
+                yield
+            finally:
+                stopping_since = perf_counter()
+                running = sum(member.state is NodeState.RUNNING for member in cluster.members)
+    finally:
+        if stopping_since is not None and (
+            farewell_line := messages.farewell(cluster, running, perf_counter() - stopping_since)
+        ):
+            with suppress(OSError):  # The terminal may have hung up.
+                print_line(farewell_line)
+
+
+def _write(text: str) -> None:
+    sys.stdout.write(text)
+    sys.stdout.flush()
+
+
+def _write_line(text: str) -> None:
+    _write(text + "\n")

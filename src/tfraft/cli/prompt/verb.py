@@ -1,0 +1,54 @@
+"""Defines verbs, which are commands for the cluster itself, such as STATUS or KILL, and the context they run in."""
+
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass
+
+from tfraft.cli.output.answers import Output
+from tfraft.cli.prompt.event_watcher import EventWatcher
+from tfraft.clusters.cluster import Cluster
+from tfraft.core.requests import Consistency
+from tfraft.record import record
+
+Confirm = Callable[[str], Awaitable[bool]]
+
+
+@dataclass(slots=True)
+class Context:
+    """The cluster, and the user's settings for answers.
+
+    `confirm` asks a yes/no question; None if the user must not be asked."""
+
+    cluster: Cluster
+    output: Output
+    watcher: EventWatcher
+    verbs: "Mapping[str, Verb]"
+    timeout_s: float
+    confirm: Confirm | None = None
+    verbose: bool = False
+    consistency: Consistency = Consistency.LINEARIZABLE
+    max_staleness_s: float = 0.0
+    ended: bool = False
+
+
+@record
+class Verb:
+    """One verb. `min_args` and `max_args` do not count the name; without a limit `max_args` is None.
+
+    `words` are the keywords that it accepts besides nodes, at most one at a time. `changes` is false for a verb that
+    only shows something; `asks_first` is set if its effect cannot be undone on a cluster that keeps its data."""
+
+    name: str
+    usage: str
+    summary: str
+    example: str
+    run: Callable[[Context, list[str]], Awaitable[None]]
+    min_args: int = 0
+    max_args: int | None = 0
+    takes_nodes: bool = False
+    words: tuple[str, ...] = ()
+    changes: bool = True
+    asks_first: bool = False
+
+    def takes(self, count: int) -> bool:
+        """Whether the verb accepts this number of arguments."""
+        return count >= self.min_args and (self.max_args is None or count <= self.max_args)

@@ -1,0 +1,71 @@
+"""ADD, REMOVE and UPDATE change one server at a time (§4.1), CHANGE several in one step (§4.3)."""
+
+from tfraft.cli.prompt.verb import Context
+from tfraft.cli.prompt.verbs import election_progress
+from tfraft.cli.prompt.verbs.nodes import node_named
+from tfraft.clusters import health
+from tfraft.clusters.answer_check import raise_unless_ok
+from tfraft.clusters.health import Quorum
+from tfraft.core.requests import UpdateServer
+from tfraft.errors import CommandError
+from tfraft.terminal.escapes import safe
+
+
+async def add(context: Context, args: list[str]) -> None:
+    """Start a new node. The leader brings it up to date, then it becomes a voter (§4.2.1), or remains a learner."""
+    learner = bool(args) and args[-1].lower() == "learner"
+    names = args[:-1] if learner else args
+    if len(names) > 1:
+        raise CommandError("ADD needs one node, and LEARNER if it should not vote: ADD n4 LEARNER")
+    server_id, answer = await context.cluster.add(names[0] if names else None, context.timeout_s, learner=learner)
+    raise_unless_ok(answer, f"{safe(server_id)} was not added")
+    quorum = await health.quorum_of(context.cluster)
+    if learner:
+        context.output.say(
+            f"{server_id} added as a learner: it receives all entries, but has no vote. {_voters(quorum)}"
+        )
+    else:
+        context.output.say(f"{server_id} added: it has caught up and is now a voter (§4.2.1). {_voters(quorum)}")
+
+
+async def change(context: Context, args: list[str]) -> None:
+    """Replace the voters in one step: starts new nodes, and removes those that are not named (§4.3)."""
+    existing = {member.server_id for member in context.cluster.members}
+    names = [name for arg in args for name in arg.split(",") if name]
+    if not names:
+        raise CommandError("CHANGE needs a node: CHANGE n1,n4,n5")
+    voters = [name.lower() if name.lower() in existing and name not in existing else name for name in names]
+    answer = await context.cluster.change(voters, context.timeout_s)
+    raise_unless_ok(answer, "the voters were not changed")
+    quorum = await health.quorum_of(context.cluster)
+    context.output.say(f"{' '.join(quorum.voters)} are now the voters, by joint consensus (§4.3). {_voters(quorum)}")
+
+
+async def update(context: Context, args: list[str]) -> None:
+    """Change the address of a node in the configuration."""
+    node = node_named(context, args[0])
+    raise_unless_ok(
+        await context.cluster.ask(UpdateServer(node.server_id, args[1]), context.timeout_s),
+        f"the address of {node.server_id} was not changed",
+    )
+    context.output.say(f"{node.server_id} now has the address {safe(args[1])}.")
+
+
+async def remove(context: Context, args: list[str]) -> None:
+    """Remove a node, then stop it. A leader that removes itself leads until that is committed (§4.2.2)."""
+    node = node_named(context, args[0])
+    leader, term = context.cluster.leader, election_progress.current_term(context)
+    with context.watcher.events() as events:
+        since_s = election_progress.now_s()
+        answer = await context.cluster.remove(node.server_id, context.timeout_s)
+        raise_unless_ok(answer, f"{node.server_id} was not removed")
+        quorum = await health.quorum_of(context.cluster)
+        context.output.say(f"{node.server_id} removed (§4.2.2). {_voters(quorum)}")
+        if leader is not None and leader[0] == node.server_id and quorum.holds:
+            await election_progress.show_until_leader(context, events, since_s, term)
+
+
+def _voters(quorum: Quorum) -> str:
+    count = len(quorum.voters)
+    text = f"{count} voters, quorum {quorum.majority}"
+    return f"{text}." if count % 2 else f"{text}: this tolerates no more failures than {count - 1}."

@@ -1,0 +1,112 @@
+"""STOP, START, RESTART and KILL: stop and start single nodes."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+
+from tfraft.cli.prompt.suggestions import most_similar
+from tfraft.cli.prompt.verb import Context
+from tfraft.cli.prompt.verbs import election_progress
+from tfraft.clusters import health
+from tfraft.clusters.cluster import Member, NodeState
+from tfraft.core.configuration import ServerId
+from tfraft.errors import CommandError
+from tfraft.node.status import NodeStatus
+from tfraft.terminal.escapes import safe
+
+_CATCH_UP_TIMEOUT_S = 5.0
+_POLL_INTERVAL_S = 0.02
+
+
+def node_named(context: Context, name: str) -> Member:
+    """The node with this id, in any case. Raises CommandError, which lists the existing ones."""
+    members = {member.server_id: member for member in context.cluster.members}
+    for candidate in (name, name.lower()):
+        if candidate in members:
+            return members[candidate]
+    meant = most_similar(name, [server_id.upper() for server_id in members])
+    advice = f" Did you mean {meant.lower()}?" if meant and meant.lower() in members else ""
+    raise CommandError(f"there is no node {safe(name)}. The nodes are {' '.join(members)}.{advice}")
+
+
+async def stop(context: Context, args: list[str]) -> None:
+    """Stop a node cleanly, and report whether there is still a quorum."""
+    await _stop_node(context, node_named(context, args[0]), context.cluster.stop_node, "stopped")
+
+
+async def kill(context: Context, args: list[str]) -> None:
+    """End a node like kill -9, and report whether there is still a quorum."""
+    await _stop_node(context, node_named(context, args[0]), context.cluster.kill_node, "killed")
+
+
+async def _stop_node(context: Context, node: Member, end: Callable[[ServerId], Awaitable[None]], done: str) -> None:
+    term = election_progress.current_term(context)
+    was_leader = context.cluster.leader is not None and context.cluster.leader[0] == node.server_id
+    with context.watcher.events() as events:
+        since_s = election_progress.now_s()
+        await end(node.server_id)
+        quorum = await health.quorum_of(context.cluster)
+        quorum_text = (
+            quorum.sentence() if node.server_id in quorum.voters else "It had no vote, so the quorum is the same."
+        )
+        context.output.say(f"{node.server_id} {done}. {quorum_text}")
+        if was_leader and quorum.holds:
+            await election_progress.show_until_leader(context, events, since_s, term)
+
+
+async def start(context: Context, args: list[str]) -> None:
+    """Start a node from its saved state, and wait until it has caught up."""
+    await _start(context, node_named(context, args[0]), "started", term_before=None)
+
+
+async def restart(context: Context, args: list[str]) -> None:
+    """Stop a node if it is running, start it again, and wait until it has caught up."""
+    node = node_named(context, args[0])
+    before = await context.cluster.status(node.server_id)
+    if node.state is NodeState.RUNNING:
+        await context.cluster.stop_node(node.server_id)
+    await _start(context, node, "restarted", before.current_term if before else None)
+
+
+async def _start(context: Context, node: Member, done: str, term_before: int | None) -> None:
+    loop = asyncio.get_running_loop()
+    quorum_before = await health.quorum_of(context.cluster)
+    term = election_progress.current_term(context)
+    with context.watcher.events() as events:
+        since_s, started = election_progress.now_s(), loop.time()
+        await context.cluster.start_node(node.server_id)
+        quorum = await health.quorum_of(context.cluster)
+        if quorum.holds and not quorum_before.holds:
+            await election_progress.show_until_leader(context, events, since_s, term)
+    message = f"{node.server_id} {done} from its saved state"
+    status = await _caught_up(context, node.server_id) if quorum.holds else None
+    if status is not None:
+        message += f": {_terms(term_before, status.current_term)}all {status.last_applied} entries"
+        message += f" after {(loop.time() - started) * 1000:.0f} ms"
+    elif quorum.holds:
+        message += ", but has not caught up yet"
+    context.output.say(f"{message}. {quorum.sentence()}")
+
+
+def _terms(before: int | None, now: int) -> str:
+    return f"term {before} → {now}, " if before not in (None, now) else ""
+
+
+async def _caught_up(context: Context, server_id: ServerId) -> NodeStatus | None:
+    """The status of the node once it has applied all that the leader has committed; None after a timeout."""
+    cluster = context.cluster
+    try:
+        async with asyncio.timeout(_CATCH_UP_TIMEOUT_S):
+            while True:
+                leader = cluster.leader
+                leader_status = await cluster.status(leader[0]) if leader else None
+                status = await cluster.status(server_id)
+                if (
+                    leader_status
+                    and status
+                    and status.leader_id
+                    and 0 < leader_status.commit_index <= status.last_applied
+                ):
+                    return status
+                await asyncio.sleep(_POLL_INTERVAL_S)
+    except TimeoutError:
+        return None

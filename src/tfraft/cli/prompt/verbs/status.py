@@ -1,0 +1,96 @@
+"""STATUS: shows a row for each node, and the health of the cluster in one sentence."""
+
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+
+from tfraft.cli.output.answers import Table, TableRow
+from tfraft.cli.prompt.verb import Context
+from tfraft.clusters import health
+from tfraft.clusters.addresses import host_of, is_loopback, port_of
+from tfraft.clusters.cluster import Member, NodeState
+from tfraft.clusters.cluster_status import shortage_of
+from tfraft.clusters.health import ClusterHealth
+from tfraft.node.status import NodeStatus, PeerStatus
+
+_COLUMNS = ("node", "role", "term", "log", "commit", "applied", "match", "health")
+_CHANGES_WITHIN_S = 600.0
+# A follower that has not answered its leader for this long has missed several heartbeats.
+_SILENT_AFTER_S = 1.0
+
+
+async def status(context: Context, args: list[str]) -> None:
+    """Query all nodes and show their status."""
+    now = await health.request_health(context.cluster)
+    context.output.table(_with_redis(now, list(_rows(now))))
+    quorum = health.quorum_in(now)
+    text = health.describe_health(now, quorum)
+    if quorum.holds:
+        changes = context.watcher.leader_changes(time.time() - _CHANGES_WITHIN_S)
+        if changes is not None:
+            text += f" · {'1 leader change' if changes == 1 else f'{changes} leader changes'} in the last 10 min"
+    context.output.say(text)
+
+
+def _with_redis(now: ClusterHealth, rows: list[TableRow]) -> Table:
+    """The rows as a table, with a column for the addresses for Redis clients if there are any."""
+    if not any(member.redis for member in now.members):
+        return Table(_COLUMNS, rows, long="health")
+    shown = [
+        replace(row, cells=(*row.cells[:-1], _shortest(member.redis), row.cells[-1]))
+        for member, row in zip(now.members, rows, strict=True)
+    ]
+    return Table((*_COLUMNS[:-1], "redis", "health"), shown, long="health")
+
+
+def _shortest(address: str) -> str | None:
+    """The address as short as `redis-cli` allows: only the port if it is on this machine."""
+    return (str(port_of(address)) if is_loopback(host_of(address)) else address) if address else None
+
+
+def _rows(now: ClusterHealth) -> Iterator[TableRow]:
+    leader = now.leader
+    peers = {peer.server_id: peer for peer in leader.peers} if leader else {}
+    for member in now.members:
+        server_id = member.server_id
+        status = now.statuses[server_id]
+        if status is None:
+            yield TableRow((server_id, None, None, None, None, None, None, _absence(member)), "faint")
+            continue
+        is_leader = leader is not None and server_id == leader.server_id
+        match = status.last_index if is_leader else peers[server_id].match_index if server_id in peers else None
+        numbers = (status.current_term, status.last_index, status.commit_index, status.last_applied, match)
+        health = _health(status, leader, peers.get(server_id))
+        if server_id not in now.voters:
+            is_learner = leader is not None and server_id in leader.learners
+            health = f"{'learner' if is_learner else 'no vote'}, {health}"
+        yield TableRow((server_id, status.role, *numbers, health), "leader" if is_leader else "")
+
+
+def _absence(member: Member) -> str:
+    if member.state is NodeState.RUNNING:
+        return "does not answer"
+    return f"{member.state.value}: {member.detail}" if member.detail else member.state.value
+
+
+def _health(status: NodeStatus, leader: NodeStatus | None, peer: PeerStatus | None) -> str:
+    """The most important problem of a node, or `ok`."""
+    if missing := shortage_of(status):
+        return f"no {missing} left for writes"
+    if leader is None:
+        return "no leader"
+    if status.server_id == leader.server_id:
+        return "ok"
+    if peer is None or peer.heard_s is None:
+        return "no contact yet"
+    if peer.snapshot_bytes:
+        return (
+            f"receiving a snapshot: {100 * peer.snapshot_sent // peer.snapshot_bytes} % of "
+            f"{peer.snapshot_bytes:,} bytes"
+        )
+    if peer.heard_s > _SILENT_AFTER_S:
+        return f"no contact for {peer.heard_s:.1f} s"
+    if status.repairing:
+        return "its disk is being repaired: no vote"
+    behind = leader.last_index - peer.match_index
+    return f"{behind} entries behind" if behind else f"ok, last contact {peer.heard_s * 1000:.0f} ms ago"

@@ -1,0 +1,39 @@
+"""WHY: explains the latest events of the cluster, a section of the dissertation, or a term of Raft."""
+
+from collections.abc import Iterable
+from textwrap import wrap
+
+from tfraft.cli.prompt.suggestions import most_similar
+from tfraft.cli.prompt.verb import Context
+from tfraft.cli.prompt.verbs.election_progress import WIDTH
+from tfraft.errors import CommandError
+from tfraft.terminal.escapes import safe
+from tfraft.trace.sections import TERMS, Section, sections_in, sections_of
+
+
+async def why(context: Context, args: list[str]) -> None:
+    """Explain the sections of the latest events, or the requested one."""
+    if args:
+        explain(context, find_sections(" ".join(args)))
+        return
+    sections = sections_in(" ".join(event.section for event in context.watcher.latest))
+    if not sections:
+        raise CommandError("there has been no election yet. Try: WHY term")
+    explain(context, sections)
+
+
+def find_sections(words: str) -> list[Section]:
+    """The sections for a term or a number. Raises CommandError, with the most similar term, if there are none."""
+    if sections := sections_of(words):
+        return sections
+    meant = most_similar(words, [term.upper() for term in TERMS])
+    advice = f"Did you mean WHY {meant.lower()}?" if meant else "Try: WHY term, WHY quorum, WHY §3.4"
+    raise CommandError(f"there is no explanation of {safe(words)}. {advice}")
+
+
+def explain(context: Context, sections: Iterable[Section]) -> None:
+    """Show each section once: its number and title, then its idea."""
+    for section in dict.fromkeys(sections):
+        context.output.say(f"§{section.number} {section.title}")
+        for line in wrap(section.idea, WIDTH, initial_indent="  ", subsequent_indent="  ", break_on_hyphens=False):
+            context.output.say(line)
