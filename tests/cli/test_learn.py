@@ -6,10 +6,10 @@ import sys
 
 import pytest
 
-from tests.testing.course.solutions import answer, changed
+from tests.course.solutions import answer, changed
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.testing.course.steps import STEPS
+from tfraft.course.steps import STEPS
 from tfraft.trace.trace_file import read_header
 
 

@@ -7,9 +7,9 @@ from base64 import urlsafe_b64encode
 import pytest
 from playwright.async_api import expect
 
+from tests.course.solutions import changed
 from tests.dashboard.chromium import browsing, run, take_picture
-from tests.testing.course.solutions import changed
-from tfraft.testing.course.steps import STEPS
+from tfraft.course.steps import STEPS
 
 pytestmark = [pytest.mark.slow, pytest.mark.process, pytest.mark.timeout(1200)]
 

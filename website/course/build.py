@@ -16,8 +16,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
-from tfraft.testing.course.check import SEEDS
-from tfraft.testing.course.steps import STEPS, CourseStep
+from tfraft.course.check import SEEDS
+from tfraft.course.steps import STEPS, CourseStep
 
 HERE: Final = Path(__file__).parent
 PAGE: Final = HERE / "page"

@@ -8,9 +8,9 @@ from typing import Any
 
 import msgspec
 
-from tfraft.testing.course.check import check as checked
-from tfraft.testing.course.check import explanation
-from tfraft.testing.course.steps import step_named
+from tfraft.course.check import check as checked
+from tfraft.course.check import explanation
+from tfraft.course.steps import step_named
 
 Send = Callable[..., None]
 """Sends a message to the page: its kind, and values that JavaScript has, too."""

@@ -13,10 +13,10 @@ from cluster import answer
 from pyodide.ffi import to_js
 from starlette.types import ASGIApp
 
+from tfraft.course.cluster import StudentCluster
 from tfraft.dashboard.app import live
 from tfraft.dashboard.cluster_view import OwnCluster
 from tfraft.errors import SettingError
-from tfraft.testing.course.cluster import StudentCluster
 
 Send = Callable[..., None]
 """Sends a message to the page: its kind, and values that JavaScript has, too."""

@@ -11,13 +11,13 @@ from hypothesis import strategies as st
 from tests.testing.load.fake_redis import FakeRedis
 from tests.testing.load.test_load import load, small
 from tfraft.terminal.style import Style
-from tfraft.testing.load.charts import Axis, round_step
 from tfraft.testing.load.html_report import page_of
 from tfraft.testing.load.load_counts import LoadCounts, width_for
 from tfraft.testing.load.plan import LoadPlan
 from tfraft.testing.load.run import LoadResult
 from tfraft.testing.load.statistics import document_of
 from tfraft.testing.load.text_report import bar, bound, duration, lines_of
+from tfraft.testing.report.charts import Axis, round_step
 
 _PLAN = LoadPlan(("127.0.0.1:7379",), clients=2, reads=0.5, duration_s=2.0)
 

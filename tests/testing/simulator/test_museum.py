@@ -8,7 +8,7 @@ from tfraft.testing.museum.bug_search import search_by_script, search_by_seeds
 from tfraft.testing.museum.registry import EXHIBITS
 from tfraft.testing.museum.script import BugScript
 from tfraft.testing.museum.search_results import known
-from tfraft.testing.simulator.read_checker import ReadChecker
+from tfraft.testing.simulator.checks.read_checker import ReadChecker
 
 SCRIPTS = list({id(exhibit.script): exhibit.script for exhibit in EXHIBITS.values()}.values())
 QUICK = 3

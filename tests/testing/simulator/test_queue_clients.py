@@ -6,8 +6,8 @@ import pytest
 
 from tfraft.resp.gateway.write_session import WriteSession
 from tfraft.testing.museum.exhibit import Patch, patched
+from tfraft.testing.simulator.clients.queue_clients import Job, Jobs
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan
-from tfraft.testing.simulator.queue_clients import Job, Jobs
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation

@@ -9,8 +9,8 @@ from tfraft.resp.gateway import write_batcher
 from tfraft.resp.gateway.write_session import WriteSession
 from tfraft.store import transactions
 from tfraft.testing.museum.exhibit import Patch, patched
+from tfraft.testing.simulator.clients.redis_clients import check_order
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan
-from tfraft.testing.simulator.redis_clients import check_order
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation

@@ -12,9 +12,9 @@ from tfraft.store.database import Database
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.museum.exhibit import Patch, patched
 from tfraft.testing.museum.registry import EXHIBITS
-from tfraft.testing.simulator.history_conversion import check_random_results
+from tfraft.testing.simulator.checks.history_conversion import check_random_results
+from tfraft.testing.simulator.checks.read_checker import ReadChecker
 from tfraft.testing.simulator.plan import Plan, Workload, draw_plan
-from tfraft.testing.simulator.read_checker import ReadChecker
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation

@@ -61,7 +61,7 @@ def learn_command(
 
     Each step is a file with a few functions. A simulated cluster runs them, finds mistakes and explains them."""
     from tfraft.cli.commands import lessons
-    from tfraft.testing.course.steps import step_named
+    from tfraft.course.steps import step_named
 
     above_0("--seeds", seeds)
     if trace is not None and what != "check":

@@ -9,8 +9,8 @@ from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.cli.prompt.session_runner import SessionSettings, run_session, run_until_signal
 from tfraft.cli.signals import Signals
 from tfraft.clusters.cluster import Cluster
-from tfraft.testing.course.node import FILES
-from tfraft.testing.course.steps import STEPS
+from tfraft.course.node import FILES
+from tfraft.course.steps import STEPS
 
 
 class StudentMessages:
@@ -43,8 +43,8 @@ def run(folder: Path, *, as_json: bool) -> ExitCode:
     files = {step: path if path.is_file() else STEPS[step].answer_file for step, path in files.items()}
 
     async def work(signals: Signals) -> ExitCode:
+        from tfraft.course.cluster import StudentCluster
         from tfraft.dashboard.page_server import Dashboard
-        from tfraft.testing.course.cluster import StudentCluster
 
         cluster = StudentCluster(files)
         async with Dashboard(cluster, None) as dashboard:

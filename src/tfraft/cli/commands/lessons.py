@@ -8,10 +8,10 @@ from typing import Any
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_result
 from tfraft.cli.state_files import state_dir
+from tfraft.course.check import Report, explanation, wrapped
+from tfraft.course.check_process import check_apart
+from tfraft.course.steps import STEPS, CourseStep
 from tfraft.errors import SettingError
-from tfraft.testing.course.check import Report, explanation, wrapped
-from tfraft.testing.course.check_process import check_apart
-from tfraft.testing.course.steps import STEPS, CourseStep
 
 _MAX_PRINTED_LINES = 20
 

@@ -5,8 +5,8 @@ from html import escape
 
 from tfraft.testing.chaos.plan import ChaosResult
 from tfraft.testing.chaos.report import VERDICT, by_name, summary_rows
-from tfraft.testing.load.charts import ChartLine, line_chart, span_chart
-from tfraft.testing.load.html_document import html, table
+from tfraft.testing.report.charts import ChartLine, line_chart, span_chart
+from tfraft.testing.report.html_document import html, table
 from tfraft.version import __version__
 
 

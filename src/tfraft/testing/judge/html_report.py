@@ -8,7 +8,7 @@ from tfraft.terminal.escapes import safe
 from tfraft.testing.judge.explanation import Explanation, linearize
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.judge.timeline import timeline
-from tfraft.testing.load.html_document import html
+from tfraft.testing.report.html_document import html
 
 MAX_CONTRADICTING: Final = 300
 """The maximum number of contradictory operations that are drawn, the latest ones."""

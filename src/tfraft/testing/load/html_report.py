@@ -6,12 +6,12 @@ from html import escape
 from typing import Final
 
 from tfraft.terminal.escapes import safe
-from tfraft.testing.load.charts import ChartBar, ChartLine, bar_chart, line_chart
 from tfraft.testing.load.histogram import LatencyHistogram
-from tfraft.testing.load.html_document import html, table
 from tfraft.testing.load.run import LoadResult
 from tfraft.testing.load.statistics import PERCENTILES, Interval, intervals_of, steps_of
 from tfraft.testing.load.text_report import HEADS, bound, headline, remarks, rows_of
+from tfraft.testing.report.charts import ChartBar, ChartLine, bar_chart, line_chart
+from tfraft.testing.report.html_document import html, table
 from tfraft.version import __version__
 
 

@@ -15,11 +15,11 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, Consistency, NodeRequest
 from tfraft.core.state import RaftState, Role
 from tfraft.record import record
-from tfraft.testing.simulator.client_operations import ClientOperation, read_of, write_of
+from tfraft.testing.simulator.clients.operations import ClientOperation, read_of, write_of
+from tfraft.testing.simulator.clients.request_sender import RequestSender, outcome_of
 from tfraft.testing.simulator.network import Link
 from tfraft.testing.simulator.plan import Plan
 from tfraft.testing.simulator.recovery import recover
-from tfraft.testing.simulator.request_sender import RequestSender, outcome_of
 from tfraft.testing.simulator.seeds import check_history
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.trace import Trace

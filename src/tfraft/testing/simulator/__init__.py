@@ -9,12 +9,9 @@
                         network, peers, disk, snapshots, or real_storage, vfs, file_workers with the real log
     fault_injector, operators, membership_changes, backups
                         what happens to the cluster: faults, membership changes, transfers and backups
-    clients, session_clients, redis_clients, queue_clients, request_sender, redis_server
-                        the clients, and how their requests reach a node
-    client_operations, workloads
-                        the operations of the clients
-    oracle, message_checker, assumption_checker, request_checker, read_checker, state_machine_checker
-                        checks of logs, messages, servers, answers, reads and state machines after every turn
+    clients/            the clients, their operations, and how their requests reach a node
+    redis_server        the Redis port of a node
+    checks/             checks of logs, messages, servers, answers, reads and state machines after every turn
     turn_observer, coverage, trace
                         which rare states were reached, and a record of all events
     shrink, replays     reduces a failing run, and stores it

@@ -16,11 +16,11 @@ from tfraft.core.requests import (
     TransferLeadership,
     UpdateServer,
 )
+from tfraft.testing.simulator.checks.request_checker import RequestChecker
 from tfraft.testing.simulator.coverage import Coverage, RareState
 from tfraft.testing.simulator.membership_changes import RandomChanges
 from tfraft.testing.simulator.plan import Plan
 from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, pick
-from tfraft.testing.simulator.request_checker import RequestChecker
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.virtual_loop import VirtualLoop
 

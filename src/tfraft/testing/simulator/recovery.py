@@ -7,15 +7,15 @@ from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.state import RaftState
-from tfraft.testing.simulator.client_operations import KEYS, ClientOperation, read_of, write_of
-from tfraft.testing.simulator.quorum import is_quorum
+from tfraft.testing.simulator.checks.quorum import is_quorum
+from tfraft.testing.simulator.checks.request_checker import CheckedRequest
+from tfraft.testing.simulator.clients.operations import KEYS, ClientOperation, read_of, write_of
+from tfraft.testing.simulator.clients.redis_clients import FINAL_READS
+from tfraft.testing.simulator.clients.request_sender import AttemptOutcome
+from tfraft.testing.simulator.clients.workloads import final_reads
 from tfraft.testing.simulator.random_streams import pick
-from tfraft.testing.simulator.redis_clients import FINAL_READS
-from tfraft.testing.simulator.request_checker import CheckedRequest
-from tfraft.testing.simulator.request_sender import AttemptOutcome
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.workloads import final_reads
 from tfraft.testing.simulator.world import World
 
 STEP_S: Final = 0.25

@@ -23,8 +23,8 @@ from tfraft.resp.server import RespServer
 from tfraft.resp.state import ServerState
 from tfraft.store.transactions import apart
 from tfraft.store.wait_queues import SERVER_BYTES
+from tfraft.testing.simulator.clients.request_sender import RequestSender
 from tfraft.testing.simulator.coverage import Coverage, RareState
-from tfraft.testing.simulator.request_sender import RequestSender
 from tfraft.testing.simulator.task_loop import TaskLoop
 
 ANSWER_WAIT_S: Final = 2.0

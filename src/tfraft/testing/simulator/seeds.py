@@ -7,14 +7,14 @@ from tfraft.store import codec, replies
 from tfraft.testing.judge.explanation import explain
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.judge.linearizability import judge
-from tfraft.testing.simulator.coverage import Coverage
-from tfraft.testing.simulator.history_conversion import (
+from tfraft.testing.simulator.checks.history_conversion import (
     check_random_results,
     count_rare_states,
     for_linearizability_check,
 )
+from tfraft.testing.simulator.clients.queue_clients import QUEUES
+from tfraft.testing.simulator.coverage import Coverage
 from tfraft.testing.simulator.plan import Plan, Schedule, draw_plan
-from tfraft.testing.simulator.queue_clients import QUEUES
 from tfraft.testing.simulator.recovery import recover
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation

@@ -23,32 +23,32 @@ from tfraft.node.status import EventKind
 from tfraft.ports import PeerFactory
 from tfraft.testing.judge.history import History
 from tfraft.testing.simulator.active_faults import ActiveFaults, active_faults_of
-from tfraft.testing.simulator.assumption_checker import AssumptionChecker
 from tfraft.testing.simulator.backups import BackupOperator
-from tfraft.testing.simulator.clients import SimulatedClient
+from tfraft.testing.simulator.checks.assumption_checker import AssumptionChecker
+from tfraft.testing.simulator.checks.message_checker import MessageChecker
+from tfraft.testing.simulator.checks.oracle import Oracle
+from tfraft.testing.simulator.checks.read_checker import ReadChecker
+from tfraft.testing.simulator.checks.request_checker import RequestChecker
+from tfraft.testing.simulator.checks.state_machine_checker import StateMachineChecker
+from tfraft.testing.simulator.clients.plain_clients import SimulatedClient
+from tfraft.testing.simulator.clients.queue_clients import Jobs, QueueClient
+from tfraft.testing.simulator.clients.redis_clients import PATIENCE_S, RedisClient
+from tfraft.testing.simulator.clients.request_sender import RequestSender
+from tfraft.testing.simulator.clients.session_clients import SessionClient
+from tfraft.testing.simulator.clients.workloads import operation_generator
 from tfraft.testing.simulator.coverage import RareState, empty_coverage
 from tfraft.testing.simulator.disk import VirtualDisk
 from tfraft.testing.simulator.fault_injector import FaultInjector
-from tfraft.testing.simulator.message_checker import MessageChecker
 from tfraft.testing.simulator.network import SimulatedNetwork
 from tfraft.testing.simulator.operators import MembershipOperator, TransferOperator
-from tfraft.testing.simulator.oracle import Oracle
 from tfraft.testing.simulator.peers import host_at
 from tfraft.testing.simulator.plan import Plan, PlannedFault, Trigger
-from tfraft.testing.simulator.queue_clients import Jobs, QueueClient
 from tfraft.testing.simulator.random_streams import RandomStreams, pick
-from tfraft.testing.simulator.read_checker import ReadChecker
-from tfraft.testing.simulator.redis_clients import PATIENCE_S, RedisClient
 from tfraft.testing.simulator.redis_server import ClientPeer, SimulatedRedisServer
-from tfraft.testing.simulator.request_checker import RequestChecker
-from tfraft.testing.simulator.request_sender import RequestSender
-from tfraft.testing.simulator.session_clients import SessionClient
 from tfraft.testing.simulator.simulated_host import SimulatedHost
-from tfraft.testing.simulator.state_machine_checker import StateMachineChecker
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.turn_observer import TurnObserver
 from tfraft.testing.simulator.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.workloads import operation_generator
 
 AnyRedisClient = TypeVar("AnyRedisClient", bound=RedisClient)
 

@@ -1,0 +1,118 @@
+"""Observers of a run: a story for the explanation, and a trace for `tf-raft replay` (docs/trace.md)."""
+
+from collections.abc import Callable
+from dataclasses import fields
+from typing import Any, Final
+
+from tfraft.course.server import FOLLOWER, LEADER, Entry, Server
+from tfraft.course.student import Mistake
+from tfraft.course.world import Sent
+from tfraft.trace.step import Header, LogChange, Step, TracedMessage, line_of
+
+_SECONDS_APART: Final = 0.05
+"""The time between two steps of a trace. The course has no clock, but the page shows them one after the other."""
+
+
+class StepMaker:
+    """Creates the steps of a trace. Each contains the changes since the previous step of the same server.
+
+    `describe` gives a short text for an entry of the log."""
+
+    def __init__(self, describe: Callable[[Entry], str] = lambda entry: entry.command) -> None:
+        self._describe = describe
+        self._states: dict[str, dict[str, Any]] = {}
+        self._logs: dict[str, dict[int, Entry]] = {}
+
+    @property
+    def servers(self) -> list[str]:
+        """All servers that had a step."""
+        return list(self._states)
+
+    def role_of(self, server_id: str) -> str | None:
+        """The role of a server in its last step."""
+        return self._states.get(server_id, {}).get("role")
+
+    def forget(self, server_id: str) -> None:
+        """Make the next step of a server contain its complete state."""
+        self._states.pop(server_id, None)
+        self._logs.pop(server_id, None)
+
+    def step(self, t: float, action: str, server: Server, text: str, section: str, message: Sent | None) -> Step:
+        """The step that has led to the present state of this server."""
+        name, state = server.server_id, _state_of(server)
+        before = self._states.get(name, {})
+        changes = {field: value for field, value in state.items() if field not in before or before[field] != value}
+        entries = dict(enumerate(server.log, server.base_index + 1))
+        log = self._change(self._logs.get(name, {}), entries, server)
+        self._states[name], self._logs[name] = state, entries
+        sight = None if message is None else _message_view(message)
+        return Step(t, action, name, state=changes, log=log, message=sight, text=text, section=section)
+
+    def _change(self, before: dict[int, Entry], after: dict[int, Entry], server: Server) -> LogChange | None:
+        """The change of a log: all entries from the first different one on."""
+        first = server.base_index + 1
+        while first in after and before.get(first) == after[first]:
+            first += 1
+        new = [after[index] for index in range(first, server.last_index + 1)]
+        if not new and max(before, default=0) < first:
+            return None
+        return LogChange(first, [entry.term for entry in new], [0] * len(new), list(map(self._describe, new)))
+
+
+class CourseStory:
+    """Records a run as sentences and as a trace."""
+
+    def __init__(self) -> None:
+        self.sentences: list[str] = []
+        self._maker = StepMaker()
+        self._steps: list[Step] = []
+
+    def on_action(self, action: str, server: Server, text: str, section: str, message: Sent | None) -> None:
+        """Add what happened at this server."""
+        # A follower that adopts a term needs no sentence, because the next one contains the reason.
+        if text and not (action == "UpdateTerm" and self._maker.role_of(server.server_id) == FOLLOWER):
+            self.sentences.append(text)
+        self._steps.append(self._maker.step(self._time_of(action), action, server, text, section, message))
+
+    def trace(self, title: str, mistake: Mistake) -> bytes:
+        """The run as a trace, with the broken rule at its end."""
+        servers = self._maker.servers
+        where = next((server for server in servers if mistake.facts.startswith(server)), None)
+        text = f"Broken rule: {mistake.rule.text} {mistake.facts}"
+        self._steps.append(Step(self._time_of(""), "Violation", where, text=text, section=mistake.rule.section))
+        header = Header(source="simulator", title=title, servers=servers)
+        lines = [line_of(header), *(line_of(step) for step in self._steps)]
+        return b"".join(line + b"\n" for line in lines)
+
+    def _time_of(self, action: str) -> float:
+        # The servers start at the same time.
+        return 0.0 if action == "Restart" else round((len(self._steps) + 1) * _SECONDS_APART, 3)
+
+
+def _state_of(server: Server) -> dict[str, Any]:
+    leads = server.role == LEADER
+    return {
+        "role": server.role,
+        "term": server.current_term,
+        "voted_for": server.voted_for,
+        "leader": server.server_id if leads else None,
+        "votes": sorted(server.votes_granted, key=str),
+        "first": server.base_index + 1,
+        "last": server.last_index,
+        "saved": server.last_index,
+        "commit": server.commit_index,
+        "applied": server.commit_index,
+        "voters": list(server.servers),
+        "old_voters": [],
+        "learners": [],
+        "next": dict(server.next_index) if leads else {},
+        "match": dict(server.match_index) if leads else {},
+        "timeout_at": None,
+    }
+
+
+def _message_view(sent: Sent) -> TracedMessage:
+    shown = {field.name: getattr(sent.message, field.name) for field in fields(sent.message) if field.name != "term"}
+    if entries := shown.pop("entries", None):
+        shown["entries"] = {"count": len(entries), "terms": sorted({entry.term for entry in entries}), "bytes": 0}
+    return TracedMessage(sent.number, sent.source, sent.target, type(sent.message).__name__, sent.message.term, shown)

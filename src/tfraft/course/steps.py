@@ -1,0 +1,95 @@
+"""The steps of the course, in their order."""
+
+from pathlib import Path
+from typing import Final
+
+from tfraft.course import election_scenes, log_scenes, membership_scenes, persistence_scenes, snapshots_scenes
+from tfraft.course.election import Election
+from tfraft.course.log import Replication
+from tfraft.course.membership import Membership
+from tfraft.course.persistence import Persistence
+from tfraft.course.runs import CourseScene
+from tfraft.course.snapshots import Snapshots
+from tfraft.course.world import CourseWorld
+from tfraft.errors import SettingError
+from tfraft.record import record
+
+_FILES: Final = Path(__file__).with_name("files")
+
+
+@record
+class CourseStep:
+    """A step: what students learn in it, and how their file is checked."""
+
+    name: str
+    summary: str
+    world: type[CourseWorld]
+    scenes: tuple[CourseScene, ...]
+    hints: tuple[str, ...]
+
+    @property
+    def start(self) -> str:
+        """The file that students begin with."""
+        return self._file("start").read_text(encoding="utf-8")
+
+    @property
+    def answer(self) -> str:
+        """A solution."""
+        return self.answer_file.read_text(encoding="utf-8")
+
+    @property
+    def answer_file(self) -> Path:
+        """The file with the solution."""
+        return self._file("answer")
+
+    def _file(self, kind: str) -> Path:
+        return _FILES / f"{self.name}_{kind}.py"
+
+
+STEPS: Final = {
+    step.name: step
+    for step in (
+        CourseStep(
+            "election",
+            "servers vote for a leader, at most one in each term (§3.4)",
+            Election,
+            election_scenes.SCENES,
+            election_scenes.HINTS,
+        ),
+        CourseStep(
+            "log",
+            "the leader's entries reach all servers, and are committed (§3.5, §3.6.2)",
+            Replication,
+            log_scenes.SCENES,
+            log_scenes.HINTS,
+        ),
+        CourseStep(
+            "persistence",
+            "a server that stops and starts again keeps its promises (§3.8)",
+            Persistence,
+            persistence_scenes.SCENES,
+            persistence_scenes.HINTS,
+        ),
+        CourseStep(
+            "snapshots",
+            "the state takes the place of old entries, and reaches those who need them (§5.1)",
+            Snapshots,
+            snapshots_scenes.SCENES,
+            snapshots_scenes.HINTS,
+        ),
+        CourseStep(
+            "membership",
+            "servers are added and removed while the cluster works (chapter 4)",
+            Membership,
+            membership_scenes.SCENES,
+            membership_scenes.HINTS,
+        ),
+    )
+}
+
+
+def step_named(name: str) -> CourseStep:
+    """The step of this name. Raises SettingError if there is none."""
+    if name.lower() not in STEPS:
+        raise SettingError(f"there is no step {name!r}; the steps are {', '.join(STEPS)}")
+    return STEPS[name.lower()]

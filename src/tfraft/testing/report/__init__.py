@@ -1,0 +1,1 @@
+"""The parts of the HTML reports of `bench`, `chaos` and `check`."""

@@ -1,0 +1,152 @@
+"""Checks what a server assumes about other servers and its own disk: votes, acknowledgements and confirmations.
+
+A wrong assumption leads to a visible error only by chance, often hundreds of seeds later. This check finds it at once.
+"""
+
+from collections.abc import Mapping
+from typing import Final
+
+from tfraft.core.configuration import ServerId
+from tfraft.core.state import RaftState, Role
+from tfraft.testing.simulator.checks.message_checker import MessageChecker
+from tfraft.testing.simulator.checks.oracle import Oracle
+from tfraft.testing.simulator.checks.quorum import is_quorum
+from tfraft.testing.simulator.disk import VirtualDisk
+from tfraft.testing.simulator.violation import Violation, listed
+
+PATIENCE_TIMEOUTS: Final = 2.5
+"""A leader that can no longer lead must notice within this many election timeouts on its own clock (§6.2)."""
+
+
+class AssumptionChecker:
+    """Compares the state of a server with disks and messages, after each of its turns."""
+
+    def __init__(self, disks: Mapping[ServerId, VirtualDisk], oracle: Oracle, message_checker: MessageChecker) -> None:
+        self._disks = disks
+        self._oracle = oracle
+        self._message_checker = message_checker
+        self._counted_since: dict[ServerId, tuple[tuple[int | ServerId, ...], float]] = {}
+        """For each leader: its configuration index, the servers that it counts, and since when, on its own clock."""
+
+    def observe(self, raft: RaftState, awake_s: float) -> None:
+        """Raise Violation if an assumption of `raft` is wrong. `awake_s` is the time since its last pause or start."""
+        self._check_own_disk(raft, self._disks[raft.server_id])
+        match raft.role:
+            case Role.LEADER:
+                self._check_match_indexes(raft)
+                self._check_votes(raft)
+                if awake_s > PATIENCE_TIMEOUTS * raft.config.election_timeout_s:
+                    self._check_leader_has_quorum(raft)
+            case Role.CANDIDATE:
+                self._check_votes(raft)
+                self._check_election_is_allowed(raft)
+            case Role.PRE_CANDIDATE:
+                self._check_pre_votes(raft)
+            case Role.FOLLOWER:
+                pass
+
+    def _check_own_disk(self, raft: RaftState, disk: VirtualDisk) -> None:
+        """Durable entries, and the saved term and vote, are on disk."""
+        index = raft.durable_index
+        if not self._oracle.stores(disk, index, raft.log.term_at(index)):
+            raise Violation(
+                "data counted as durable is on disk",
+                f"{raft.server_id} counts {index} of term {raft.log.term_at(index)} as durable, but "
+                f"its disk has term {disk.term_at(index)} there and ends at {disk.last_index}",
+            )
+        saved, on_disk = (raft.saved_term, raft.saved_vote), (disk.current_term, disk.voted_for)
+        is_behind = raft.saved_term < disk.current_term or raft.saved_vote is None
+        if raft.saved_term > disk.current_term or (saved != on_disk and not is_behind):
+            raise Violation(
+                "data counted as durable is on disk",
+                f"{raft.server_id} counts term {raft.saved_term} and its vote for {raft.saved_vote} as saved, but "
+                f"its disk has term {disk.current_term} and {disk.voted_for}",
+            )
+
+    def _check_votes(self, raft: RaftState) -> None:
+        """Every counted vote was given to this server in this term, and is on the voter's disk (§3.4).
+
+        Votes from before the loss of a disk are accepted here; the oracle checks the incarnation."""
+        for voter in sorted(raft.votes_granted):
+            disk = self._disks[voter]
+            votes = [life.votes.get(raft.current_term) for life in [disk, *disk.past]]
+            if raft.server_id not in votes:
+                raise Violation(
+                    "a vote counts in its own term",
+                    f"{raft.server_id} counts a vote of {voter} in term {raft.current_term}, but its disk has {votes}",
+                )
+
+    def _check_pre_votes(self, raft: RaftState) -> None:
+        """Every server that is counted has said that it would vote for this one in the next term (§9.6)."""
+        supporters = self._supporters(raft, raft.current_term + 1)
+        if not raft.votes_granted <= supporters:
+            raise Violation(
+                "a pre-vote counts for its own term",
+                f"{raft.server_id} counts {sorted(raft.votes_granted)} for term {raft.current_term + 1}, for which "
+                f"{sorted(supporters)} would vote",
+            )
+
+    def _check_election_is_allowed(self, raft: RaftState) -> None:
+        """A candidate has a quorum that would vote for it, or the leader has sent it TimeoutNow.
+
+        In the second case it may start elections even after it has lost its vote, as its removal may not be committed
+        (§9.6, §3.10)."""
+        was_told = (raft.server_id, raft.current_term - 1) in self._message_checker.told_to_start_election
+        if not raft.config.pre_vote or (was_told and raft.server_id in raft.configuration):
+            return
+        voters = self._supporters(raft, raft.current_term)
+        if is_quorum(raft.configuration, voters):
+            return
+        if was_told:
+            raise Violation(
+                "only a voter takes over the leadership",
+                f"{raft.server_id} starts an election in term {raft.current_term}, as requested by a leader, "
+                "but is not a voter "
+                f"of {raft.configuration} (§3.10)",
+            )
+        raise Violation(
+            "a server starts no election that it cannot win",
+            f"{raft.server_id} starts an election in term {raft.current_term}, in which only {listed(sorted(voters))} "
+            f"would vote for it, of {raft.configuration} (§9.6)",
+        )
+
+    def _supporters(self, raft: RaftState, term: int) -> set[ServerId]:
+        said = self._message_checker.pre_votes.get((raft.server_id, term), set())
+        return {voter for voter, disk in said if disk == raft.configuration.incarnation_of(voter)} | {raft.server_id}
+
+    def _check_match_indexes(self, raft: RaftState) -> None:
+        """Every match index was acknowledged by the server in this term (§3.5)."""
+        acknowledged = self._message_checker.acknowledged
+        term = raft.current_term
+        for server, progress in raft.progress.items():
+            stored = acknowledged.get((server, progress.incarnation, term), 0)
+            if progress.match_index > stored:
+                raise Violation(
+                    "an acknowledgement only counts in its own term",
+                    f"{raft.server_id} believes in term {term} that {server} stores {progress.match_index}, which in "
+                    f"this term has acknowledged {stored}",
+                )
+
+    def _check_leader_has_quorum(self, raft: RaftState) -> None:
+        """A leader without contact to a quorum, or with a blocked disk, steps down (§6.2)."""
+        limit = raft.now - PATIENCE_TIMEOUTS * raft.config.election_timeout_s
+        if raft.server_id not in raft.configuration and raft.configuration_index <= raft.commit_index:
+            raise Violation("a removed leader steps down", f"{raft.server_id} (§4.2.2)")
+        counted = [
+            one for one in raft.progress if raft.progress[one].incarnation == raft.configuration.incarnation_of(one)
+        ]
+        # The counted servers change with the configuration, and immediately when a disk is lost.
+        voting_servers: tuple[int | ServerId, ...] = (raft.configuration_index, *counted)
+        known, since = self._counted_since.get(raft.server_id, ((), 0.0))
+        if known != voting_servers or since > raft.now:
+            _, since = self._counted_since[raft.server_id] = voting_servers, raft.now
+        if since > limit:
+            return
+        heard = [server for server in counted if raft.progress[server].heard_at >= limit]
+        if not is_quorum(raft.configuration, [*heard, raft.server_id]):
+            raise Violation("a leader without a quorum steps down", f"{raft.server_id} leads at {raft.now}: {heard}")
+        if raft.save_under_way is not None and raft.save_started_at < limit:
+            raise Violation(
+                "a leader whose disk hangs steps down",
+                f"{raft.server_id} leads at {raft.now}, its save began at {raft.save_started_at}",
+            )

@@ -1,0 +1,164 @@
+"""Checks that reads return sufficiently recent data (§6.4), both when a node accepts them and when it answers."""
+
+from bisect import bisect_right
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from tfraft.core.configuration import ServerId
+from tfraft.core.requests import ClientQuery, ClientRequest, Consistency
+from tfraft.core.state import RaftState, Role
+from tfraft.node.applying import Read
+from tfraft.ports import OnAnswer
+from tfraft.testing.simulator.checks.message_checker import MessageChecker
+from tfraft.testing.simulator.checks.oracle import Oracle
+from tfraft.testing.simulator.checks.quorum import is_quorum
+from tfraft.testing.simulator.checks.state_machine_checker import holds
+from tfraft.testing.simulator.coverage import Coverage, RareState
+from tfraft.testing.simulator.network import LATE_COPY_S
+from tfraft.testing.simulator.plan import Plan
+from tfraft.testing.simulator.simulated_host import SimulatedHost
+from tfraft.testing.simulator.violation import Violation, listed
+
+ISOLATION_TIMEOUTS: Final = 2.5
+"""An isolated leader notices its isolation within this many election timeouts."""
+
+
+class ReadChecker:
+    """Checks reads with any consistency."""
+
+    def __init__(
+        self,
+        plan: Plan,
+        hosts: Mapping[ServerId, SimulatedHost],
+        oracle: Oracle,
+        message_checker: MessageChecker,
+        coverage: Coverage,
+        time: Callable[[], float],
+    ) -> None:
+        self._plan = plan
+        self._hosts = hosts
+        self._oracle = oracle
+        self._message_checker = message_checker
+        self._coverage = coverage
+        self._time = time
+        self._committed_at: list[tuple[float, int]] = [(0.0, 0)]
+        """The number of committed entries, with the time since when it is valid."""
+
+    def record_committed(self, count: int) -> None:
+        """Record the current number of committed entries."""
+        self._committed_at.append((self._time(), count))
+
+    # --- When a node accepts a read ---
+
+    def check_accepted(self, host: SimulatedHost, query: ClientQuery, on_answer: OnAnswer) -> None:
+        """Raise Violation if the node of `host` has accepted `query`, and confirmed it without a valid reason.
+
+        A leader with a valid lease may confirm it at once. A read index requested earlier must not be used for later
+        reads."""
+        raft = host.raft
+        asked = raft.asked_read
+        if asked is not None and is_among(on_answer, asked.tokens):
+            raise Violation(
+                "an index to read at is asked for after the read came",
+                f"{host.server_id} has asked question {asked.number} already (§6.4)",
+            )
+        may_lease = query.consistency is Consistency.LEASE and raft.role is Role.LEADER
+        if may_lease and any(is_among(on_answer, confirmed.tokens) for confirmed in raft.confirmed):
+            self._check_lease(raft)
+
+    def _check_lease(self, raft: RaftState) -> None:
+        """A quorum has promised not to elect another leader yet, and was not released from its promise (§6.4.1)."""
+        bound = [server for server in raft.configuration.ids if self._refuses_other_candidates(server, raft)]
+        released = any(term == raft.current_term for _, term in self._message_checker.told_to_start_election)
+        if released or not is_quorum(raft.configuration, bound):
+            raise Violation(
+                "a lease is guaranteed by a quorum",
+                f"{raft.server_id} reads by its lease in term {raft.current_term}; "
+                + (
+                    "it has asked another server to take over"
+                    if released
+                    else f"only {listed(bound)} will not elect another leader"
+                )
+                + f", of {raft.configuration}",
+            )
+
+    def _refuses_other_candidates(self, server: ServerId, leader: RaftState) -> bool:
+        """Whether a voter would refuse its vote to other candidates: because it is the leader, follows the leader, or
+        has just started."""
+        host = self._hosts[server]
+        if server == leader.server_id or not host.running:
+            return True
+        has_heard_leader = host.clock - host.raft.leader_heard_at < leader.config.election_timeout_s
+        # With a higher term, it may have had contact with a later leader, if there was one.
+        was_followed = max(self._message_checker.leaders) > leader.current_term
+        return has_heard_leader and not (was_followed and host.raft.current_term > leader.current_term)
+
+    # --- When a node answers a read ---
+
+    def check_answer(self, host: SimulatedHost, query: ClientQuery, asked_at: float, committed_before: int) -> None:
+        """Raise Violation if the answer lacks entries that were committed when the read was sent.
+
+        Unless the read went through the log, a quorum must have confirmed the leader since. This is not checked here
+        for lease reads, which are checked when they are accepted, and for followers, whose read index is checked when
+        it is sent. Stale reads may be as old as they allow."""
+        raft = host.raft
+        self._count(query.consistency, raft.role)
+        by_lease = query.consistency is Consistency.LEASE and self._plan.config.lease_reads
+        required_index = committed_before
+        if query.consistency is Consistency.STALE:
+            required_index = self._committed_by(asked_at - self._oldest_s(query.max_staleness_s))
+        elif query.consistency is not Consistency.FOLLOWER and not by_lease:
+            self._check_leader_was_confirmed(raft, asked_at, query, committed_before)
+        if raft.last_applied < required_index:
+            raise Violation(
+                "a read sees all writes committed before it",
+                f"{host.server_id} answers {query} from index {raft.last_applied}, "
+                f"but {required_index} was committed when it was asked, at {asked_at:.6f} (§6.4)",
+            )
+
+    def _count(self, consistency: Consistency, role: Role) -> None:
+        match consistency:
+            case Consistency.FOLLOWER:
+                self._coverage[RareState.FOLLOWER_READ] += role is not Role.LEADER
+            case Consistency.LEASE:
+                self._coverage[RareState.LEASE_READ] += self._plan.config.lease_reads
+            case Consistency.STALE:
+                self._coverage[RareState.STALE_READ] += 1
+            case _:
+                pass
+
+    def _check_leader_was_confirmed(
+        self, raft: RaftState, asked_at: float, query: ClientQuery, committed_before: int
+    ) -> None:
+        configuration = self._oracle.views[raft.server_id].configurations[-1][1]
+        confirming = self._message_checker.confirming(configuration, raft.server_id, raft.current_term, asked_at)
+        if not is_quorum(configuration, confirming) and not self._is_in_log(query, committed_before, raft.last_applied):
+            raise Violation(
+                "a quorum confirms the leader after the read arrived",
+                f"{raft.server_id} answers a read of {asked_at:.6f}, which only {listed(confirming)} have confirmed "
+                f"since, of {configuration} (§6.4)",
+            )
+
+    def _is_in_log(self, query: ClientQuery, after: int, last: int) -> bool:
+        """Whether the read is a log entry after the index `after`. Reads that would see expired keys go through the
+        log, and need no other confirmation."""
+        logged = self._oracle.invariants.committed[after:last]
+        return any(holds(entry.kind, entry.data, ClientRequest(query.query)) for entry in logged)
+
+    def _committed_by(self, time: float) -> int:
+        return self._committed_at[max(bisect_right(self._committed_at, (time, 0)) - 1, 0)][1]
+
+    def _oldest_s(self, max_staleness_s: float) -> float:
+        """The maximum real age of a read with this limit, on the slowest clock.
+
+        An isolated leader does not notice its isolation immediately, and the network delay is unknown: one or two
+        election timeouts on slow links, and seconds for late copies."""
+        plan, slowest = self._plan, self._plan.clock_rates[0]
+        timeout_s = plan.config.election_timeout_s
+        delay_s = plan.latency_s + 7 * plan.jitter_s + 2 * timeout_s + (LATE_COPY_S[1] if plan.zombies else 0.0)
+        return (max_staleness_s + ISOLATION_TIMEOUTS * timeout_s) / slowest + delay_s
+
+
+def is_among(on_answer: OnAnswer, tokens: list[object]) -> bool:
+    """Whether one of `tokens` is the read with the callback `on_answer`."""
+    return any(isinstance(token, Read) and token.on_answer is on_answer for token in tokens)

@@ -1,0 +1,262 @@
+"""Passes the requests of clients and operators to nodes, and checks that each gets at most one, correct answer.
+
+Answers are collected during a turn, and checked after it, when all entries that the turn committed are known.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+
+from tfraft.core.requests import (
+    Answer,
+    AnswerStatus,
+    ChangeServers,
+    ClientBatch,
+    ClientQuery,
+    ClientRequest,
+    MembershipChange,
+    NodeRequest,
+    RegisterClient,
+    TransferLeadership,
+)
+from tfraft.core.state import Role
+from tfraft.node.batch import request_all
+from tfraft.ports import OnAnswer
+from tfraft.testing.simulator.checks.oracle import Oracle
+from tfraft.testing.simulator.checks.read_checker import ReadChecker
+from tfraft.testing.simulator.checks.state_machine_checker import StateMachineChecker, holds
+from tfraft.testing.simulator.coverage import Coverage, RareState
+from tfraft.testing.simulator.membership_changes import is_done
+from tfraft.testing.simulator.simulated_host import SimulatedHost
+from tfraft.testing.simulator.violation import Violation, listed
+
+Place = tuple[int, int]
+"""The index and the term of an entry."""
+
+
+@dataclass(slots=True)
+class CheckedRequest:
+    """A request that has reached a node. `place` is the position of its log entry; None if there is none yet."""
+
+    number: int
+    request: NodeRequest
+    host: SimulatedHost
+    life: int
+    asked_at: float
+    committed_before: int
+    term_before: int
+    on_answer: OnAnswer
+    place: Place | None = None
+    answers: int = 0
+
+
+class RequestChecker:
+    """Passes requests to nodes, and checks the answers."""
+
+    def __init__(
+        self,
+        oracle: Oracle,
+        state_machine_checker: StateMachineChecker,
+        read_checker: ReadChecker,
+        coverage: Coverage,
+        time: Callable[[], float],
+    ) -> None:
+        self._oracle = oracle
+        self._state_machine_checker = state_machine_checker
+        self._read_checker = read_checker
+        self._time = time
+        self._coverage = coverage
+        self._requests_sent = 0
+        self._open: dict[int, CheckedRequest] = {}
+        self._delayed: list[tuple[CheckedRequest, OnAnswer]] = []
+        """Commands that a node has accepted, but not appended to its log yet, with their callbacks."""
+        self._answered: list[tuple[CheckedRequest, Answer]] = []
+        self._refused: dict[Place, str] = {}
+        """Entries that were reported to a client as never executed, with the server that reported it."""
+        self._confirmed_below: dict[int, int] = {}
+        """For each session, the lowest sequence number that the client has not confirmed."""
+        self._committed_checked = 0
+
+    def send(self, host: SimulatedHost, request: NodeRequest, on_answer: OnAnswer) -> None:
+        """Pass `request` to the node of `host`, if it is running. `on_answer` is called at most once."""
+        if isinstance(request, ClientBatch):
+            host.call("ClientBatch", request_all, request, partial(self.send_within_event, host), on_answer)
+        else:
+            host.call(type(request).__name__, self.send_within_event, host, request, on_answer)
+
+    def send_within_event(self, host: SimulatedHost, request: NodeRequest, on_answer: OnAnswer) -> None:
+        """Like `send`, for a caller that already runs within an event of the node."""
+        self._requests_sent += 1
+        committed = len(self._oracle.invariants.committed)
+        term = host.raft.current_term
+        pending = CheckedRequest(
+            self._requests_sent, request, host, host.life, self._time(), committed, term, on_answer
+        )
+        self._open[pending.number] = pending
+        if isinstance(request, ClientRequest) and request.client_id:
+            below = self._confirmed_below.get(request.client_id, 0)
+            self._confirmed_below[request.client_id] = max(below, request.lowest_unanswered)
+        log = host.raft.log
+        last_index = log.last_index
+
+        def record_answer(answer: Answer) -> None:
+            pending.answers += 1
+            self._answered.append((pending, answer))
+
+        assert host.node is not None
+        host.node.request(request, record_answer)
+        if isinstance(request, ClientRequest | RegisterClient):
+            if log.last_index > last_index:
+                pending.place = (log.last_index, log.last_term)
+            elif host.raft.delayed_proposals:
+                self._delayed.append((pending, record_answer))
+        if isinstance(request, ClientQuery):
+            self._read_checker.check_accepted(host, request, record_answer)
+
+    def unanswered(self) -> list[CheckedRequest]:
+        """The requests without an answer on nodes that are still running."""
+        self._open = {n: one for n, one in self._open.items() if one.host.running and one.host.life == one.life}
+        return [pending for pending in self._open.values() if pending.answers == 0]
+
+    def check(self) -> None:
+        """Raise Violation if an answer of the last turn or an earlier refusal is wrong."""
+        if self._delayed:
+            self._delayed = [one for one in self._delayed if self._still_delayed(*one)]
+        self._check_refused()
+        if self._answered:
+            answered, self._answered = self._answered, []
+            for pending, answer in answered:
+                self._check_answer(pending, answer)
+                pending.on_answer(answer)
+
+    def _still_delayed(self, pending: CheckedRequest, token: OnAnswer) -> bool:
+        """Find the log entry of a command delayed by a leadership transfer. Returns whether it is still delayed."""
+        if pending.answers or not pending.host.running or pending.host.life != pending.life:
+            return False
+        raft = pending.host.raft
+        for index, other in raft.proposals.items():
+            if other is token:
+                pending.place = (index, raft.log.term_at(index))
+                self._coverage[RareState.WRITE_AFTER_TRANSFER] += 1
+        return pending.place is None
+
+    def _check_answer(self, pending: CheckedRequest, answer: Answer) -> None:
+        if pending.answers > 1:
+            raise Violation("each request gets one reply", f"{pending.request} got {pending.answers} answers")
+        self._open.pop(pending.number, None)
+        match pending.request, answer.status:
+            case ((ClientRequest() | RegisterClient()), AnswerStatus.OK):
+                self._coverage[RareState.ORPHAN_COMMITTED] += pending.host.raft.role is not Role.LEADER
+                self._check_write(pending, answer)
+            case ClientRequest(), AnswerStatus.SESSION_EXPIRED:
+                self._check_not_executed(pending)
+            case ((ClientRequest() | RegisterClient()), AnswerStatus.NOT_LEADER) if pending.place:
+                self._coverage[RareState.ORPHAN_REFUSED] += 1
+                self._refused[pending.place] = pending.host.server_id
+                self._check_never_committed(pending.place)
+            case ClientRequest() as request, AnswerStatus.REFUSED:
+                if request.sequence_num >= self._confirmed_below.get(request.client_id, 0):
+                    raise Violation("a command is answered", f"{request} was refused: {answer.reason}")
+                self._check_not_executed(pending)
+            case ClientQuery() as query, AnswerStatus.OK:
+                self._read_checker.check_answer(pending.host, query, pending.asked_at, pending.committed_before)
+            case ClientRequest(), AnswerStatus.TIMEOUT if pending.host.shutdown.has_drained:
+                facts = f"{pending.host.server_id} has stopped, and {pending.request} may have been executed"
+                raise Violation("a stopping server replies to all writes", facts)
+            case (_, AnswerStatus.FAILED) | ((ClientQuery() | RegisterClient()), AnswerStatus.REFUSED):
+                raise Violation("a command is answered", f"{pending.request} was refused: {answer.reason}")
+            case TransferLeadership(), AnswerStatus.OK:
+                self._check_transfer(pending)
+            case _, AnswerStatus.OK:
+                self._check_change(pending)
+            case _:
+                self._coverage[RareState.OVERLOADED] += answer.status is AnswerStatus.OVERLOADED
+
+    # --- Writes ---
+
+    def _check_write(self, pending: CheckedRequest, answer: Answer) -> None:
+        """A write is confirmed only after its entry is committed, and the entry contains this command."""
+        index, term = pending.place or (0, 0)
+        committed = self._oracle.invariants.committed
+        if not 0 < index <= min(len(committed), self._oracle.counted):
+            raise Violation(
+                "acknowledged writes are on a quorum of disks",
+                f"{pending.host.server_id} acknowledges its entry {index} of term {term}, "
+                f"committed is only {min(len(committed), self._oracle.counted)}",
+            )
+        entry = committed[index - 1]
+        if entry.term != term or not holds(entry.kind, entry.data, pending.request):
+            raise Violation(
+                "acknowledged writes are on a quorum of disks",
+                f"{pending.host.server_id} acknowledges its entry {index} of term {term}, committed is {entry}",
+            )
+        match pending.request:
+            case RegisterClient() if answer.response != b"%d" % index:
+                raise Violation(
+                    "the id of a session is the index of its entry", f"{answer} for the one at {index} (§6.3)"
+                )
+            case ClientRequest(client_id=client_id, sequence_num=sequence_num) if client_id:
+                self._coverage[RareState.ANSWERED_FROM_SESSION] += not self._state_machine_checker.was_executed_at(
+                    index
+                )
+                if not self._state_machine_checker.was_executed(client_id, sequence_num):
+                    raise Violation("acknowledged requests were executed", f"{pending.request} never was")
+            case ClientRequest() if not self._state_machine_checker.was_executed_at(index):
+                raise Violation("acknowledged requests were executed", f"{pending.request} was not, at {index}")
+            case _:
+                pass
+
+    def _check_not_executed(self, pending: CheckedRequest) -> None:
+        """A command that the sessions have refused is in the log, but was not executed (§6.3)."""
+        self._coverage[RareState.SESSION_EXPIRED] += 1
+        index, _ = pending.place or (0, 0)
+        if not index or self._state_machine_checker.was_executed_at(index):
+            raise Violation("refused requests are never executed", f"{pending.request} was executed at {index}")
+
+    def _check_refused(self) -> None:
+        committed = self._oracle.invariants.committed
+        if self._committed_checked < len(committed):
+            for index in range(self._committed_checked + 1, len(committed) + 1):
+                if self._refused:
+                    self._check_never_committed((index, committed[index - 1].term))
+            self._committed_checked = len(committed)
+            self._read_checker.record_committed(len(committed))
+
+    def _check_never_committed(self, place: Place) -> None:
+        """A refused entry is never committed."""
+        index, term = place
+        committed = self._oracle.invariants.committed
+        if place in self._refused and index <= len(committed) and committed[index - 1].term == term:
+            raise Violation(
+                "refused requests are never executed",
+                f"{self._refused[place]} refused the entry {index} of term {term}, which is committed",
+            )
+
+    # --- Operators ---
+
+    def _check_transfer(self, pending: CheckedRequest) -> None:
+        """The target of a transfer is the leader, or was elected after the request (§3.10)."""
+        assert isinstance(pending.request, TransferLeadership)
+        leaders = self._oracle.invariants.leaders
+        elected = [leader for term, leader in leaders.items() if term >= pending.term_before]
+        target = pending.request.target
+        self._coverage[RareState.TRANSFER_DONE] += target != pending.host.server_id
+        if target not in elected and (target or len(elected) < 2):
+            raise Violation(
+                "a transfer is acknowledged when another server leads",
+                f"{pending.request}: elected since then: {listed(elected)}",
+            )
+
+    def _check_change(self, pending: CheckedRequest) -> None:
+        """A membership change is confirmed only after it is committed. Other changes may have followed since."""
+        raft = pending.host.raft
+        known = self._oracle.views[raft.server_id].configurations
+        committed = [(index, one) for index, one in known if index <= raft.commit_index]
+        since = max((index for index, _ in committed if index <= pending.committed_before), default=0)
+        assert isinstance(pending.request, MembershipChange)
+        self._coverage[RareState.JOINT_CHANGE_DONE] += isinstance(pending.request, ChangeServers)
+        if not any(is_done(pending.request, one) for index, one in committed if index >= since):
+            raise Violation(
+                "a membership change is acknowledged once it is committed",
+                f"{raft.server_id} says OK to {pending.request}, committed is {committed[-1]}",
+            )

@@ -1,0 +1,242 @@
+"""Checks state machine safety: after the same number of commands, all servers have the same state.
+
+Also checks that each request in a session is executed only once, whatever happens to the servers (§6.3).
+"""
+
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from functools import partial
+from typing import Final
+from zlib import crc32
+
+from tfraft.core.entry import Entry, EntryKind
+from tfraft.core.requests import ClientRequest, NodeRequest
+from tfraft.store.envelope import CommandEnvelope, Registration
+from tfraft.store.session import Outcome, OutcomeKind
+from tfraft.store.sessions import Sessions
+from tfraft.store.store import Store
+from tfraft.testing.simulator.violation import Violation
+
+COMPARE_STATE_EVERY: Final = 64
+"""Commands and outcomes are always compared; states, which is slower, after this many commands and at snapshots."""
+
+APPLIED_KINDS: Final = (EntryKind.COMMAND, EntryKind.REGISTER_CLIENT)
+
+
+class SessionExpiryModel:
+    """The sessions that should exist after all commands so far (§6.3), based only on log time.
+
+    A session expires when it has not been used for its timeout. If there are too many, the least recently used ones are
+    closed."""
+
+    def __init__(self) -> None:
+        self._used_at_ms: dict[int, int] = {}
+        """By client id, starting with the least recently used one."""
+        self._timeout_ms = 0
+
+    def opened(self, data: bytes, outcome: Outcome, time_ms: int) -> str:
+        """Record that a session was opened at this log time. Always correct."""
+        registration = Registration.decode(data)
+        self._timeout_ms = registration.timeout_ms
+        self._end_old_ones(time_ms)
+        self._used_at_ms[int(outcome.response)] = time_ms
+        while len(self._used_at_ms) > registration.max_sessions:
+            del self._used_at_ms[next(iter(self._used_at_ms))]
+        return ""
+
+    def used(self, data: bytes, outcome: Outcome, time_ms: int) -> str:
+        """Record that a command had this outcome at this log time. Returns the error in the outcome, if any."""
+        client_id = CommandEnvelope.decode(data).client_id
+        if not client_id:
+            return ""
+        self._end_old_ones(time_ms)
+        is_open, is_found = client_id in self._used_at_ms, outcome.kind is not OutcomeKind.EXPIRED
+        if is_open is not is_found:
+            return f"at {time_ms} the session {client_id} is {'gone' if is_open else 'still there'}"
+        if is_open:
+            del self._used_at_ms[client_id]
+            self._used_at_ms[client_id] = time_ms
+        return ""
+
+    def _end_old_ones(self, time_ms: int) -> None:
+        is_over = time_ms - self._timeout_ms
+        self._used_at_ms = {client_id: at_ms for client_id, at_ms in self._used_at_ms.items() if at_ms >= is_over}
+
+
+class StateMachineChecker:
+    """The outcomes of all commands applied on any server. `committed` contains all committed entries."""
+
+    def __init__(self, committed: Sequence[Entry]) -> None:
+        self.session_expiry = SessionExpiryModel()
+        self._committed = committed
+        self._commands = [0]
+        """For each index, the number of commands among the entries up to it."""
+        self._outcomes: list[int] = []
+        self._executed: list[bool] = []
+        self._executions: dict[tuple[int, int], int] = {}
+        """The number of the command that executed each request, by client id and sequence number."""
+        self._states: dict[tuple[int, bool], tuple[str, str]] = {}
+        self._difference: tuple[str, str] | None = None
+
+    def commands_through(self, index: int) -> int:
+        """The number of commands for the state machine among the entries up to `index`, which must be committed."""
+        while len(self._commands) <= index:
+            entry = self._committed[len(self._commands) - 1]
+            self._commands.append(self._commands[-1] + (entry.kind in APPLIED_KINDS))
+        return self._commands[index]
+
+    def outcome_through(self, applied: int) -> int:
+        """The checksum of all outcomes up to command number `applied`."""
+        return self._outcomes[applied - 1] if applied else 0
+
+    def was_executed_at(self, index: int) -> bool:
+        """Whether the state machine has executed the command at `index`, which some server has applied."""
+        return self._executed[self.commands_through(index) - 1]
+
+    def was_executed(self, client_id: int, sequence_num: int) -> bool:
+        """Whether this request of a session was executed."""
+        return (client_id, sequence_num) in self._executions
+
+    def record_command(self, server: str, applied: int, outcome: int, executed: bool, data: bytes) -> None:
+        """Record that `server` has applied command number `applied`. `outcome` is a checksum of all outcomes so far.
+
+        Does not raise, because the node would treat that as an error of its state machine. Call `check` afterwards."""
+        if applied > len(self._outcomes):
+            self._outcomes.append(outcome)
+            self._executed.append(executed)
+            if executed:
+                self._check_executed_once(applied, CommandEnvelope.decode(data))
+        elif self._outcomes[applied - 1] != outcome:
+            self._record_difference(
+                "state machine safety", f"{server} applied another command number {applied}, or another way"
+            )
+
+    def record_state(self, server: str, applied: int, digest: str, *, by_node: bool = False) -> None:
+        """Record the state of `server` after this many commands. `by_node` marks the node's own fingerprint."""
+        first, known = self._states.setdefault((applied, by_node), (server, digest))
+        if known != digest:
+            self._record_difference("state machine safety", f"{first} and {server} differ after {applied} commands")
+
+    def record_time(self, server: str, before: int, after: int) -> None:
+        """Record the log time of `server` before and after a command."""
+        if after < before:
+            self._record_difference("log time never goes back", f"{server} goes from {before} to {after} (§6.3)")
+
+    def record_session(self, applied: int, check_session: Callable[[], str]) -> None:
+        """Call `check_session` once per command to check its session. The other servers must have the same outcome."""
+        if applied == len(self._outcomes) and (facts := check_session()):
+            self._record_difference("a session ends when it was not used for its timeout", facts)
+
+    def check(self) -> None:
+        """Raise Violation if two servers have differed, or a request was executed twice."""
+        if self._difference:
+            raise Violation(*self._difference)
+
+    def _check_executed_once(self, applied: int, command: CommandEnvelope) -> None:
+        if not command.client_id:
+            return
+        request = command.client_id, command.sequence_num
+        first = self._executions.setdefault(request, applied)
+        if first != applied:
+            self._record_difference(
+                "a request of a session is executed once",
+                f"request {request[1]} of session {request[0]} was executed as command {first} and as {applied}",
+            )
+
+    def _record_difference(self, rule: str, facts: str) -> None:
+        self._difference = self._difference or (rule, facts)
+
+
+def holds(kind: EntryKind, data: bytes, request: NodeRequest) -> bool:
+    """Whether a log entry contains `request`."""
+    if not isinstance(request, ClientRequest):
+        return kind is EntryKind.REGISTER_CLIENT
+    if kind is not EntryKind.COMMAND:
+        return False
+    command = CommandEnvelope.decode(data)
+    expected = (request.command, request.client_id, request.sequence_num if request.client_id else 0)
+    return (command.command, command.client_id, command.sequence_num) == expected
+
+
+class CountingStore(Store):
+    """A store that counts the commands that it has executed."""
+
+    __slots__ = ("executed",)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.executed = 0
+
+    def apply(self, command: bytes) -> bytes:
+        """Execute `command`."""
+        self.executed += 1
+        return super().apply(command)
+
+
+class CheckedSessions(Sessions):
+    """The state machine of a node between a start and a crash, which compares everything with the other servers.
+
+    `restored_index` returns the index of the snapshot that is being restored."""
+
+    def __init__(
+        self, server: str, state_machine_checker: StateMachineChecker, restored_index: Callable[[], int]
+    ) -> None:
+        self._store = CountingStore()
+        super().__init__(self._store)
+        self._server = server
+        self._state_machine_checker = state_machine_checker
+        self._restored_index = restored_index
+        self._applied = 0
+        self._outcome = 0
+
+    def apply(self, data: bytes) -> Outcome | None:
+        """See `Sessions.apply`."""
+        before, log_time = self._store.executed, self.time_ms
+        outcome = super().apply(data)
+        if outcome is None:
+            return None
+        self._state_machine_checker.record_session(
+            self._applied, partial(self._state_machine_checker.session_expiry.used, data, outcome, self.time_ms)
+        )
+        self._state_machine_checker.record_time(self._server, log_time, self.time_ms)
+        self._record(data, outcome, self._store.executed > before)
+        return outcome
+
+    def register(self, index: int, data: bytes) -> Outcome | None:
+        """See `Sessions.register`."""
+        outcome = super().register(index, data)
+        if outcome is None:
+            return None
+        self._state_machine_checker.record_session(
+            self._applied, partial(self._state_machine_checker.session_expiry.opened, data, outcome, self.time_ms)
+        )
+        self._record(data, outcome, False)
+        return outcome
+
+    def snapshot(self) -> Generator[bytes, None, None]:
+        """The state at this moment, when the node requests the first piece."""
+        self._state_machine_checker.record_state(self._server, self._applied, self.digest())
+        return super().snapshot()
+
+    def fingerprint(self) -> Generator[None, None, str | None]:
+        """The node's own fingerprint, which must be the same for equal states."""
+        applied = self._applied
+        fingerprint = yield from super().fingerprint()
+        if fingerprint is not None:
+            self._state_machine_checker.record_state(self._server, applied, fingerprint, by_node=True)
+        return fingerprint
+
+    def restoring(self, pieces: Iterable[bytes]) -> Iterator[None]:
+        """Replace the state, which another server must have had."""
+        index = self._restored_index()  # There may be a later snapshot on disk when the restore ends.
+        yield from super().restoring(pieces)
+        self._applied = self._state_machine_checker.commands_through(index)
+        self._outcome = self._state_machine_checker.outcome_through(self._applied)
+        self._state_machine_checker.record_state(self._server, self._applied, self.digest())
+
+    def _record(self, data: bytes, outcome: Outcome, executed: bool) -> None:
+        self._applied += 1
+        what = crc32(outcome.response, crc32(data, self._outcome))
+        self._outcome = crc32(bytes((outcome.kind, executed)), what)
+        self._state_machine_checker.record_command(self._server, self._applied, self._outcome, executed, data)
+        if self._applied % COMPARE_STATE_EVERY == 0:
+            self._state_machine_checker.record_state(self._server, self._applied, self.digest())

@@ -1,0 +1,1 @@
+"""The simulated clients, their operations, and how their requests reach a node."""

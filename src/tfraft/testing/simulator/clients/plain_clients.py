@@ -1,0 +1,88 @@
+"""Clients that send one request after another. Some follow leader hints, others stay with their node."""
+
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from tfraft.core.configuration import ServerId
+from tfraft.testing.simulator.clients.operations import ClientOperation
+from tfraft.testing.simulator.clients.request_sender import AttemptOutcome, RequestSender
+from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, pick
+from tfraft.testing.simulator.virtual_loop import VirtualLoop
+
+STICKY_SHARE: Final = 0.4
+"""The fraction of clients that stay with their node. They find leaders that do not know yet that they were deposed."""
+MAX_FAILURES: Final = 12
+"""Number of consecutive failures after which such a client tries another node."""
+RETRY_PAUSE_S: Final = 0.08
+"""Average delay before the next request after a failure."""
+
+
+class SimulatedClient:
+    """Sends random requests from the start of the run until `stop`.
+
+    `servers` returns the servers that the client knows at the moment."""
+
+    def __init__(
+        self,
+        sender: RequestSender,
+        loop: VirtualLoop,
+        streams: RandomStreams,
+        servers: Callable[[], Sequence[ServerId]],
+        think_time_s: float,
+        new_operation: Callable[[Draw, bytes], ClientOperation],
+    ) -> None:
+        self.done: dict[str, int] = {}
+        """The number of successful operations by name."""
+        self._sender = sender
+        self._loop = loop
+        self._servers = servers
+        self._think_time_s = think_time_s
+        self._new_operation = new_operation
+        self._think_time = streams.stream("think", sender.name)
+        self._operation_stream = streams.stream("wish", sender.name)
+        self._target_stream = streams.stream("client's target", sender.name)
+        self._is_sticky = streams.stream("sticky", sender.name)() < STICKY_SHARE
+        self._target = pick(self._target_stream, servers())
+        self._operations = 0
+        self._failures = 0
+        """The number of consecutive failures."""
+        self._stopped = False
+        self._pause(think_time_s, self._next)
+
+    def stop(self) -> None:
+        """Send no further requests. A pending one continues."""
+        self._stopped = True
+
+    def _pause(self, mean_s: float, then: Callable[[], None]) -> None:
+        self._loop.call_later(about(self._think_time, mean_s), then)
+
+    def _next(self) -> None:
+        if self._stopped:
+            return
+        self._operations += 1
+        self._execute(self._new_operation(self._operation_stream, f"{self._sender.name}:{self._operations}".encode()))
+
+    def _execute(self, operation: ClientOperation) -> None:
+        """Send a request once. The operation ends with its outcome, even if it fails."""
+
+        def on_end(outcome: AttemptOutcome, hint: ServerId) -> None:
+            if outcome is AttemptOutcome.DONE:
+                self._succeeded(operation)
+            else:
+                self._failed(hint, self._next)
+
+        self._sender.execute(self._target, operation, on_end)
+
+    def _succeeded(self, operation: ClientOperation) -> None:
+        self.done[operation.name] = self.done.get(operation.name, 0) + 1
+        self._failures = 0
+        self._pause(self._think_time_s, self._next)
+
+    def _failed(self, hint: ServerId, then: Callable[[], None]) -> None:
+        """Continue with another server. Refused values are not reused, so that the checks notice any that were
+        written."""
+        self._failures += 1
+        if not self._is_sticky or self._failures % MAX_FAILURES == 0:
+            servers = self._servers()
+            self._target = hint if hint in servers else pick(self._target_stream, servers)
+        self._pause(RETRY_PAUSE_S, then)

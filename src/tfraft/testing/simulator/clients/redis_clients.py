@@ -1,0 +1,255 @@
+"""Redis clients, which send pipelines and transactions with WATCH to the Redis port of a node.
+
+All replies are recorded in the history. A transaction that watches, reads and writes a key is recorded as a
+compare-and-set that was invoked when the key was watched. As values are never reused, a transaction that had no effect
+found a different value.
+"""
+
+import asyncio
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Final
+
+from tfraft.resp.protocol.resp2 import end_of_reply
+from tfraft.store import replies
+from tfraft.testing.judge.history import History, Words
+from tfraft.testing.simulator.clients.operations import ClientOperation, as_recorded
+from tfraft.testing.simulator.clients.plain_clients import RETRY_PAUSE_S
+from tfraft.testing.simulator.clients.request_sender import NETWORK_DELAY_S
+from tfraft.testing.simulator.coverage import Coverage, RareState
+from tfraft.testing.simulator.random_streams import RandomStreams, about, between, pick
+from tfraft.testing.simulator.redis_server import SimulatedRedisServer, SimulatedTransport
+from tfraft.testing.simulator.simulated_host import SimulatedHost
+from tfraft.testing.simulator.violation import Violation
+from tfraft.testing.simulator.virtual_loop import VirtualLoop
+
+KEYS: Final = (b"redis 1", b"redis 2")
+COUNTER: Final = b"redis tally"
+MAX_PIPELINE: Final = 5
+WATCH_PROBABILITY: Final = 0.3
+"""The probability that the next operation is a transaction instead of a pipeline."""
+DISCONNECT_PROBABILITY: Final = 0.05
+"""The probability that a client switches to another server."""
+PATIENCE_S: Final = 15.0
+"""Each request must be answered within this time if its server is running, even if the leader changes."""
+
+FINAL_READS: Final = tuple(ClientOperation(((b"GET", key),)) for key in (*KEYS, COUNTER))
+"""Reads of all keys that these clients use."""
+
+
+def request_of(*words: bytes) -> bytes:
+    """A request in the Redis protocol."""
+    return b"*%d\r\n%b" % (len(words), b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in words))
+
+
+@dataclass(slots=True)
+class SentRequests:
+    """Requests that were sent together, with the callback for the replies. `operations` are open in the history."""
+
+    count: int
+    on_replies: Callable[[list[bytes]], None]
+    operations: set[int]
+    replies: list[bytes] = field(default_factory=list)
+
+
+class RedisClient:
+    """A client with one connection, which sends one pipeline or transaction at a time.
+
+    `redis_server_of` returns the Redis server of a host's node. Must be called within an event of that node."""
+
+    def __init__(
+        self,
+        name: str,
+        loop: VirtualLoop,
+        streams: RandomStreams,
+        hosts: Callable[[], Sequence[SimulatedHost]],
+        redis_server_of: Callable[[SimulatedHost], SimulatedRedisServer | None],
+        history: History,
+        think_time_s: float,
+        coverage: Coverage,
+    ) -> None:
+        self.done: dict[str, int] = {}
+        """The number of successful commands by name."""
+        self._name = name
+        self._loop = loop
+        self._hosts = hosts
+        self._redis_server_of = redis_server_of
+        self._history = history
+        self._think_time_s = think_time_s
+        self._coverage = coverage
+        self._draw = streams.stream("redis client", name)
+        self._delay = streams.stream("delay", name)
+        self._requests = 0
+        self._connection = 0
+        """The number of the current or last connection."""
+        self._host: SimulatedHost | None = None
+        self._life = 0
+        self._protocol: asyncio.Protocol | None = None
+        self._step: SentRequests | None = None
+        self._last_sent_at = self._last_received_at = 0.0
+        """Data on a connection never overtake earlier data."""
+        self._stopped = False
+        self._pause(think_time_s)
+
+    def stop(self) -> None:
+        """Send no further requests. Pending ones continue."""
+        self._stopped = True
+
+    def _pause(self, mean_s: float) -> None:
+        self._loop.call_later(about(self._draw, mean_s), self._next)
+
+    def _next(self) -> None:
+        if self._stopped:
+            return
+        self._requests += 1
+        if self._protocol is None or self._draw() < DISCONNECT_PROBABILITY:
+            self._connect()
+        elif self._draw() < WATCH_PROBABILITY:
+            self._watch(pick(self._draw, KEYS))
+        else:
+            self._pipeline(1 + int(self._draw() * MAX_PIPELINE))
+
+    # --- The connection ---
+
+    def _connect(self) -> None:
+        """Close the connection, and connect to a random server, possibly the same one."""
+        self._disconnect()
+        self._connection += 1
+        self._host = host = pick(self._draw, self._hosts())
+        self._life = host.life
+        if host.running and not host.paused:
+            host.call("connect", self._open_connection, host)
+        if self._protocol is None:
+            self._pause(RETRY_PAUSE_S)
+        else:
+            self._send([(b"HELLO", b"3")], lambda _: self._pause(self._think_time_s))
+
+    def _open_connection(self, host: SimulatedHost) -> None:
+        server = self._redis_server_of(host)
+        if server is not None:
+            transport = SimulatedTransport(server.loop, partial(self._answer, self._connection))
+            self._protocol = transport.protocol = server.admit(transport)
+
+    def _disconnect(self) -> None:
+        protocol, self._protocol = self._protocol, None
+        if protocol is not None and self._host is not None and self._host.life == self._life:
+            self._host.call("redis", protocol.connection_lost, None)
+
+    def _send(self, requests: list[Words], on_replies: Callable[[list[bytes]], None], *operations: int) -> None:
+        """Send requests together. If not all are answered in time, the connection is closed."""
+        step = self._step = SentRequests(len(requests), on_replies, set(operations))
+        self._last_sent_at = max(self._last_sent_at, self._loop.now + between(self._delay, *NETWORK_DELAY_S))
+        data = b"".join(request_of(*words) for words in requests)
+        self._loop.call_at(self._last_sent_at, self._deliver_requests, self._connection, data)
+        self._loop.call_later(PATIENCE_S, self._give_up, step)
+
+    def _deliver_requests(self, connection: int, data: bytes) -> None:
+        host, protocol = self._host, self._protocol
+        if connection == self._connection and host is not None and protocol is not None and host.life == self._life:
+            host.call("redis", protocol.data_received, data)
+
+    def _answer(self, connection: int, data: bytes) -> None:
+        self._last_received_at = max(self._last_received_at, self._loop.now + between(self._delay, *NETWORK_DELAY_S))
+        self._loop.call_at(self._last_received_at, self._on_event, connection, data)
+
+    def _on_event(self, connection: int, data: bytes) -> None:
+        """Process received replies. Empty data mean that the connection was closed."""
+        if connection != self._connection or self._protocol is None:
+            return
+        step, at = self._step, 0
+        if not data:
+            self._protocol = None
+            if step is not None:
+                self._give_up(step)
+        while at < len(data):
+            if step is None or len(step.replies) == step.count:
+                raise Violation("one reply to each request", f"{self._name} is told {data[at:]!r}")
+            end = end_of_reply(data, at)
+            step.replies.append(data[at:end])
+            at = end
+        if step is not None and len(step.replies) == step.count:
+            self._step = None
+            step.on_replies(step.replies)
+
+    def _give_up(self, step: SentRequests) -> None:
+        """Close the connection. Requests without a reply may have been executed, or may still be."""
+        if step is self._step:
+            self._step = None
+            self._disconnect()
+            self._pause(RETRY_PAUSE_S)
+
+    # --- Operations ---
+
+    def _pipeline(self, length: int) -> None:
+        """Send several commands at once. Each is an operation in the history, and they must be executed in order."""
+        requests = [self._command(place) for place in range(length)]
+        operations = [self._record_invocation(place, words) for place, words in enumerate(requests)]
+
+        def on_replies(received: list[bytes]) -> None:
+            parsed = [self._record_reply(*one) for one in zip(operations, requests, received, strict=True)]
+            check_order(requests, parsed)
+            self._pause(self._think_time_s)
+
+        self._send(requests, on_replies, *operations)
+
+    def _command(self, place: int) -> Words:
+        key, kind = pick(self._draw, KEYS), self._draw()
+        if kind < 0.2:
+            return b"INCR", COUNTER
+        return (b"GET", key) if kind < 0.5 else (b"SET", key, self._value(place))
+
+    def _value(self, place: int = 0) -> bytes:
+        return f"{self._name}:{self._requests}.{place}".encode()
+
+    def _record_invocation(self, place: int, words: Words) -> int:
+        return self._history.invoke(f"{self._name}.{self._requests}.{place}", words)
+
+    def _record_reply(self, operation: int, words: Words, received: bytes) -> replies.Reply:
+        """Record the end of an operation in the history, and return its reply."""
+        reply = replies.parse(received)
+        if not isinstance(reply, replies.ErrorReply):
+            self._history.complete(operation, as_recorded(reply))
+            name = words[0].decode()
+            self.done[name] = self.done.get(name, 0) + 1
+        elif reply.code != "UNKNOWN":
+            self._history.discard(operation)
+        return reply
+
+    def _watch(self, key: bytes) -> None:
+        """Change the value of `key` in a transaction, which fails if another client changes it meanwhile."""
+        new, began_at = self._value(), self._loop.now
+
+        def on_value(received: list[bytes]) -> None:
+            watched, value = map(replies.parse, received)
+            if isinstance(watched, replies.ErrorReply) or not isinstance(value, bytes | None):
+                self._connect()
+                return
+            words = (b"SETNX", key, new) if value is None else (b"CAS", key, value, new)
+            operation = self._record_invocation(0, words)
+            self._history.set_invocation_time(operation, began_at)
+            self._send([(b"MULTI",), (b"SET", key, new), (b"EXEC",)], partial(on_end, operation, words), operation)
+
+        def on_end(operation: int, words: Words, received: list[bytes]) -> None:
+            reply = replies.parse(received[-1])
+            self._coverage[RareState.WATCH_FAILED] += reply is None
+            if not isinstance(reply, replies.ErrorReply):
+                received[-1] = b":%d\r\n" % (reply is not None)
+            self._record_reply(operation, words, received[-1])
+            self._pause(self._think_time_s)
+
+        self._send([(b"WATCH", key), (b"GET", key)], on_value)
+
+
+def check_order(requests: list[Words], received: list[replies.Reply]) -> None:
+    """Raise Violation if a command in a pipeline did not see the effect of an earlier one."""
+    written: dict[bytes, list[bytes]] = {}
+    count = 0
+    for words, reply in zip(requests, received, strict=True):
+        if words[0] == b"SET" and not isinstance(reply, replies.ErrorReply):
+            written.setdefault(words[1], []).append(words[2])
+        is_old = words[0] == b"GET" and reply in written.get(words[1], [])[:-1]
+        if is_old or (words[0] == b"INCR" and isinstance(reply, int) and reply <= count):
+            raise Violation("a pipeline is executed in order", f"{requests} were told {received}")
+        if words[0] == b"INCR" and isinstance(reply, int):
+            count = reply

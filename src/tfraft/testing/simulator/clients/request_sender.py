@@ -1,0 +1,143 @@
+"""Sends a single request to a node, over a network that may lose messages, and with a timeout."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from enum import Enum
+from functools import partial
+from typing import Final
+
+from tfraft.core.configuration import ServerId
+from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
+from tfraft.ports import OnAnswer
+from tfraft.testing.judge.history import History
+from tfraft.testing.simulator.checks.request_checker import RequestChecker
+from tfraft.testing.simulator.clients.operations import ClientOperation
+from tfraft.testing.simulator.random_streams import RandomStreams, between, pick
+from tfraft.testing.simulator.simulated_host import SimulatedHost
+from tfraft.testing.simulator.virtual_loop import VirtualLoop
+
+LOSS: Final = 0.02
+"""The probability that a request or an answer is lost while faults are enabled."""
+NETWORK_DELAY_S: Final = (0.0002, 0.003)
+"""The range of the network delay."""
+LATE_S: Final = (0.05, 6.0)
+"""The range of the delay for duplicate requests, which may arrive after elections, answers and other requests."""
+
+
+class AttemptOutcome(Enum):
+    """The outcome of an attempt, as far as the caller knows."""
+
+    DONE = "done"
+    REFUSED = "refused"
+    """Not executed, and never will be."""
+    UNKNOWN = "unknown"
+    """It may have been executed, or may still be."""
+
+
+OnEnd = Callable[[AttemptOutcome, ServerId], None]
+"""Called once with the outcome of an attempt, and the server to try next, which may be empty."""
+
+TIMED_OUT = Answer(AnswerStatus.TIMEOUT, reason="the client has timed out")
+
+
+@dataclass(slots=True)
+class Attempt:
+    """A request without an answer yet."""
+
+    on_answer: OnAnswer
+    is_open: bool = True
+
+
+class RequestSender:
+    """Sends requests for a client, one at a time.
+
+    After an attempt with an unknown outcome, it continues under a new client name in the history, because the operation
+    under the old name may still be running."""
+
+    def __init__(
+        self,
+        name: str,
+        loop: VirtualLoop,
+        streams: RandomStreams,
+        hosts: Mapping[ServerId, SimulatedHost],
+        request_checker: RequestChecker,
+        history: History,
+        patience_s: float,
+    ) -> None:
+        self.name = name
+        self.loss = LOSS
+        self.history = history
+        self._loop = loop
+        self._lost = streams.stream("loss", name)
+        self._delay = streams.stream("delay", name)
+        self._late_copies = streams.stream("late copy", name)
+        self._hosts = hosts
+        self._request_checker = request_checker
+        self._patience_s = patience_s
+        self._names = 1
+
+    def execute(self, target: ServerId, operation: ClientOperation, on_end: OnEnd) -> None:
+        """Send `operation` to `target`. `on_end` is called with the outcome before the timeout ends."""
+        number = None if operation.is_stale else self.invoke(operation)
+
+        def on_answer(answer: Answer) -> None:
+            outcome = outcome_of(answer)
+            if number is not None:
+                self.complete(operation, number, outcome, answer)
+            on_end(outcome, answer.leader_hint)
+
+        self.send(target, operation.request(), on_answer)
+
+    def invoke(self, operation: ClientOperation) -> int:
+        """Record the invocation of an operation in the history, and return its number."""
+        return self.history.invoke(f"{self.name}.{self._names}", *operation.commands)
+
+    def complete(self, operation: ClientOperation, number: int, outcome: AttemptOutcome, answer: Answer) -> None:
+        """Record the end of operation `number` in the history."""
+        match outcome:
+            case AttemptOutcome.DONE:
+                self.history.complete(number, *operation.replies_in(answer.response))
+            case AttemptOutcome.REFUSED:
+                self.history.discard(number)
+            case AttemptOutcome.UNKNOWN:
+                self._names += 1
+
+    def send(self, target: ServerId, request: NodeRequest, on_answer: OnAnswer) -> None:
+        """Send `request` to `target`. `on_answer` receives the answer, or a TIMEOUT."""
+        attempt = Attempt(on_answer)
+        self._loop.call_later(self._patience_s, self._on_event, attempt, TIMED_OUT)
+        self._transmit(self._deliver, attempt, target, request)
+
+    def send_late(self, request: NodeRequest) -> None:
+        """Deliver a copy of `request` to a random server later. The answer is ignored."""
+        target = pick(self._late_copies, list(self._hosts))
+        attempt = Attempt(lambda answer: None)
+        self._loop.call_later(between(self._late_copies, *LATE_S), self._deliver, attempt, target, request)
+
+    def _transmit(self, callback: Callable[..., None], *args: object) -> None:
+        delay_s = between(self._delay, *NETWORK_DELAY_S)
+        if self._lost() >= self.loss:
+            self._loop.call_later(delay_s, callback, *args)
+
+    def _deliver(self, attempt: Attempt, target: ServerId, request: NodeRequest) -> None:
+        host = self._hosts.get(target)
+        if host is not None and host.running:
+            self._request_checker.send(host, request, partial(self._transmit, self._on_event, attempt))
+        else:
+            self._transmit(self._on_event, attempt, Answer(AnswerStatus.NOT_LEADER, reason="connection refused"))
+
+    def _on_event(self, attempt: Attempt, answer: Answer) -> None:
+        if attempt.is_open:
+            attempt.is_open = False
+            attempt.on_answer(answer)
+
+
+def outcome_of(answer: Answer) -> AttemptOutcome:
+    """The outcome of a request, derived from its answer."""
+    match answer.status:
+        case AnswerStatus.OK:
+            return AttemptOutcome.DONE
+        case AnswerStatus.TIMEOUT | AnswerStatus.FAILED:
+            return AttemptOutcome.UNKNOWN
+        case _:
+            return AttemptOutcome.REFUSED

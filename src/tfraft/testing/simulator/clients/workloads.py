@@ -1,0 +1,154 @@
+"""The operations of each workload: its own few keys, half reads, and a read of all data at the end.
+
+Except for counters, values are never used twice. `history_conversion` converts operations for the linearizability
+checker.
+"""
+
+from collections.abc import Callable
+from typing import Final
+
+from tfraft.record import record
+from tfraft.testing.judge.history import Words
+from tfraft.testing.simulator.clients.operations import (
+    ClientOperation,
+    random_register_operation,
+    random_register_read,
+    read_with,
+)
+from tfraft.testing.simulator.plan import Workload
+from tfraft.testing.simulator.random_streams import Draw, pick
+
+Commands = tuple[Words, ...]
+"""One command, or several that are executed atomically."""
+
+FIELDS: Final = (b"x", b"y", b"z")
+COUNTERS: Final = (b"count 1", b"count 2")
+AMOUNTS: Final = (b"1", b"10", b"100")
+ACCOUNTS: Final = (b"account 1", b"account 2", b"account 3")
+EXPIRING_KEYS: Final = (b"until 1", b"until 2")
+LIFETIMES_MS: Final = (b"50", b"300", b"2000")
+"""Possible lifetimes of a key."""
+
+
+@record
+class WorkloadFunctions:
+    """Functions for random reads and writes of a workload, and the reads of all its data at the end."""
+
+    read: Callable[[Draw], Commands]
+    write: Callable[[Draw, bytes], Commands]
+    read_all: Commands
+
+
+def operation_generator(workload: Workload, *, only_reads: bool) -> Callable[[Draw, bytes], ClientOperation]:
+    """A function that creates the next operation of a client, given a random stream and a new value."""
+    if workload is Workload.REGISTER:
+        return random_register_read if only_reads else random_register_operation
+    functions = WORKLOAD_FUNCTIONS[workload]
+
+    def operation(draw: Draw, value: bytes) -> ClientOperation:
+        if only_reads or draw() < 0.5:
+            return read_with(draw, *functions.read(draw))
+        return ClientOperation(functions.write(draw, value))
+
+    return operation
+
+
+def final_reads(workloads: tuple[Workload, ...]) -> list[ClientOperation]:
+    """Reads of all data that the clients of these workloads have written, except for the register."""
+    return [
+        ClientOperation((words,))
+        for workload in workloads
+        if workload in WORKLOAD_FUNCTIONS
+        for words in WORKLOAD_FUNCTIONS[workload].read_all
+    ]
+
+
+# --- Whole hashes and sets ---
+
+
+def _read_collection(draw: Draw) -> Commands:
+    return (pick(draw, ((b"HGETALL", b"hash"), (b"SMEMBERS", b"set"))),)
+
+
+def _change_collection(draw: Draw, value: bytes) -> Commands:
+    part = pick(draw, FIELDS)
+    return (
+        pick(
+            draw,
+            (
+                (b"HSET", b"hash", part, value),
+                (b"HSETNX", b"hash", part, value),
+                (b"HDEL", b"hash", part),
+                (b"SADD", b"set", part),
+                (b"SREM", b"set", part),
+            ),
+        ),
+    )
+
+
+# --- Counters: each later value reveals an operation that was executed twice, or not at all ---
+
+
+def _read_counter(draw: Draw) -> Commands:
+    return ((b"GET", pick(draw, COUNTERS)),)
+
+
+def _count(draw: Draw, _: bytes) -> Commands:
+    counter = pick(draw, COUNTERS)
+    if draw() < 0.4:
+        return ((pick(draw, (b"INCR", b"DECR")), counter),)
+    return ((pick(draw, (b"INCRBY", b"DECRBY")), counter, pick(draw, AMOUNTS)),)
+
+
+# --- Transactions over several keys ---
+
+
+def _read_accounts(_: Draw) -> Commands:
+    return tuple((b"GET", account) for account in ACCOUNTS)
+
+
+def _change_accounts(draw: Draw, value: bytes) -> Commands:
+    """Change two accounts at once, and read the first one again."""
+    first = pick(draw, ACCOUNTS)
+    second = pick(draw, [account for account in ACCOUNTS if account != first])
+    begins = pick(draw, ((b"SET", first, value), (b"SET", first, value), (b"DEL", first)))
+    return begins, (b"SET", second, value), (b"GET", first)
+
+
+# --- Keys that expire ---
+
+
+def _read_expiring_key(draw: Draw) -> Commands:
+    return ((b"GET", pick(draw, EXPIRING_KEYS)),)
+
+
+def _write_expiring_key(draw: Draw, value: bytes) -> Commands:
+    """These keys are never deleted, so a missing key has expired."""
+    lease, life_ms = pick(draw, EXPIRING_KEYS), pick(draw, LIFETIMES_MS)
+    return ((b"SET", lease, value, b"PX", life_ms) if draw() < 0.7 else (b"PEXPIRE", lease, life_ms),)
+
+
+# --- Random results, which must be the same on every server ---
+
+
+def _read_randomly(draw: Draw) -> Commands:
+    return (pick(draw, ((b"SRANDMEMBER", b"urn"), (b"HRANDFIELD", b"wheel"))),)
+
+
+def _draw_random_member(draw: Draw, value: bytes) -> Commands:
+    return (pick(draw, ((b"SADD", b"urn", value), (b"SPOP", b"urn"), (b"HSET", b"wheel", value, b""))),)
+
+
+WORKLOAD_FUNCTIONS: Final = {
+    Workload.COLLECTIONS: WorkloadFunctions(
+        _read_collection, _change_collection, ((b"HGETALL", b"hash"), (b"SMEMBERS", b"set"))
+    ),
+    Workload.COUNTERS: WorkloadFunctions(_read_counter, _count, tuple((b"GET", counter) for counter in COUNTERS)),
+    Workload.TRANSACTIONS: WorkloadFunctions(
+        _read_accounts, _change_accounts, tuple((b"GET", account) for account in ACCOUNTS)
+    ),
+    Workload.DEADLINES: WorkloadFunctions(
+        _read_expiring_key, _write_expiring_key, tuple((b"GET", lease) for lease in EXPIRING_KEYS)
+    ),
+    Workload.CHANCE: WorkloadFunctions(_read_randomly, _draw_random_member, ((b"SMEMBERS", b"urn"),)),
+}

@@ -1,0 +1,143 @@
+"""A store that runs on the files of a student: commands are replicated, and survive failures."""
+
+import asyncio
+from contextlib import asynccontextmanager
+from random import Random
+
+import pytest
+
+from tests.course.solutions import answer, changed
+from tests.support.recorder import eventually, run
+from tfraft.clusters.cluster import NodeState
+from tfraft.core.requests import AnswerStatus
+from tfraft.course.cluster import TICK_S, StudentCluster
+from tfraft.course.node import COMPACTED_AFTER, FILES, TimedCommand
+from tfraft.errors import OutcomeUnknown, SettingError
+
+PACE = 5.0
+"""Time passes faster, so that elections take less than a second."""
+
+
+@asynccontextmanager
+async def cluster_of(folder, **codes):
+    """A cluster with the solutions, or with other code for some steps."""
+    files = {step: folder / f"{step}.py" for step in FILES}
+    for step, path in files.items():
+        path.write_text(codes.get(step) or answer(step))
+    async with StudentCluster(files, rng=Random(1)) as cluster:
+        await cluster.set_pace(PACE)
+        yield cluster
+
+
+async def execute(cluster, *words):
+    return await cluster.execute([word.encode() for word in words], timeout_s=30)
+
+
+def test_acknowledged_command_survives_the_loss_of_the_leader(tmp_path):
+    async def story():
+        async with cluster_of(tmp_path) as cluster:
+            assert await execute(cluster, "SET", "greeting", "hello wörld") == b"+OK\r\n"
+            await cluster.kill_node(cluster.leader[0])
+            assert await execute(cluster, "GET", "greeting") == b"$12\r\nhello w\xc3\xb6rld\r\n"
+
+    run(story())
+
+
+def test_node_that_needs_discarded_entries_receives_a_snapshot(tmp_path):
+    async def story():
+        async with cluster_of(tmp_path) as cluster:
+            await execute(cluster, "PING")
+            absent = next(one.server_id for one in cluster.members if one.server_id != cluster.leader[0])
+            await cluster.kill_node(absent)
+            for _ in range(2 * COMPACTED_AFTER):
+                await execute(cluster, "INCR", "count")
+            await cluster.start_node(absent)
+            leader = await cluster.status(cluster.leader[0])
+            await eventually(lambda: cluster._nodes[absent].server.commit_index == leader.commit_index)
+            assert (await cluster.status(absent)).snapshot_index >= COMPACTED_AFTER
+            digests = {cluster._nodes[name].store.digest() for name in (absent, cluster.leader[0])}
+            assert len(digests) == 1
+
+    run(story())
+
+
+def test_leader_can_be_replaced_by_a_new_node(tmp_path):
+    async def story():
+        async with cluster_of(tmp_path) as cluster:
+            await execute(cluster, "SET", "a", "1")
+            added, outcome = await cluster.add(timeout_s=30)
+            assert (added, outcome.status) == ("n4", AnswerStatus.OK)
+            first = cluster.leader[0]
+            assert (await cluster.remove(first, timeout_s=30)).status is AnswerStatus.OK
+            assert await execute(cluster, "GET", "a") == b"$1\r\n1\r\n"
+            assert {*(await cluster.status(cluster.leader[0])).voters} == {"n1", "n2", "n3", "n4"} - {first}
+
+    run(story())
+
+
+def test_each_command_is_executed_once_despite_killed_nodes_and_partitions(tmp_path):
+    async def story():
+        chance = Random(7)
+        async with cluster_of(tmp_path) as cluster:
+            await cluster.set_pace(0)  # Time passes only in `pass_time`.
+            commands = []
+            names = [member.server_id for member in cluster.members]
+            for moment in range(1500):
+                cluster.pass_time(TICK_S)
+                await asyncio.sleep(0)
+                if moment % 10 == 0 and cluster._leading():
+                    commands.append(asyncio.ensure_future(execute(cluster, "INCR", "count")))
+                if moment % 100 == 50:
+                    await cluster.kill_node(names[moment // 100 % 3])
+                    await cluster.partition([[chance.choice(names)]])
+                if moment % 100 == 99:
+                    await cluster.start_node(names[moment // 100 % 3])
+                    await cluster.heal()
+            await cluster.set_pace(PACE)
+            replies = await asyncio.gather(*commands)
+            assert sorted(replies) == sorted(b":%d\r\n" % number for number in range(1, len(commands) + 1))
+            assert {member.state for member in cluster.members} == {NodeState.RUNNING}
+
+    run(story(), limit_s=120)
+
+
+def test_node_with_an_exception_fails_and_its_line_is_reported(tmp_path):
+    code = changed("persistence", "    me.append_command(command)", "    me.append_command(comand)")
+
+    async def story():
+        async with cluster_of(tmp_path, persistence=code) as cluster:
+            await eventually(lambda: any(one.state is NodeState.FAILED for one in cluster.members))
+            (failed,) = (one for one in cluster.members if one.state is NodeState.FAILED)
+            assert "has raised NameError: name 'comand' is not defined" in failed.detail
+            line = 1 + code[: code.index("(comand)")].count("\n")
+            assert failed.detail.endswith(f"(line {line})")
+
+    run(story())
+
+
+def test_exception_during_a_command_fails_only_one_node(tmp_path):
+    code = changed(
+        "persistence", "    me.append_command(command)", "    me.append_command(command)\n    assert 'x' not in command"
+    )
+
+    async def story():
+        async with cluster_of(tmp_path, persistence=code) as cluster:
+            await execute(cluster, "SET", "a", "1")
+            with pytest.raises(OutcomeUnknown, match="AssertionError"):
+                await execute(cluster, "SET", "x", "1")
+            assert await execute(cluster, "GET", "a") == b"$1\r\n1\r\n"
+
+    run(story())
+
+
+def test_file_without_a_required_function_is_refused(tmp_path):
+    files = dict.fromkeys(FILES, tmp_path / "empty.py")
+    (tmp_path / "empty.py").write_text("")
+    with pytest.raises(SettingError, match="there is no function on_election_timeout"):
+        StudentCluster(files)
+
+
+def test_command_with_any_bytes_is_readable_in_the_log():
+    command = TimedCommand(1735689600000, [b"SET", b"a b", b"\xff\x00"])
+    assert command.encode() == '1735689600000 ["SET", "a b", "\\udcff\\u0000"]'
+    assert TimedCommand.decode(command.encode()) == command

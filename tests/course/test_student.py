@@ -1,0 +1,131 @@
+"""Whatever the file of a student does, the check ends and reports the line."""
+
+import pytest
+
+from tests.course.solutions import changed, checked, explained, line_of
+from tfraft.course import student as rules
+from tfraft.course.check import check
+from tfraft.course.check_process import check_apart
+from tfraft.course.steps import STEPS
+
+START = "me.request_votes()"
+
+
+@pytest.mark.parametrize(
+    ("code", "rule", "facts"),
+    [
+        ("while me.role:\n        me.role", rules.ENDS, "is this loop endless?"),
+        ("1 / 0", rules.RAISES_NOTHING, "ZeroDivisionError: division by zero"),
+        ("raise SystemExit", rules.RAISES_NOTHING, "SystemExit"),
+        ("input()", rules.RAISES_NOTHING, "on s1 has raised"),
+        ("me.curent_term", rules.USES_WHAT_EXISTS, "did you mean current_term?"),
+        ("me.votedfor = None", rules.USES_WHAT_EXISTS, "did you mean voted_for?"),
+        ("me.servers = 3", rules.USES_WHAT_EXISTS, "me.servers cannot be changed"),
+        ("me.request_votes = 3", rules.USES_WHAT_EXISTS, "me.request_votes cannot be changed"),
+        ('me.current_term = "2"', rules.USES_WHAT_EXISTS, "me.current_term must be a whole number, not '2'"),
+        ('me.role = "Leader"', rules.USES_WHAT_EXISTS, "not 'Leader'"),
+        ("me.votes_granted = 1", rules.USES_WHAT_EXISTS, "must be a set of server ids"),
+        ("me.voted_for = True", rules.USES_WHAT_EXISTS, "must be the id of a server, or None"),
+        ("me.voted_for = []", rules.USES_WHAT_EXISTS, "must be the id of a server, or None"),
+    ],
+)
+def test_line_that_raises_is_reported(code, rule, facts, tmp_path):
+    report = checked(tmp_path, "election", changed("election", START, code), 0)
+    assert report.failure.mistake.rule == rule
+    assert facts in report.failure.mistake.facts
+    assert line_of(tmp_path, "election", report) in code
+
+
+def test_exception_without_a_message_is_reported_without_a_colon(tmp_path):
+    report = checked(tmp_path, "election", changed("election", START, "raise MemoryError"), 0)
+    assert "Your code: on_election_timeout() on s1 has raised MemoryError." in explained(tmp_path, "election", report)
+
+
+def test_check_reports_each_scene_and_each_random_cluster(tmp_path):
+    path = tmp_path / "election.py"
+    path.write_text(STEPS["election"].answer)
+    results = []
+    check(STEPS["election"], path, seeds=2, on_result=lambda *result: results.append(result))
+    titles = [scene.title for scene in STEPS["election"].scenes] + ["random cluster 1", "random cluster 2"]
+    assert results == [(title, True) for title in titles]
+
+
+def test_unknown_field_of_a_message_is_reported_with_a_suggestion(tmp_path):
+    code = changed("election", "me.voted_for = request.candidate_id", "me.voted_for = request.candidate")
+    report = checked(tmp_path, "election", code, 0)
+    assert "did you mean candidate_id?" in report.failure.mistake.facts
+
+
+def test_vote_that_is_not_a_bool_is_reported(tmp_path):
+    report = checked(tmp_path, "election", changed("election", "return True", 'return "yes"'), 0)
+    assert "on_request_vote() has returned 'yes'" in report.failure.mistake.facts
+
+
+def test_syntax_error_is_reported_with_its_line(tmp_path):
+    report = checked(
+        tmp_path, "election", changed("election", "def on_request_vote(me, request):", "def on_request_vote(me")
+    )
+    assert report.failure.mistake.rule == rules.IS_PYTHON
+    assert report.failure.mistake.line
+
+
+def test_missing_function_is_reported(tmp_path):
+    report = checked(tmp_path, "election", changed("election", "def on_request_vote(", "def on_vote("))
+    assert report.failure.mistake.facts == "there is no function on_request_vote()"
+
+
+def test_report_contains_the_output_of_the_failed_run(tmp_path):
+    code = changed("election", START, 'print("no votes for", me)')
+    assert checked(tmp_path, "election", code, 0).failure.printed == "no votes for <s1: candidate in term 1>\n"
+
+
+def test_check_gives_the_same_report_each_time(tmp_path):
+    code = changed("election", "me.voted_for not in (None, request.candidate_id)", "random.random() < 0.1")
+    first, second = (checked(tmp_path, "election", f"import random\n{code}") for _ in range(2))
+    assert first == second
+
+
+@pytest.mark.process
+def test_endless_loop_is_stopped_and_its_line_reported(tmp_path):
+    path = tmp_path / "élection.py"
+    path.write_text(changed("election", START, "while True: pass"), encoding="utf-8")
+    report = check_apart(STEPS["election"], path, 0, run_timeout_s=0.5)
+    assert path.read_text(encoding="utf-8").splitlines()[report.failure.mistake.line - 1].strip() == "while True: pass"
+    assert report.grade == 0
+
+
+@pytest.mark.process
+def test_code_that_ends_the_process_fails(tmp_path):
+    (tmp_path / "election.py").write_text("import os\nos._exit(3)")
+    report = check_apart(STEPS["election"], tmp_path / "election.py", 0)
+    assert report.failure.mistake.facts == "it has ended the process with exit code 3"
+    assert explained(tmp_path, "election", report)
+
+
+@pytest.mark.process
+def test_file_may_have_the_name_of_a_module_and_import_its_neighbours(tmp_path):
+    (tmp_path / "helpers.py").write_text("def own(me): return {me.server_id}")
+    code = changed("election", "{me.server_id}", "own(me)")
+    (tmp_path / "random.py").write_text(f"from helpers import own\n{code}")
+    assert check_apart(STEPS["election"], tmp_path / "random.py", 3).failure is None
+
+
+def test_invalid_values_set_by_the_code_are_reported(tmp_path):
+    code = changed(
+        "log", "    follower = reply.server_id\n", "    follower = reply.server_id\n    me.next_index['s3'] = 'x'\n"
+    )
+    report = checked(tmp_path, "log", code, 0)
+    assert report.failure.mistake.rule == rules.USES_WHAT_EXISTS
+    assert "the cluster cannot go on with what your code has set (TypeError" in report.failure.mistake.facts
+
+
+def test_binary_file_is_reported(tmp_path):
+    (tmp_path / "election.py").write_bytes(b"x = '\xff'\n")
+    assert check(STEPS["election"], tmp_path / "election.py", 0).failure.mistake.facts
+
+
+@pytest.mark.parametrize("step", STEPS)
+def test_initial_file_of_each_step_fails_by_a_rule_of_that_step(step, tmp_path):
+    report = checked(tmp_path, step, STEPS[step].start, 0)
+    assert report.failure.mistake.rule not in (rules.HAS_FUNCTIONS, rules.IS_PYTHON, rules.RAISES_NOTHING, rules.ENDS)
+    assert report.grade == 0
