@@ -8,9 +8,9 @@ from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.session import Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
 from tfraft.testing.museum.exhibit import Patch, patched
-from tfraft.testing.simulator.checks.state_machine_checker import SessionExpiryModel
 from tfraft.testing.simulator.plan import draw_plan
 from tfraft.testing.simulator.seeds import run_plan
+from tfraft.testing.simulator.state_machine_checker import SessionExpiryModel
 from tfraft.testing.simulator.trace import Trace
 
 pytestmark = pytest.mark.slow

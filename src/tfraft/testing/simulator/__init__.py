@@ -10,8 +10,9 @@
     fault_injector, operators, membership_changes, backups
                         what happens to the cluster: faults, membership changes, transfers and backups
     clients/            the clients, their operations, and how their requests reach a node
-    redis_server        the Redis port of a node
-    checks/             checks of logs, messages, servers, answers, reads and state machines after every turn
+    checks/             checks of logs, messages, servers, answers and reads after every turn
+    state_machine_checker
+                        the state machine that each host runs, which compares its outcomes with those of the others
     turn_observer, coverage, trace
                         which rare states were reached, and a record of all events
     shrink, replays     reduces a failing run, and stores it

@@ -16,10 +16,10 @@ from tfraft.ports import OnSnapshot
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
 from tfraft.testing.simulator.checks.oracle import Oracle
-from tfraft.testing.simulator.checks.state_machine_checker import StateMachineChecker
 from tfraft.testing.simulator.coverage import Coverage, RareState
 from tfraft.testing.simulator.random_streams import RandomStreams, about, pick
 from tfraft.testing.simulator.simulated_host import SimulatedHost
+from tfraft.testing.simulator.state_machine_checker import StateMachineChecker
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.virtual_loop import VirtualLoop
 

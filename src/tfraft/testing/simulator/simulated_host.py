@@ -19,7 +19,6 @@ from tfraft.node.opening import load
 from tfraft.node.shutdown import DRAIN_S, has_open_requests
 from tfraft.node.status import Event, EventKind
 from tfraft.ports import OnReply, PeerFactory
-from tfraft.testing.simulator.checks.state_machine_checker import CheckedSessions, StateMachineChecker
 from tfraft.testing.simulator.disk import SimulatedState, VirtualDisk
 from tfraft.testing.simulator.network import SimulatedNetwork
 from tfraft.testing.simulator.node_loop import Run
@@ -28,6 +27,7 @@ from tfraft.testing.simulator.plan import Plan
 from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, between
 from tfraft.testing.simulator.real_storage import Device, RealSnapshots, RealState
 from tfraft.testing.simulator.snapshots import SimulatedSnapshots
+from tfraft.testing.simulator.state_machine_checker import CheckedSessions, StateMachineChecker
 from tfraft.testing.simulator.task_loop import TaskLoop
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.virtual_loop import Callback, VirtualLoop

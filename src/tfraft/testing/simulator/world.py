@@ -29,10 +29,10 @@ from tfraft.testing.simulator.checks.message_checker import MessageChecker
 from tfraft.testing.simulator.checks.oracle import Oracle
 from tfraft.testing.simulator.checks.read_checker import ReadChecker
 from tfraft.testing.simulator.checks.request_checker import RequestChecker
-from tfraft.testing.simulator.checks.state_machine_checker import StateMachineChecker
 from tfraft.testing.simulator.clients.plain_clients import SimulatedClient
 from tfraft.testing.simulator.clients.queue_clients import Jobs, QueueClient
 from tfraft.testing.simulator.clients.redis_clients import PATIENCE_S, RedisClient
+from tfraft.testing.simulator.clients.redis_server import ClientPeer, SimulatedRedisServer
 from tfraft.testing.simulator.clients.request_sender import RequestSender
 from tfraft.testing.simulator.clients.session_clients import SessionClient
 from tfraft.testing.simulator.clients.workloads import operation_generator
@@ -44,8 +44,8 @@ from tfraft.testing.simulator.operators import MembershipOperator, TransferOpera
 from tfraft.testing.simulator.peers import host_at
 from tfraft.testing.simulator.plan import Plan, PlannedFault, Trigger
 from tfraft.testing.simulator.random_streams import RandomStreams, pick
-from tfraft.testing.simulator.redis_server import ClientPeer, SimulatedRedisServer
 from tfraft.testing.simulator.simulated_host import SimulatedHost
+from tfraft.testing.simulator.state_machine_checker import StateMachineChecker
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.turn_observer import TurnObserver
 from tfraft.testing.simulator.virtual_loop import VirtualLoop

@@ -1,1 +1,1 @@
-"""The checks of logs, messages, servers, answers, reads and state machines. They do not trust the code they test."""
+"""The checks of logs, messages, servers, answers and reads. They observe the hosts from outside."""

@@ -24,10 +24,10 @@ from tfraft.node.batch import request_all
 from tfraft.ports import OnAnswer
 from tfraft.testing.simulator.checks.oracle import Oracle
 from tfraft.testing.simulator.checks.read_checker import ReadChecker
-from tfraft.testing.simulator.checks.state_machine_checker import StateMachineChecker, holds
 from tfraft.testing.simulator.coverage import Coverage, RareState
 from tfraft.testing.simulator.membership_changes import is_done
 from tfraft.testing.simulator.simulated_host import SimulatedHost
+from tfraft.testing.simulator.state_machine_checker import StateMachineChecker, holds
 from tfraft.testing.simulator.violation import Violation, listed
 
 Place = tuple[int, int]

@@ -16,10 +16,10 @@ from tfraft.store import replies
 from tfraft.testing.judge.history import History, Words
 from tfraft.testing.simulator.clients.operations import ClientOperation, as_recorded
 from tfraft.testing.simulator.clients.plain_clients import RETRY_PAUSE_S
+from tfraft.testing.simulator.clients.redis_server import SimulatedRedisServer, SimulatedTransport
 from tfraft.testing.simulator.clients.request_sender import NETWORK_DELAY_S
 from tfraft.testing.simulator.coverage import Coverage, RareState
 from tfraft.testing.simulator.random_streams import RandomStreams, about, between, pick
-from tfraft.testing.simulator.redis_server import SimulatedRedisServer, SimulatedTransport
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.virtual_loop import VirtualLoop
