@@ -1,10 +1,11 @@
-"""Finds the addresses for Redis clients of the other servers, by asking these servers when a client needs them."""
+"""The addresses that Redis clients are given: this server's own, and those of the others, which are asked for them."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Final
 
 from tfraft.core.configuration import ServerId
+from tfraft.record import record
 
 CACHE_S: Final = 2.0
 """Time for which the answers are cached."""
@@ -13,6 +14,17 @@ GetAddress = Callable[[ServerId, str], Awaitable[str]]
 """Returns the address for Redis clients of a server, given its id and its address for other servers. Empty if it has
 none or does not answer."""
 OnAddresses = Callable[[Mapping[ServerId, str]], None]
+
+
+@record
+class Advertised:
+    """What CLUSTER and SENTINEL report about this server. Without `host` or `port`, those where it listens.
+
+    With TLS, `host` must be in its certificate. `master` is the name of the leader for Sentinel clients."""
+
+    host: str = ""
+    port: int = 0
+    master: str = "mymaster"
 
 
 async def _no_address(server_id: ServerId, address: str) -> str:

@@ -14,7 +14,7 @@ from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.login_gate import LoginGate
 from tfraft.resp.pubsub import Subscribers
-from tfraft.resp.redis_addresses import RedisAddresses
+from tfraft.resp.redis_addresses import Advertised, RedisAddresses
 from tfraft.resp.state import ServerState
 
 CHECK_INTERVAL_S = 1.0
@@ -27,7 +27,7 @@ class RespServer:
 
     `durable` says whether the state of this node outlives the process; clients can query it. `redis_addresses`
     finds the addresses of the other servers for Redis clients. `guard` has the users, the access rules and the TLS
-    settings. `advertised_host` is the host that clients are given for this server, by default `host`."""
+    settings. `advertised` is what clients are told about this server."""
 
     def __init__(
         self,
@@ -39,11 +39,11 @@ class RespServer:
         durable: bool = True,
         redis_addresses: RedisAddresses | None = None,
         guard: Guard = NO_GUARD,
-        advertised_host: str = "",
+        advertised: Advertised | None = None,
     ) -> None:
         self.host = host
         self.port = port
-        self._advertised_host = advertised_host or host
+        self._advertised = advertised or Advertised()
         self._gateway = gateway
         self._limits = limits or RespLimits()
         self._durable = durable
@@ -71,7 +71,8 @@ class RespServer:
             subscribers=self.subscribers,
         )
         self._server, self.port = await listen(lambda: self._new_protocol(state), self.host, self.port, self._guard)
-        state.host, state.port, state.advertised_host = self.host, self.port, self._advertised_host
+        state.host, state.port, given = self.host, self.port, self._advertised
+        state.advertised = Advertised(given.host or self.host, given.port or self.port, given.master)
         state.redis_addresses = self._redis_addresses
         self._leader_watch = LeaderWatch(state)
         self._timer = loop.call_later(CHECK_INTERVAL_S, self._check_connections, state)

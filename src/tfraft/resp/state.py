@@ -18,7 +18,7 @@ from tfraft.resp.blocked_clients import BlockedClients, BlockingCommand
 from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.pubsub import Subscribers, Subscriptions, send_to_monitors
-from tfraft.resp.redis_addresses import RedisAddresses
+from tfraft.resp.redis_addresses import Advertised, RedisAddresses
 from tfraft.resp.reply_queue import ConvertingSlot, ReplyQueue, ReplySlot, Then
 from tfraft.resp.statistics import Statistics
 from tfraft.resp.tracking import TrackedKeys, Tracking
@@ -46,7 +46,7 @@ class ServerState:
 
     __slots__ = (
         "_log_limit",
-        "advertised_host",
+        "advertised",
         "blocked_clients",
         "clients",
         "durable",
@@ -94,8 +94,7 @@ class ServerState:
         self.subscribers = subscribers or Subscribers()
         self.last_id = 0
         self.host = ""
-        self.advertised_host = ""
-        """The host that clients are given for this server: with TLS, the one in its certificate."""
+        self.advertised = Advertised()
         self.port = 0
         self.run_id = secrets.token_hex(20)
         self.blocked_clients = BlockedClients(gateway, loop, self.run_id[:SERVER_BYTES].encode())

@@ -22,6 +22,8 @@ OTHER_THAN_DEFAULT = {
     "advertise": ("proxy.example:7007", "proxy.example:7007"),
     "resp_listen": ("127.0.0.1:7379", "127.0.0.1:7379"),
     "http_listen": ("127.0.0.1:7070", "127.0.0.1:7070"),
+    "resp_advertise": ("n7.example:7379", "n7.example:7379"),
+    "sentinel_master": ("jobs", "jobs"),
     "http_hosts": ("raft.example, other.example", ("raft.example", "other.example")),
     "trace": ("n7.trace", "n7.trace"),
     "otel": ("true", True),

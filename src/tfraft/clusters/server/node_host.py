@@ -31,6 +31,7 @@ from tfraft.node.settings import NodeSettings
 from tfraft.node.status import Event, NodeStatus
 from tfraft.ports import PeerConnection, PeerFactory, SnapshotStore, StateManager
 from tfraft.record import record
+from tfraft.resp.redis_addresses import Advertised
 
 
 @record
@@ -69,6 +70,7 @@ class HostSettings:
     moved_members: MovedMembers = field(default_factory=MovedMembers)
     transport: Transport = Transport.TCP
     guards: Guards = NO_GUARDS
+    redis_advertised: Advertised = Advertised()
 
 
 async def start_node(
@@ -142,12 +144,12 @@ def _create_redis_listener(
         durable=durable,
         ask=ask,
         guard=host.guards.redis,
-        advertised_host=_advertised_redis_host(host),
+        advertised=replace(host.redis_advertised, host=host.redis_advertised.host or _default_redis_host(host)),
     )
 
 
-def _advertised_redis_host(host: HostSettings) -> str:
-    """The host at which Redis clients reach the node.
+def _default_redis_host(host: HostSettings) -> str:
+    """The host at which Redis clients reach the node, unless a setting says otherwise.
 
     That is the advertised one, which its certificate names, unless the port for Redis clients has a network interface
     of its own."""

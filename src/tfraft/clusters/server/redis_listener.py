@@ -14,7 +14,7 @@ from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.pubsub import Subscribers
 from tfraft.resp.pubsub_peers import answer_queries
-from tfraft.resp.redis_addresses import GetAddress, RedisAddresses
+from tfraft.resp.redis_addresses import Advertised, GetAddress, RedisAddresses
 from tfraft.resp.server import RespServer
 
 FLUSH_S: Final = 0.1
@@ -26,7 +26,7 @@ class RedisListener:
 
     Requests go to the leader over `connect`, also during a leadership transfer. INFO and CONFIG report whether the
     state is `durable`. CLUSTER reports the addresses of other nodes for Redis clients, which `ask` queries. `guard`
-    authenticates clients. `advertised_host` is the host that clients use, by default that of `listen`."""
+    authenticates clients. `advertised` is what they are told about this server."""
 
     def __init__(
         self,
@@ -38,10 +38,10 @@ class RedisListener:
         durable: bool,
         ask: GetAddress,
         guard: Guard = NO_GUARD,
-        advertised_host: str = "",
+        advertised: Advertised | None = None,
     ) -> None:
         self._server = server
-        self._advertised_host = advertised_host or host_of(listen)
+        self._advertised = advertised or Advertised()
         self._listen = listen
         self._connect = connect
         self._config = config
@@ -64,8 +64,8 @@ class RedisListener:
     @property
     def redis_address(self) -> str:
         """The address for Redis clients."""
-        host = self._advertised_host
-        return f"[{host}]:{self.redis_port}" if ":" in host else f"{host}:{self.redis_port}"
+        host, port = self._advertised.host or host_of(self._listen), self._advertised.port or self.redis_port
+        return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
     async def start(self, handler: Handler) -> None:
         """Open both ports. Raises SettingError if one is taken; then neither is open."""
@@ -80,7 +80,7 @@ class RedisListener:
             durable=self._durable,
             redis_addresses=RedisAddresses(self._ask),
             guard=self._guard,
-            advertised_host=self._advertised_host,
+            advertised=self._advertised,
         )
         await self._server.start(_PubSubHandler(handler, redis.subscribers))
         try:

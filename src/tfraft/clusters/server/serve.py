@@ -200,6 +200,7 @@ def _host_settings(settings: ServeSettings, file: ServerFile, guards: Guards) ->
         settings.node_settings(),
         transport=settings.transport,
         guards=guards,
+        redis_advertised=settings.redis_advertised(),
     )
 
 

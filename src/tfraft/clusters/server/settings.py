@@ -16,6 +16,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
 from tfraft.node.settings import NodeSettings
 from tfraft.record import record
+from tfraft.resp.redis_addresses import Advertised
 
 ID_PATTERN: Final = r"[a-z0-9][a-z0-9-]{0,62}"
 """Such an id is safe as a file name, in a log, and in a host name. It is stricter than the ids of `tf-raft start`."""
@@ -115,6 +116,13 @@ class ServeSettings:
             "The address for Redis clients, or off; by default a free local port.",
         ),
     ] = None
+    resp_advertise: Annotated[
+        Address | None,
+        About("HOST:PORT", ADDRESS_FORM, "The address at which Redis clients reach it, if ports are mapped."),
+    ] = None
+    sentinel_master: Annotated[
+        HostName, About("NAME", "letters, digits, '.', '_' and '-'", "The name of the master for Sentinel clients.")
+    ] = Advertised().master
     http_listen: Annotated[
         AddressOrOff | None,
         About(
@@ -295,6 +303,12 @@ class ServeSettings:
     def data_path(self) -> Path:
         """The data directory."""
         return Path(self.data_dir)
+
+    def redis_advertised(self) -> Advertised:
+        """What Redis clients are told about this server."""
+        if self.resp_advertise is None:
+            return Advertised(master=self.sentinel_master)
+        return Advertised(host_of(self.resp_advertise), port_of(self.resp_advertise), self.sentinel_master)
 
     def raft_config(self) -> RaftConfig:
         """The settings of the Raft core. Raises SettingError for time limits that cannot work."""

@@ -158,10 +158,10 @@ def _address(client: ClientState) -> tuple[str, int]:
     """The address of this server for clients: its advertised host, or else the host to which this client is
     connected."""
     server = client.server
-    host = server.advertised_host
+    host = server.advertised.host
     if host in _EVERYWHERE:
         host = client.identity.local_address.rpartition(":")[0].strip("[]") or host
-    return host, server.port
+    return host, server.advertised.port
 
 
 COMMANDS = (

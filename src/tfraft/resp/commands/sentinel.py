@@ -1,8 +1,8 @@
 """SENTINEL: every server is also a Redis Sentinel, so that clients with Sentinel support find the leader.
 
 Such clients ask one of their Sentinels for the address of the master before they connect, and again when the connection
-breaks. There is one master, the leader. Its name in lists is `mymaster`, but questions may use any name. Clients that
-subscribe to `+switch-master` get a message when the leader changes.
+breaks. There is one master, the leader. Lists show its advertised name, but questions may use any name. Clients
+that subscribe to `+switch-master` get a message when the leader changes.
 """
 
 from collections.abc import Mapping
@@ -17,7 +17,6 @@ from tfraft.resp.pubsub import SubscriptionKind
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.store import replies
 
-MASTER: Final = "mymaster"
 SWITCHED: Final = b"+switch-master"
 _DOWN_AFTER_MS: Final = 30_000
 
@@ -33,7 +32,8 @@ def master_address(client: ClientState, args: list[bytes]) -> DelayedReply:
 
 def masters(client: ClientState, args: list[bytes]) -> DelayedReply:
     """SENTINEL MASTERS: return the state of the only master."""
-    return reply_about_servers(lambda *servers: replies.array([_master(MASTER, *servers)]), client, args)
+    name = client.server.advertised.master
+    return reply_about_servers(lambda *servers: replies.array([_master(name, *servers)]), client, args)
 
 
 def master(client: ClientState, args: list[bytes]) -> DelayedReply:
@@ -139,7 +139,7 @@ class LeaderWatch:
             return
         self._leader = status.leader_id
         if status.leader_id == status.server_id:
-            self._switch(f"{self._server.advertised_host}:{self._server.port}")
+            self._switch(f"{self._server.advertised.host}:{self._server.advertised.port}")
             return
         others = {**status.voters, **status.learners}
         others.pop(status.server_id, None)
@@ -152,7 +152,7 @@ class LeaderWatch:
     def _switch(self, address: str) -> None:
         before, self._address = self._address, address
         if before and before != address:
-            words = (MASTER, *_host_and_port(before), *_host_and_port(address))
+            words = (self._server.advertised.master, *_host_and_port(before), *_host_and_port(address))
             self._server.subscribers.publish(SubscriptionKind.CHANNEL, SWITCHED, " ".join(words).encode())
 
 

@@ -1,0 +1,39 @@
+"""The settings for what Redis clients are told: the address of each server, and the name of the master."""
+
+import pytest
+from redis import Redis
+from redis.sentinel import Sentinel
+
+from tests.support.servers import Site, eventually
+
+pytestmark = pytest.mark.process
+
+ADVERTISED = {"n1": ("localhost", 17379), "n2": ("localhost", 17380)}
+"""Nothing connects to these addresses."""
+
+
+@pytest.fixture(scope="module")
+def ports(tmp_path_factory):
+    """The real addresses for Redis clients of a leader n1 and its follower n2."""
+    with Site(tmp_path_factory.mktemp("cluster")) as site:
+        redis = {server: site.address(f"{server} for Redis clients") for server in ADVERTISED}
+        for server, start in ("n1", ["--bootstrap"]), ("n2", ["--join", site.address("n1")]):
+            advertise = "{}:{}".format(*ADVERTISED[server])
+            site.serve(
+                server, *start, "--resp-listen", redis[server], "--resp-advertise", advertise, "--sentinel-master=jobs"
+            )
+        eventually(lambda: site.voters("n1") == ["n1", "n2"] and site.leader("n2") == "n1", "a cluster")
+        yield {server: ("127.0.0.1", int(address.rpartition(":")[2])) for server, address in redis.items()}
+
+
+@pytest.mark.parametrize("asked", ADVERTISED)
+def test_sentinel_names_the_advertised_addresses_under_the_configured_name(ports, asked):
+    with Sentinel([ports[asked]]) as sentinel:
+        eventually(lambda: sentinel.discover_slaves("jobs") == [ADVERTISED["n2"]], "the address of the follower")
+        assert sentinel.discover_master("jobs") == ADVERTISED["n1"]
+
+
+def test_cluster_nodes_names_the_advertised_addresses(ports):
+    with Redis(*ports["n2"]) as client:
+        expected = {"localhost:17379", "localhost:17380"}
+        eventually(lambda: set(client.execute_command("CLUSTER NODES")) == expected, "both addresses")
