@@ -149,7 +149,7 @@ def test_response_contains_the_role_of_the_user(tmp_path: Path, monkeypatch: pyt
 def test_page_offers_each_role_exactly_the_changes_that_the_server_allows() -> None:
     changes = [(one.method, PREFIX + one.path) for one in OPERATIONS if one.method != "GET"]
     program = (
-        f"import {{ mayDo }} from {json.dumps((SOURCE / 'dashboard/static/server/rights.js').as_uri())};"
+        f"import {{ mayDo }} from {json.dumps((SOURCE / 'dashboard/static/server/permissions.js').as_uri())};"
         "const [roles, changes] = JSON.parse(process.argv[1]);"
         "console.log(JSON.stringify(roles.map((role) => changes.map((one) => mayDo(role, one.join(' '))))));"
     )

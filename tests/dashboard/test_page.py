@@ -90,7 +90,7 @@ def test_line_drawn_through_the_picture_partitions_the_cluster() -> None:
             await page.mouse.move(left["x"], height)
             await page.mouse.down()
             await page.mouse.move(right["x"] + right["width"], height, steps=3)
-            await expect(page.locator(".blade-words")).to_contain_text("have a quorum")
+            await expect(page.locator(".cut-preview")).to_contain_text("have a quorum")
             await page.mouse.up()
             await expect(page.locator(".link[data-cut]")).to_have_count(2)
             assert sorted(map(sorted, cluster.network.groups)) == [["n1"], ["n2", "n3"]]

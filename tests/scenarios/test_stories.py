@@ -40,4 +40,4 @@ def test_captions_only_mention_existing_servers(name: str) -> None:
 
 
 def test_dashboard_and_prompt_have_the_same_explanations_of_sections(rewrite: bool) -> None:
-    assert_written(FOLDER.parent / "words" / "dissertation.js", explanations(), rewrite)
+    assert_written(FOLDER.parent / "text" / "dissertation.js", explanations(), rewrite)

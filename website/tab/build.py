@@ -33,7 +33,7 @@ UNUSED: Final = (
     "cli",
     "testing/chaos",
     "testing/load",
-    *(f"dashboard/static/{name}" for name in ("model", "server", "stories", "style", "view", "words")),
+    *(f"dashboard/static/{name}" for name in ("model", "server", "stories", "style", "text", "view")),
 )
 """Parts of tf-raft that the tab does not need in Python: the page loads its own files."""
 COMPILER: Final = HERE / "compile.mjs"

@@ -1,7 +1,7 @@
 /** Small histories for the tests of the page. */
 
+import { RECORDED } from "../../../src/tfraft/dashboard/static/model/display_time.js";
 import { History } from "../../../src/tfraft/dashboard/static/model/history.js";
-import { RECORDED } from "../../../src/tfraft/dashboard/static/model/pace.js";
 
 export const HEADER = {
   trace: "tf-raft",
@@ -69,8 +69,8 @@ export function election(t = 0.2) {
   ];
 }
 
-export function historyOf(events, patience = RECORDED, limit) {
-  const history = new History(HEADER, patience, limit);
+export function historyOf(events, maxDelay = RECORDED, limit) {
+  const history = new History(HEADER, maxDelay, limit);
   for (const event of events) history.add(event);
   return history;
 }

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LIVE } from "../../../src/tfraft/dashboard/static/model/display_time.js";
 import { NOTHING, after, entryAt, leaderOf } from "../../../src/tfraft/dashboard/static/model/world.js";
 import { stateOf } from "../../../src/tfraft/dashboard/static/view/logs.js";
-import { LIVE } from "../../../src/tfraft/dashboard/static/model/pace.js";
 import { election, historyOf, sent } from "./examples.js";
 
 const append = (t, node, from, terms) => ({
@@ -87,7 +87,7 @@ test("the tape tells who led when, and marks what happened", () => {
     { t: 5, node: "n1", action: "Crash", state: { role: "down" }, text: "n1 crashes" },
   ]);
   assert.deepEqual(
-    history.marks.reigns.map(({ leader, term }) => [leader, term]),
+    history.marks.leaderTerms.map(({ leader, term }) => [leader, term]),
     [
       [null, 0],
       ["n1", 1],
@@ -132,7 +132,7 @@ test("what repeats itself is one headline, and heartbeats are none", () => {
     request(9),
   ]);
   assert.deepEqual(
-    history.headlines.moments.map(({ event }) => event.text),
+    history.notableEvents.moments.map(({ event }) => event.text),
     ["n1 appends 1.2", "n1 appends 9"],
   );
 });
@@ -145,7 +145,7 @@ test("that entries were overwritten stays a headline, whatever follows", () => {
     { ...takes(1.2, 2, 2), text: "takes entry 2" },
   ]);
   assert.deepEqual(
-    history.headlines.moments.map(({ event }) => event.text),
+    history.notableEvents.moments.map(({ event }) => event.text),
     ["drops entry 1", "takes entry 2"],
   );
 });
@@ -156,6 +156,6 @@ test("heartbeats of long ago are forgotten first, elections last", () => {
   ).flat();
   const history = historyOf([...election(), ...beats], undefined, 1000);
   assert.ok(history.moments.length <= 1000);
-  assert.equal(history.marks.reigns[0].leader, null);
+  assert.equal(history.marks.leaderTerms[0].leader, null);
   assert.ok(history.moments.some(({ event }) => event.action === "BecomeLeader"));
 });

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { timerOf } from "../../../src/tfraft/dashboard/static/model/timer.js";
-import { nodeIn, standingOf } from "../../../src/tfraft/dashboard/static/view/standing.js";
-import { remarkOn, roleOf, sentenceOf } from "../../../src/tfraft/dashboard/static/words/nodes.js";
+import { timerOf } from "../../../src/tfraft/dashboard/static/model/world.js";
+import { remarkOn, roleOf, describeNode } from "../../../src/tfraft/dashboard/static/text/nodes.js";
+import { nodeIn, quorumStateOf } from "../../../src/tfraft/dashboard/static/view/scene.js";
 import { election, historyOf } from "./examples.js";
 
 const PAUSE = { t: 1, node: "n2", action: "Pause", state: { paused: true }, text: "n2 is held up" };
@@ -19,8 +19,8 @@ test("a node that is held up looks like nothing else, now and in the past, and d
   for (const scene of [now, sceneOf([...election(), PAUSE])]) {
     const node = nodeIn(scene, "n2");
     assert.equal(roleOf(node), "‖ paused");
-    assert.match(sentenceOf(node)[0], /^Its process is paused/);
-    assert.deepEqual(standingOf(scene).running, ["n1", "n3"]);
+    assert.match(describeNode(node)[0], /^Its process is paused/);
+    assert.deepEqual(quorumStateOf(scene).running, ["n1", "n3"]);
   }
 });
 
@@ -33,7 +33,7 @@ test("a node whose messages take longer says so", () => {
   const node = nodeIn(sceneOf(election()), "n2");
   assert.equal(remarkOn(node, false, 200), "slow: +200 ms");
   assert.equal(remarkOn(node, false), "");
-  assert.match(sentenceOf(node, 200)[0], /is delayed by 200 ms\.$/);
+  assert.match(describeNode(node, 200)[0], /is delayed by 200 ms\.$/);
 });
 
 test("a node says how long it waits for its leader, unless it leads, is held up, or nobody knows", () => {

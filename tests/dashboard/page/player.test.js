@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Player } from "../../../src/tfraft/dashboard/static/model/player.js";
-import { after, NOTHING } from "../../../src/tfraft/dashboard/static/model/world.js";
-import { healthOf } from "../../../src/tfraft/dashboard/static/words/health.js";
-import { remarkOn } from "../../../src/tfraft/dashboard/static/words/nodes.js";
+import { NOTHING, after } from "../../../src/tfraft/dashboard/static/model/world.js";
+import { healthOf } from "../../../src/tfraft/dashboard/static/text/health.js";
+import { remarkOn } from "../../../src/tfraft/dashboard/static/text/nodes.js";
 import { election, historyOf, sent } from "./examples.js";
 
 const BEATS = Array.from({ length: 50 }, (_, row) =>
@@ -45,8 +45,8 @@ test("a broken rule is a caption, names its server, and is not called healthy", 
   );
   assert.equal(history.latest.violation.node, "n2");
   assert.equal(history.world(history.moments.length - 1).violation, null);
-  const standing = { voters: ["n1"], old_voters: [], running: ["n1"], network: {} };
-  assert.deepEqual(healthOf(null, standing, "n1", history.latest.violation), {
+  const quorumState = { voters: ["n1"], old_voters: [], running: ["n1"], network: {} };
+  assert.deepEqual(healthOf(null, quorumState, "n1", history.latest.violation), {
     well: false,
     sentence: "n2 violates a rule",
   });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LIVE } from "../../../src/tfraft/dashboard/static/model/pace.js";
+import { LIVE } from "../../../src/tfraft/dashboard/static/model/display_time.js";
 import { election, historyOf, sent } from "./examples.js";
 
 const retry = (row) =>
@@ -27,8 +27,8 @@ for (const [name, repeated] of Object.entries({
     const events = Array.from({ length: 5000 }, (_, row) => repeated(row)).flat();
     const history = historyOf([...election(), ...events], LIVE, 1000);
     assert.ok(history.moments.length <= 1000);
-    assert.equal(history.headlines.moments[0].event.text, "n1 → candidate of term 1");
-    assert.equal(history.post.letters[0].kind, "RequestVote");
+    assert.equal(history.notableEvents.moments[0].event.text, "n1 → candidate of term 1");
+    assert.equal(history.tracker.messages[0].kind, "RequestVote");
     assert.ok(history.marks.marks.some(({ kind, text }) => kind === "election" && text === "n1 leader of term 1"));
     assert.deepEqual(history.world(history.moments.length - 1).nodes.n1.log.at(-1), history.latest.nodes.n1.log.at(-1));
   });

@@ -6,7 +6,7 @@
 
 import { areLinked, hasQuorum, isFaulty, majority } from "../../model/quorum.js";
 import { leaderOf } from "../../model/world.js";
-import { standingOf } from "../../view/standing.js";
+import { quorumStateOf } from "../../view/scene.js";
 
 /**
  * @typedef {object} Cluster
@@ -30,8 +30,8 @@ const NO_OP = 1;
 
 /** @param {Scene} scene @param {boolean} isWaiting @returns {Cluster} */
 export function clusterOf(scene, isWaiting) {
-  const standing = standingOf(scene);
-  const { voters, running, network } = standing;
+  const quorumState = quorumStateOf(scene);
+  const { voters, running, network } = quorumState;
   const nodes = Object.values(scene.world.nodes);
   const claimant = leaderOf(scene.world)?.id ?? "";
   const reached = voters.filter((id) => running.includes(id) && areLinked(network, id, claimant));
@@ -47,7 +47,7 @@ export function clusterOf(scene, isWaiting) {
     running,
     away: voters.filter((id) => !running.includes(id)),
     paused: scene.status?.nodes.filter(({ state }) => state === "paused").map(({ id }) => id) ?? [],
-    hasQuorum: hasQuorum(standing),
+    hasQuorum: hasQuorum(quorumState),
     isWhole: leader !== null && !isFaulty(network) && voters.every((id) => running.includes(id)),
     writes: committed(COMMAND),
     noOps: committed(NO_OP),

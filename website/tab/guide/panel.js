@@ -211,7 +211,7 @@ class Guide {
     } catch (error) {
       write(this.#outcome, error instanceof Error ? error.message : String(error));
     }
-    void app.watch?.refresh();
+    void app.poller?.refresh();
   }
 }
 

@@ -1,6 +1,6 @@
 /** The steps of the introduction and of the lessons, and the actions that they ask for.
  *
- * @import {Request} from "../../words/actions.js"
+ * @import {Request} from "../../server/actions.js"
  * @import {Cluster} from "./cluster.js"
  */
 

@@ -1,26 +1,25 @@
 /** Starts the page: follows the cluster that serves it, or plays a trace.
  *
  * @import {Header, TraceEvent} from "./model/types.js"
- * @import {Link} from "./server/stories.js"
+ * @import {Link} from "./server/run_links.js"
  */
 
-import { Following, Recording } from "./model/session.js";
+import { LiveSession, RecordedSession } from "./model/session.js";
+import { CommitRate } from "./model/statistics.js";
 import { TraceError } from "./model/trace.js";
 import { addressOf, contentOf } from "./server/api.js";
-import { GlanceStream } from "./server/glances.js";
-import { mayFollow, rights } from "./server/rights.js";
-import { CommitRate } from "./server/rate.js";
-import { StatusWatch } from "./server/status.js";
-import { fileOf, hashOf, linkIn, storyOf } from "./server/stories.js";
-import { EventStream } from "./server/stream.js";
+import { EventStream } from "./server/event_stream.js";
+import { mayFollow, permissions } from "./server/permissions.js";
+import { fileOf, hashOf, linkIn, storyOf } from "./server/run_links.js";
+import { StatusPoller } from "./server/status.js";
+import { StatusEvents } from "./server/status_events.js";
+import { showRoleBanner } from "./view/banners.js";
 import { byId } from "./view/dom.js";
 import { prepareHelp } from "./view/help.js";
-import { listenToKeys } from "./view/keys.js";
 import { OperateView } from "./view/operate.js";
-import { Page } from "./view/page.js";
-import { tellRole } from "./view/role.js";
+import { Page, prepareTabs } from "./view/page.js";
+import { listenToKeys } from "./view/shortcuts.js";
 import { prepareStories } from "./view/stories.js";
-import { prepareTabs } from "./view/tabs.js";
 
 /** Maximum time between two frames: after a longer pause, such as in a background tab, time continues from here. */
 const LONGEST_FRAME_S = 0.25;
@@ -32,24 +31,24 @@ const LINK_EVERY_MS = 1000;
 const DEFAULT_MINUTES = 0.3;
 
 class App {
-  /** @type {Following | null} */
+  /** @type {LiveSession | null} */
   live = null;
-  /** @type {Recording | null} */
+  /** @type {RecordedSession | null} */
   opened = null;
-  /** @type {StatusWatch | null} */
-  watch = null;
+  /** @type {StatusPoller | null} */
+  poller = null;
   rate = new CommitRate();
   operate = new OperateView(byId("operate"));
   /** The link to the recorded run that is opened, if it has one. @type {Link | null} */
   linked = null;
-  page = new Page({ refresh: () => void this.watch?.refresh(), save: () => this.save(), goLive: () => this.goLive() });
+  page = new Page({ refresh: () => void this.poller?.refresh(), save: () => this.save(), goLive: () => this.goLive() });
   #before = performance.now();
 
   /** Follow the cluster that serves this page, as far as the user's role permits. */
   async follow() {
-    const { role, offered } = await rights();
-    this.page.hands.offered = offered;
-    tellRole(role);
+    const { role, offered } = await permissions();
+    this.page.runner.offered = offered;
+    showRoleBanner(role);
     /** @type {number | null} */
     let startedAt = null;
     const begin = (/** @type {Header} */ header) => {
@@ -59,10 +58,10 @@ class App {
       this.live?.begin(header);
     };
     const add = (/** @type {TraceEvent} */ event) => this.live?.history.add(event);
-    const glances = mayFollow(role) ? null : new GlanceStream(begin, add);
-    this.live = new Following(glances ?? new EventStream(begin, add));
-    this.watch = new StatusWatch((status) => {
-      glances?.take(status);
+    const statusEvents = mayFollow(role) ? null : new StatusEvents(begin, add);
+    this.live = new LiveSession(statusEvents ?? new EventStream(begin, add));
+    this.poller = new StatusPoller((status) => {
+      statusEvents?.take(status);
       this.rate.take(status);
       this.operate.take(status);
     });
@@ -76,22 +75,22 @@ class App {
    */
   open(text, link = null) {
     try {
-      this.opened = new Recording(text);
+      this.opened = new RecordedSession(text);
       this.linked = link;
       this.page.selection = null;
       // The closed dialog returns the focus to its button. Move it, so that the space bar plays instead of opening the
       // dialog.
-      if (document.activeElement?.closest("button")) this.page.transport.play.focus();
+      if (document.activeElement?.closest("button")) this.page.playback.play.focus();
     } catch (error) {
       if (!(error instanceof TraceError)) throw error;
-      this.page.hands.say("This cannot be played", error.message);
+      this.page.runner.showDialog("This cannot be played", error.message);
     }
   }
 
   /** Open the run of a link at its position. @param {Link} link */
   async openLink(link) {
     const response = await fetch(addressOf(fileOf(link)));
-    if (!response.ok) return this.page.hands.say(...(await whyNot(link, response)));
+    if (!response.ok) return this.page.runner.showDialog(...(await whyNot(link, response)));
     this.open(await response.text(), link);
     if (link.at === null || !this.opened) return;
     this.opened.player.seek(link.at, this.opened.history);
@@ -126,15 +125,15 @@ class App {
   /** @param {number} now */
   frame(now) {
     requestAnimationFrame((next) => this.frame(next));
-    const isCalm = !this.page.cluster.letters.isLively;
+    const isCalm = !this.page.cluster.messages.hasTraffic;
     if (now - this.#before < (isCalm ? CALM_FRAME_MS : 0)) return;
     const session = this.opened ?? this.live;
     const seconds = Math.min((now - this.#before) / 1000, LONGEST_FRAME_S);
     this.#before = now;
     if (session) {
       session.pass(seconds);
-      const status = this.opened ? null : (this.watch?.latest ?? null);
-      this.page.show(session, status, { age: this.watch?.age ?? null, rate: this.rate.now });
+      const status = this.opened ? null : (this.poller?.latest ?? null);
+      this.page.show(session, status, { age: this.poller?.age ?? null, rate: this.rate.now });
     }
   }
 }

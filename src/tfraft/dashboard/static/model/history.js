@@ -1,25 +1,16 @@
 /** All events that the page has, and the state of the cluster after any of them.
  *
- * @import {Header, TraceEvent, World} from "./types.js"
- * @import {Patience} from "./pace.js"
+ * @import {Header, Moment, TraceEvent, World} from "./types.js"
+ * @import {MaxDelay} from "./display_time.js"
  */
 
-import { Headlines } from "./headlines.js";
-import { Post } from "./letters.js";
-import { MarkMaker } from "./marks.js";
-import { countUpTo } from "./order.js";
-import { Pressure, RECORDED, seenAt } from "./pace.js";
+import { countUpTo } from "./binary_search.js";
+import { RECORDED, RequestRate, displayTimeOf } from "./display_time.js";
+import { MessageTracker } from "./messages.js";
+import { NotableEvents } from "./notable_events.js";
 import { thinned } from "./thinning.js";
+import { TimelineMarks } from "./timeline_marks.js";
 import { NOTHING, after } from "./world.js";
-
-/**
- * @typedef {object} Moment  An event, and the time at which the page shows it.
- * @property {TraceEvent} event
- * @property {number} at
- * @property {boolean} [isPulse]  Whether it is only a heartbeat or its answer.
- * @property {boolean} [isLoss]  Whether entries were overwritten, which is always worth showing.
- * @property {World} [world]  The state after it, stored for every 64th event; others are computed from there.
- */
 
 const WORLD_EVERY = 64;
 
@@ -29,20 +20,20 @@ export class History {
   moments = [];
   /** The state after the last event. */
   latest = NOTHING;
-  post = new Post();
-  marks = new MarkMaker();
-  headlines = new Headlines();
+  tracker = new MessageTracker();
+  marks = new TimelineMarks();
+  notableEvents = new NotableEvents();
   /** The state before the first event. */
   #base = NOTHING;
   #sinceWorld = 0;
-  #pressure = new Pressure();
+  #requestRate = new RequestRate();
   /** @type {{count: number, world: World}} */
   #last = { count: 0, world: NOTHING };
 
-  /** @param {Header} header @param {Patience} patience @param {number} [limit]  Maximum number of events. */
-  constructor(header, patience, limit = Infinity) {
+  /** @param {Header} header @param {MaxDelay} maxDelay @param {number} [limit]  Maximum number of events. */
+  constructor(header, maxDelay, limit = Infinity) {
     this.header = header;
-    this.patience = patience;
+    this.maxDelay = maxDelay;
     this.limit = limit;
   }
 
@@ -57,21 +48,21 @@ export class History {
 
   /** @param {TraceEvent} event */
   add(event) {
-    const arriving = this.post.arriving(event);
-    this.#pressure.take(event);
-    const patience =
-      this.#pressure.isHigh && this.patience !== RECORDED ? { ...this.patience, write: 0 } : this.patience;
+    const arriving = this.tracker.arriving(event);
+    this.#requestRate.take(event);
+    const maxDelay =
+      this.#requestRate.isHigh && this.maxDelay !== RECORDED ? { ...this.maxDelay, write: 0 } : this.maxDelay;
     /** @type {Moment} */
-    const moment = { event, at: seenAt(event, this.moments[this.moments.length - 1], arriving, patience) };
-    const letter = this.post.take(moment, this.latest);
-    moment.isPulse =
-      Boolean(letter?.routine) && !event.log && Object.keys(event.state ?? {}).every((name) => name === "timeout_at");
+    const moment = { event, at: displayTimeOf(event, this.moments[this.moments.length - 1], arriving, maxDelay) };
+    const tracked = this.tracker.take(moment, this.latest);
+    moment.isHeartbeat =
+      Boolean(tracked?.routine) && !event.log && Object.keys(event.state ?? {}).every((name) => name === "timeout_at");
     const before = this.latest;
     this.latest = after(before, event);
     this.marks.take(moment, before, this.latest);
     const [node, nodeBefore] = [this.latest, before].map(({ nodes }) => nodes[event.node ?? ""]);
     moment.isLoss = Boolean(nodeBefore && node.lost !== nodeBefore.lost);
-    this.headlines.take(moment, letter);
+    this.notableEvents.take(moment, tracked);
     if (++this.#sinceWorld === WORLD_EVERY) {
       moment.world = this.latest;
       this.#sinceWorld = 0;
@@ -128,7 +119,7 @@ export class History {
     const now = this.latest.t;
     const known = Object.keys(this.#base.nodes);
     const [older, newer] = [this.moments.slice(0, recent), this.moments.slice(recent)];
-    let moments = [...older.filter(({ isPulse }) => !isPulse), ...newer];
+    let moments = [...older.filter(({ isHeartbeat }) => !isHeartbeat), ...newer];
     if (moments.length > most) moments = [...thinned(moments.slice(0, -recent), now, known), ...moments.slice(-recent)];
     if (moments.length > most)
       moments = [...thinned(moments.slice(0, -recent / 2), now, known, true), ...moments.slice(-recent / 2)];
@@ -136,6 +127,6 @@ export class History {
     this.#base = gone.reduce((world, { event }) => after(world, event), this.#base);
     this.moments = moments;
     this.#last = { count: 0, world: this.#base };
-    for (const part of [this.post, this.marks, this.headlines]) part.keep(moments);
+    for (const part of [this.tracker, this.marks, this.notableEvents]) part.keep(moments);
   }
 }

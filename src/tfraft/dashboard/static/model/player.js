@@ -2,7 +2,7 @@
 
 /** @import {History} from "./history.js" */
 
-import { countUpTo } from "./order.js";
+import { countUpTo } from "./binary_search.js";
 
 /** The live display is delayed by this time, so that the arrival of a message is known when it is sent. */
 export const DELAY_S = 0.25;
@@ -53,7 +53,7 @@ export class Player {
    * @param {History} history
    */
   step(direction, history) {
-    const { moments } = history.headlines;
+    const { moments } = history.notableEvents;
     const passed = countUpTo(moments, this.at, (moment) => moment.at);
     const isAtOne = moments[passed - 1]?.at === this.at;
     const next = direction > 0 ? moments[passed] : moments[passed - (isAtOne ? 2 : 1)];

@@ -4,7 +4,7 @@
  */
 
 /**
- * @typedef {object} Standing
+ * @typedef {object} QuorumState
  * @property {string[]} voters
  * @property {string[]} old_voters  Empty except in a joint configuration, which needs a majority of both.
  * @property {string[]} running
@@ -40,7 +40,7 @@ export function isFaulty({ groups, cuts, slow_links, delays_ms, losses, disk_del
 /**
  * The largest set of running voters that one of them can reach, as a leader would need.
  *
- * @param {Standing} standing
+ * @param {QuorumState} quorumState
  * @returns {string[]}
  */
 export function bestReach({ voters, old_voters, running, network }) {
@@ -49,9 +49,9 @@ export function bestReach({ voters, old_voters, running, network }) {
   return reaches.reduce((best, reach) => (reach.length > best.length ? reach : best), []);
 }
 
-/** Whether a leader could commit entries. @param {Standing} standing */
-export function hasQuorum(standing) {
-  const { voters, old_voters, running, network } = standing;
+/** Whether a leader could commit entries. @param {QuorumState} quorumState */
+export function hasQuorum(quorumState) {
+  const { voters, old_voters, running, network } = quorumState;
   const members = [voters, old_voters].filter((set) => set.length);
   return running.some(
     (id) =>

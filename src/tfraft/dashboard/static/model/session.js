@@ -3,8 +3,8 @@
  * @import {Header} from "./types.js"
  */
 
+import { LIVE, RECORDED } from "./display_time.js";
 import { History } from "./history.js";
-import { LIVE, RECORDED } from "./pace.js";
 import { DELAY_S, Player } from "./player.js";
 import { readTrace } from "./trace.js";
 
@@ -15,7 +15,7 @@ const KEPT = 40_000;
 const LONG = 2000;
 
 /** A recorded history, played from the beginning. */
-export class Recording {
+export class RecordedSession {
   player = new Player(false);
 
   /** @param {string} text  A trace. */
@@ -36,7 +36,7 @@ export class Recording {
 }
 
 /** The history of a running cluster. */
-export class Following {
+export class LiveSession {
   player = new Player(true);
   history = new History(
     { trace: "tf-raft", version: 1, source: "live", title: "", servers: [], started_at: null },

@@ -2,8 +2,7 @@
  * is down, PreVotes of an isolated one, entries of a busy client. `clusters/trace/history.py` does the same on the
  * server.
  *
- * @import {LogChange, TraceEvent} from "./types.js"
- * @import {Moment} from "./history.js"
+ * @import {LogChange, Moment, TraceEvent} from "./types.js"
  */
 
 const ROUTINE = new Set(["AdvanceCommitIndex", "ClientRequest", "Look", "Sampled", "Save"]);

@@ -82,6 +82,21 @@
  * @property {Violation | null} violation
  *
  * @typedef {{node: string | null, text: string}} Violation  A rule broken in a simulation, and the server that broke it.
+ *
+ * @typedef {object} Moment  An event, and the time at which the page shows it.
+ * @property {TraceEvent} event
+ * @property {number} at
+ * @property {boolean} [isHeartbeat]  Whether it is only a heartbeat or its answer.
+ * @property {boolean} [isLoss]  Whether entries were overwritten, which is always worth showing.
+ * @property {World} [world]  The state after it, stored for every 64th event; others are computed from there.
+ *
+ * @typedef {object} Delivery
+ * @property {Moment} sent
+ * @property {Moment | null} arrived  Null if it is in transit or lost.
+ * @property {boolean} dropped  Whether an event says that it was lost.
+ * @property {boolean} routine  Whether it is a heartbeat, or an answer without news.
+ *
+ * @typedef {Message & Delivery} TrackedMessage  A message with the events of its sending and arrival.
  */
 
 export {};

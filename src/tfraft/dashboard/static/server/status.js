@@ -34,7 +34,7 @@ import { ask } from "./api.js";
  * @property {string[]} removed  Their ids are never reused.
  * @property {Peer[]} peers
  *
- * @typedef {object} NodeAbout
+ * @typedef {object} NodeInfo
  * @property {string} id
  * @property {string} address
  * @property {string} redis
@@ -56,23 +56,23 @@ import { ask } from "./api.js";
  * @property {Network} network
  * @property {number} pace  The speed of time for the nodes.
  * @property {boolean} has_slow_motion  Whether `pace` can be changed.
- * @property {NodeAbout[]} nodes
+ * @property {NodeInfo[]} nodes
  */
 
 const EVERY_MS = 1000;
-const PATIENCE_MS = 5000;
+const TIMEOUT_MS = 5000;
 
 /** Requests the status periodically while the page is visible, and keeps the last response. */
-export class StatusWatch {
+export class StatusPoller {
   /** @type {Status | null} */
   latest = null;
   /** The time of the last response, or at first of the first request, in milliseconds of `performance.now()`. */
   heardAt = performance.now();
 
-  /** @param {(status: Status) => void} tell */
-  constructor(tell) {
-    this.tell = tell;
-    void this.#watch();
+  /** @param {(status: Status) => void} onStatus */
+  constructor(onStatus) {
+    this.onStatus = onStatus;
+    void this.#poll();
   }
 
   /** Seconds since the last response. */
@@ -83,16 +83,16 @@ export class StatusWatch {
   /** Request the status now, after an action. */
   async refresh() {
     try {
-      const { cluster, nodes } = await withLimit(ask("GET", "v1/status"), PATIENCE_MS);
+      const { cluster, nodes } = await withTimeout(ask("GET", "v1/status"), TIMEOUT_MS);
       this.latest = { ...cluster, nodes };
       this.heardAt = performance.now();
-      this.tell(/** @type {Status} */ (this.latest));
+      this.onStatus(/** @type {Status} */ (this.latest));
     } catch {
       // The page displays the age of its data.
     }
   }
 
-  async #watch() {
+  async #poll() {
     for (;;) {
       if (!document.hidden) await this.refresh();
       await new Promise((done) => setTimeout(done, EVERY_MS));
@@ -101,6 +101,6 @@ export class StatusWatch {
 }
 
 /** @template T @param {Promise<T>} promise @param {number} ms @returns {Promise<T>} */
-function withLimit(promise, ms) {
+function withTimeout(promise, ms) {
   return Promise.race([promise, new Promise((_, fail) => setTimeout(() => fail(new Error("no answer in time")), ms))]);
 }

@@ -3,7 +3,7 @@
  * @import {Scene} from "./scene.js"
  */
 
-import { CAPTIONS } from "../model/marks.js";
+import { CAPTIONS } from "../model/timeline_marks.js";
 import { byId, change, make, write } from "./dom.js";
 
 /** Shows the text of the latest `Tell` event, or the rule that was broken. "next" plays until the following one. */

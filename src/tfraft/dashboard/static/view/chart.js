@@ -9,7 +9,7 @@ const LEAST_SPAN_S = 60;
 
 /**
  * @typedef {Record<string, number | null>} Values  By the name of the line.
- * @typedef {{title: string, shown: (value: number) => string}} ChartAbout
+ * @typedef {{title: string, shown: (value: number) => string}} ChartOptions
  */
 
 /** Collects a value for each line at every call, and draws the lines. */
@@ -20,7 +20,7 @@ export class Chart {
   #legend = make("figcaption", {});
   #top = make("span", { class: "top-value" });
 
-  /** @param {ChartAbout} about */
+  /** @param {ChartOptions} about */
   constructor(about) {
     this.about = about;
     this.element = make(

@@ -4,10 +4,10 @@
  * @import {Ring} from "./ring.js"
  */
 
+import { CutGesture } from "./cut_gesture.js";
 import { change, draw, make, write } from "./dom.js";
-import { Knife } from "./knife.js";
-import { LetterView } from "./letters.js";
 import { LinkView } from "./links.js";
+import { MessageView } from "./messages.js";
 import { NodeView } from "./nodes.js";
 import { ring } from "./ring.js";
 
@@ -26,16 +26,16 @@ export class ClusterView {
 
   /**
    * @param {HTMLElement} place
-   * @param {import("./knife.js").Cuts} cuts  Called when the user draws a line.
+   * @param {import("./cut_gesture.js").CutHandlers} cuts  Called when the user draws a line.
    */
   constructor(place, cuts) {
     place.append(this.#svg, this.#remark, this.#title);
-    const layers = ["links", "nodes", "letters", "knife"].map((name) => draw("g", { class: name }));
+    const layers = ["links", "nodes", "messages", "cut-gesture"].map((name) => draw("g", { class: name }));
     this.#svg.append(...layers);
     this.links = new LinkView(layers[0], cuts.link);
-    this.letters = new LetterView(layers[2]);
+    this.messages = new MessageView(layers[2]);
     this.nodes = new NodeView(layers[1]);
-    this.knife = new Knife(this.#svg, layers[3], () => this.#ring, cuts);
+    this.cutGesture = new CutGesture(this.#svg, layers[3], () => this.#ring, cuts);
     new ResizeObserver(([{ contentRect }]) => (this.#size = contentRect)).observe(place);
   }
 
@@ -50,12 +50,12 @@ export class ClusterView {
       change(this.#svg, "viewBox", `0 0 ${width} ${height}`);
     }
     this.links.show(scene, this.#ring);
-    this.letters.show(scene, this.#ring);
+    this.messages.show(scene, this.#ring);
     this.nodes.show(scene, this.#ring);
     const { title } = scene.history.header;
     write(this.#title, title === "tf-raft" || scene.status?.kind === "fork" ? "" : title);
-    this.#tell(scene);
-    this.knife.allow(scene.present && Boolean(scene.status?.can_break));
+    this.#showRemark(scene);
+    this.cutGesture.allow(scene.present && Boolean(scene.status?.can_break));
   }
 
   /**
@@ -63,7 +63,7 @@ export class ClusterView {
    *
    * @param {Scene} scene
    */
-  #tell({ present, player, t, world }) {
+  #showRemark({ present, player, t, world }) {
     const behind = present ? player.at - t : 0;
     const isSampled = t - world.sampled_at < SAMPLED_FOR_S;
     change(this.#remark, "hidden", !isSampled && behind < SLOW_FROM_S);

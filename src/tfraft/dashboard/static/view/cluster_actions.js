@@ -1,13 +1,12 @@
 /** The actions for the whole cluster.
  *
- * @import {Status} from "../server/status.js"
+ * @import {NodeInfo, Status} from "../server/status.js"
  * @import {Scene} from "./scene.js"
  */
 
 import { isFaulty, majority } from "../model/quorum.js";
-import { howToJoin } from "../words/joining.js";
 import { change, make } from "./dom.js";
-import { standingOf } from "./standing.js";
+import { quorumStateOf } from "./scene.js";
 
 /** Buttons to heal the network and to add a node, and a hint about cutting links. */
 export class ClusterActionView {
@@ -15,16 +14,16 @@ export class ClusterActionView {
   /** @type {Status | null} */
   #status = null;
 
-  /** @param {HTMLElement} place @param {import("./hands.js").Hands} hands */
-  constructor(place, hands) {
+  /** @param {HTMLElement} place @param {import("./action_runner.js").ActionRunner} runner */
+  constructor(place, runner) {
     this.place = place;
-    this.hands = hands;
+    this.runner = runner;
     this.heal = make(
       "button",
       {
         type: "button",
         click: () =>
-          void hands.do(
+          void runner.run(
             ["POST", "v1/network:heal", {}],
             "Heal",
             "All nodes reach each other again, without delays and losses, and no disk is slow.",
@@ -45,11 +44,11 @@ export class ClusterActionView {
   #add() {
     if (this.#status && !this.#status.can_break) {
       const text = "Start a server on its own machine, with the settings of the others. It joins the cluster:";
-      this.hands.say("Add a node", text, howToJoin(this.#status.nodes));
+      this.runner.showDialog("Add a node", text, howToJoin(this.#status.nodes));
       return;
     }
     const voters = this.#voters + 1;
-    void this.hands.do(
+    void this.runner.run(
       ["POST", "v1/nodes", {}],
       "Add a node",
       `It catches up as a learner, then becomes a voter: ${voters} voters, quorum ${majority(voters)}.`,
@@ -62,11 +61,23 @@ export class ClusterActionView {
     change(this.place, "hidden", !status || !present);
     if (!status || !present) return;
     this.#status = status;
-    this.#voters = standingOf(scene).voters.length;
-    this.hands.careful = !status.can_break;
-    change(this.add, "hidden", !this.hands.offered.has("POST /v1/nodes"));
+    this.#voters = quorumStateOf(scene).voters.length;
+    this.runner.confirmsAll = !status.can_break;
+    change(this.add, "hidden", !this.runner.offered.has("POST /v1/nodes"));
     change(this.heal, "disabled", !isFaulty(network));
     change(this.heal, "hidden", !status.can_break);
     change(this.hint, "hidden", !status.can_break);
   }
+}
+
+/**
+ * The command that starts another server, with the next unused id.
+ *
+ * @param {NodeInfo[]} nodes
+ */
+export function howToJoin(nodes) {
+  const names = nodes.flatMap(({ id, status }) => [id, ...(status?.removed ?? [])]);
+  const numbers = names.map((name) => Number(/^n(\d+)$/.exec(name)?.[1] ?? 0));
+  const anyone = nodes.find(({ status }) => status) ?? nodes[0];
+  return `tf-raft serve --id n${Math.max(...numbers) + 1} --join ${anyone.address} --data-dir DIR`;
 }

@@ -1,13 +1,12 @@
 /** The list of events up to the current position.
  *
- * @import {Moment} from "../model/history.js"
+ * @import {Moment} from "../model/types.js"
  * @import {Scene} from "./scene.js"
  */
 
-import { countUpTo } from "../model/order.js";
+import { countUpTo } from "../model/binary_search.js";
+import { formatTime, hueOf } from "../text/format.js";
 import { arrange, change, make, write } from "./dom.js";
-import { hueOf } from "./hue.js";
-import { clockOf } from "./time.js";
 import { why } from "./why.js";
 
 const SHOWN = 60;
@@ -32,7 +31,7 @@ export class FeedView {
 
   /** @param {Scene} scene */
   show(scene) {
-    const told = this.#all.checked ? everyStep(scene) : headlines(scene);
+    const told = this.#all.checked ? everyStep(scene) : notableEvents(scene);
     const newest = told[told.length - 1];
     if (newest === this.#last) return;
     this.#last = newest;
@@ -47,8 +46,8 @@ export class FeedView {
 }
 
 /** @param {Scene} scene */
-function headlines({ history, player }) {
-  const { moments } = history.headlines;
+function notableEvents({ history, player }) {
+  const { moments } = history.notableEvents;
   const count = countUpTo(moments, player.at, (moment) => moment.at);
   return moments.slice(Math.max(0, count - SHOWN), count);
 }
@@ -68,7 +67,7 @@ function line(moment, { history, player, world }) {
     title: "Go there",
     click: () => player.seek(moment.at, history),
   });
-  write(time, clockOf(event.t, history.header.started_at));
+  write(time, formatTime(event.t, history.header.started_at));
   const item = make(
     "li",
     { "data-hue": hueOf(term), "data-action": event.action },

@@ -4,11 +4,10 @@
  */
 
 import { leaderOf } from "../model/world.js";
-import { healthOf, silenceOf } from "../words/health.js";
+import { formatCount, formatDuration, hueOf } from "../text/format.js";
+import { healthOf, silenceOf } from "../text/health.js";
 import { byId, change, make, write } from "./dom.js";
-import { hueOf } from "./hue.js";
-import { standingOf } from "./standing.js";
-import { countOf, lengthOf } from "./time.js";
+import { quorumStateOf } from "./scene.js";
 
 /** Data older than this are marked as outdated. */
 const OLD_AFTER_S = 3.5;
@@ -34,22 +33,22 @@ export class HealthView {
   show(scene, age, rate) {
     const leader = leaderOf(scene.world);
     const status = scene.present ? scene.status : null;
-    const { well, sentence } = healthOf(status, standingOf(scene), leader?.id ?? null, scene.world.violation);
+    const { well, sentence } = healthOf(status, quorumStateOf(scene), leader?.id ?? null, scene.world.violation);
     const isOld = age !== null && age > OLD_AFTER_S && scene.player.live;
     change(document.body, "data-old", isOld);
     change(this.#dot, "data-healthy", well && !isOld);
     write(this.#sentence, isOld ? "unknown" : sentence);
     write(this.#leader, leader ? `★ ${leader.id} · term ${leader.term}` : "no leader");
     change(this.#leader, "data-hue", leader ? hueOf(leader.term) : 0);
-    write(this.#rate, rate === null || !scene.present ? "" : `${countOf(Math.round(rate))} commands/s`);
-    this.#tellOfThePast(scene, isOld ? age : null);
+    write(this.#rate, rate === null || !scene.present ? "" : `${formatCount(Math.round(rate))} commands/s`);
+    this.#showBanner(scene, isOld ? age : null);
   }
 
   /** @param {Scene} scene @param {number | null} age  Null if the page is up to date. */
-  #tellOfThePast(scene, age) {
+  #showBanner(scene, age) {
     const looksBack = scene.history.header.source === "live" && scene.hasServer && !scene.present;
     const text = age
-      ? silenceOf(lengthOf(Math.floor(age)), scene.status)
+      ? silenceOf(formatDuration(Math.floor(age)), scene.status)
       : looksBack
         ? "This is the past of a running cluster, which cannot be changed. LIVE returns to the present." +
           (scene.status?.can_fork ? " “fork here” continues from this moment in another cluster." : "")

@@ -1,14 +1,19 @@
-/** Details of the selection, and the actions for it.
+/** Details of the selected node, log entry or message, and the actions for it.
  *
+ * @import {Moment, Node} from "../model/types.js"
  * @import {Scene} from "./scene.js"
  */
 
-import { sectionOf, sentenceOf } from "../words/messages.js";
+import { entryAt, timerOf } from "../model/world.js";
+import { formatDuration, formatTime } from "../text/format.js";
+import { describeMessage, sectionOf } from "../text/messages.js";
+import { describeNode } from "../text/nodes.js";
 import { make } from "./dom.js";
-import { entryDetails } from "./entry.js";
-import { fields } from "./fields.js";
-import { nodeDetails } from "./node.js";
+import { nodeIn } from "./scene.js";
 import { why } from "./why.js";
+
+/** Compares names with numbers: n2 comes before n10. */
+const byName = new Intl.Collator("en", { numeric: true }).compare;
 
 /**
  * @typedef {(Element | null)[]} Parts
@@ -21,7 +26,7 @@ export class InspectorView {
   #raw = make("div", { class: "body" });
   #next = 0;
 
-  /** @param {HTMLElement} place @param {import("./actions.js").ActionView} actions */
+  /** @param {HTMLElement} place @param {import("./node_actions.js").NodeActionView} actions */
   constructor(place, actions) {
     this.place = place;
     this.actions = actions;
@@ -62,18 +67,18 @@ function detailsOf(scene) {
       return nodeDetails(scene, selection.id);
     case "entry":
       return entryDetails(scene, selection);
-    case "letter": {
-      const { letter } = selection;
-      const arrival = letter.arrived
-        ? `arrived after ${((letter.arrived.event.t - letter.sent.event.t) * 1000).toFixed(2)} ms`
+    case "message": {
+      const { message } = selection;
+      const arrival = message.arrived
+        ? `arrived after ${((message.arrived.event.t - message.sent.event.t) * 1000).toFixed(2)} ms`
         : "has not arrived";
       return {
         summary: [
-          make("h2", {}, `${letter.kind} · ${letter.from} → ${letter.to}`),
-          make("p", { class: "sentence" }, sentenceOf(letter)),
-          why(sectionOf(letter)),
+          make("h2", {}, `${message.kind} · ${message.from} → ${message.to}`),
+          make("p", { class: "sentence" }, describeMessage(message)),
+          why(sectionOf(message)),
         ],
-        raw: [fields({ term: letter.term, ...letter.fields, "on its way": arrival })],
+        raw: [fields({ term: message.term, ...message.fields, "on its way": arrival })],
       };
     }
     default:
@@ -85,4 +90,167 @@ function detailsOf(scene) {
         raw: [],
       };
   }
+}
+
+/** Details of one node, and for a leader the state of its followers. @param {Scene} scene @param {string} id @returns {Details} */
+function nodeDetails(scene, id) {
+  const node = nodeIn(scene, id);
+  const about = scene.status?.nodes.find((one) => one.id === id);
+  if (!node)
+    return {
+      summary: [make("h2", {}, id), make("p", { class: "sentence" }, `There is no information about ${id} yet.`)],
+      raw: [],
+    };
+  const [sentence, section] = describeNode(node, scene.network.delays_ms?.[id]);
+  const timer = timerOf(node, scene.t);
+  const raw = [
+    fields(
+      {
+        "voted for": node.voted_for,
+        log: node.last >= node.first ? `${node.first} to ${node.last}` : "empty",
+        committed: node.commit,
+        applied: node.applied,
+        voters: [...node.voters].sort(byName),
+        "old voters": node.old_voters.length ? node.old_voters : undefined,
+        learners: node.learners.length ? node.learners : undefined,
+      },
+      true,
+    ),
+    timer && fields({ "election timer": `${formatDuration(timer.left)} left of ${formatDuration(timer.whole)}` }),
+    scene.present && about ? fields({ address: about.address, "redis-cli at": about.redis || undefined }) : null,
+    node.role === "leader" ? peers(scene, node) : null,
+  ];
+  return {
+    summary: [
+      make("h2", {}, `${id} · ${node.role} · term ${node.term}`),
+      make("p", { class: "sentence" }, sentence),
+      why(section),
+    ],
+    raw,
+  };
+}
+
+/** @param {Scene} scene @param {Node} leader */
+function peers({ status, present }, leader) {
+  const heard = new Map(
+    (present ? status?.nodes.find((one) => one.id === leader.id)?.status?.peers : [])?.map((peer) => [
+      peer.server_id,
+      peer,
+    ]),
+  );
+  const rows = Object.keys(leader.match)
+    .sort(byName)
+    .map((id) => {
+      const peer = heard.get(id);
+      const values = [
+        id,
+        leader.match[id],
+        leader.next[id],
+        leader.last - leader.match[id],
+        peer ? peer.inflight : "–",
+        peer?.heard_s == null ? "–" : formatDuration(peer.heard_s),
+        peer?.answered_s == null ? "–" : formatDuration(peer.answered_s),
+      ];
+      return make("tr", {}, ...values.map((value) => make("td", {}, String(value))));
+    });
+  const names = ["peer", "match", "next", "lag", "in inTransit", "heard", "round trip"];
+  return make(
+    "table",
+    {},
+    make("thead", {}, make("tr", {}, ...names.map((name) => make("th", {}, name)))),
+    make("tbody", {}, ...rows),
+  );
+}
+
+const KINDS = ["command", "no-op", "configuration", "session"];
+
+/**
+ * Details of one log entry: its command, the nodes that have it, and whether it is committed.
+ *
+ * @param {Scene} scene
+ * @param {{node: string, index: number, term: number}} place
+ * @returns {Details}
+ */
+function entryDetails(scene, { node, index, term }) {
+  const { ids, world, history, count } = scene;
+  const entry = [...ids]
+    .sort((id) => (id === node ? -1 : 0))
+    .map((id) => world.nodes[id])
+    .map((one) => one && entryAt(one, index))
+    .find((one) => one?.term === term);
+  const holders = ids.filter((id) => world.nodes[id] && entryAt(world.nodes[id], index)?.term === term);
+  const committed = holders.filter((id) => world.nodes[id].commit >= index);
+  const lostOn = ids.filter((id) => world.nodes[id]?.lost.some((lost) => lost.index === index && lost.term === term));
+  const [sentence, section] = fateOf(holders, committed, lostOn);
+  const startedAt = history.header.started_at;
+  const stored = storedWhen(history.moments, count, index, term);
+  const raw = [
+    fields({
+      says: entry?.command || undefined,
+      kind: KINDS[entry?.kind ?? 0],
+      "stored on": holders,
+      "known to be committed on": committed,
+      "overwritten on": lostOn.length ? lostOn : undefined,
+      ...Object.fromEntries(stored.map(({ event }) => [`at ${event.node} since`, formatTime(event.t, startedAt)])),
+    }),
+  ];
+  return {
+    summary: [
+      make("h2", {}, `entry ${index} of term ${term}`),
+      make("p", { class: "sentence" }, sentence),
+      why(section),
+    ],
+    raw,
+  };
+}
+
+/** @param {string[]} holders @param {string[]} committed @param {string[]} lostOn @returns {[string, string]} */
+function fateOf(holders, committed, lostOn) {
+  if (committed.length)
+    return [
+      "It is committed: it is on the disks of a majority, every later leader will have it, and it never changes.",
+      "§3.6",
+    ];
+  if (!holders.length) return ["It was overwritten everywhere. It was never acknowledged to a client.", "§3.5"];
+  if (lostOn.length)
+    return ["It was overwritten on some nodes by the entries of a later leader, and will be on the others.", "§3.5"];
+  return ["It is stored, but not committed yet: it may still be overwritten by a later leader.", "§3.6.2"];
+}
+
+/**
+ * When each node first stored this entry, as far as the page's history goes back.
+ *
+ * @param {Moment[]} moments
+ * @param {number} count
+ * @param {number} index
+ * @param {number} term
+ */
+function storedWhen(moments, count, index, term) {
+  const isIt = (/** @type {Moment} */ { event: { log } }) => Boolean(log && log.terms[index - log.from] === term);
+  const nodes = new Set();
+  return moments
+    .slice(0, count)
+    .filter((moment) => isIt(moment) && !nodes.has(moment.event.node) && nodes.add(moment.event.node));
+}
+
+/**
+ * A list of names and values, in two columns if all of them are `short`.
+ *
+ * @param {Record<string, unknown>} values
+ * @param {boolean} [short]
+ */
+function fields(values, short = false) {
+  const known = Object.entries(values).filter(([, value]) => value !== undefined);
+  return make(
+    "dl",
+    { class: short ? "fields short" : "fields" },
+    ...known.flatMap(([name, value]) => [make("dt", {}, name.replaceAll("_", " ")), make("dd", {}, asText(value))]),
+  );
+}
+
+/** @param {unknown} value @returns {string} */
+function asText(value) {
+  if (value === null || value === "") return "–";
+  if (Array.isArray(value)) return value.join(" ") || "–";
+  return typeof value === "object" ? JSON.stringify(value) : String(value);
 }

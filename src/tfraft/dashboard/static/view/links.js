@@ -6,7 +6,7 @@
  */
 
 import { areLinked } from "../model/quorum.js";
-import { numberOf } from "../words/number.js";
+import { formatNumber } from "../text/format.js";
 import { arrange, change, draw, write } from "./dom.js";
 
 /** In larger clusters, only links of leaders and links with faults are drawn. */
@@ -18,7 +18,7 @@ export class LinkView {
 
   /**
    * @param {SVGGElement} layer
-   * @param {import("./knife.js").Cuts["link"]} cut  Called for Enter on a link, for use without a pointer.
+   * @param {import("./cut_gesture.js").CutHandlers["link"]} cut  Called for Enter on a link, for use without a pointer.
    */
   constructor(layer, cut) {
     this.layer = layer;
@@ -55,7 +55,7 @@ export class LinkView {
         const [line, scissors] = group.children;
         change(group, "data-cut", cut);
         change(group, "data-slow", !cut && slow > 0);
-        write(scissors, !cut && slow ? `${numberOf(slow)} ms` : "✂");
+        write(scissors, !cut && slow ? `${formatNumber(slow)} ms` : "✂");
         for (const [name, value] of Object.entries({ x1: from.x, y1: from.y, x2: to.x, y2: to.y }))
           change(line, name, value.toFixed(1));
         change(scissors, "x", ((from.x + to.x) / 2).toFixed(1));

@@ -7,8 +7,8 @@
  */
 
 import { entryAt, leaderOf } from "../model/world.js";
+import { hueOf } from "../text/format.js";
 import { arrange, change, make, write } from "./dom.js";
-import { hueOf } from "./hue.js";
 
 const CELL_PX = 34;
 /** Minimum time between updates; faster ones would be unreadable. */

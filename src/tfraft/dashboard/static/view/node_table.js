@@ -1,12 +1,11 @@
 /** The table of nodes, with the most important values for operators.
  *
- * @import {NodeAbout, Status} from "../server/status.js"
+ * @import {NodeInfo, Status} from "../server/status.js"
  */
 
-import { caughtUp } from "../model/lag.js";
+import { caughtUp } from "../model/statistics.js";
+import { formatBytes, formatDuration, hueOf } from "../text/format.js";
 import { make } from "./dom.js";
-import { hueOf } from "./hue.js";
-import { bytesOf, lengthOf } from "./time.js";
 
 export const NODE_COLUMNS = [
   "node",
@@ -26,7 +25,7 @@ export const NODE_COLUMNS = [
  * Fill `row` with the values of `node`.
  *
  * @param {HTMLTableRowElement} row
- * @param {NodeAbout} node
+ * @param {NodeInfo} node
  * @param {Status} cluster
  */
 export function nodeRow(row, node, cluster) {
@@ -43,7 +42,7 @@ export function nodeRow(row, node, cluster) {
     status?.commit_index,
     status?.last_applied,
     peer && leader ? lagOf(leader, peer) : "–",
-    peer?.heard_s == null ? "–" : `${lengthOf(peer.heard_s)} ago`,
+    peer?.heard_s == null ? "–" : `${formatDuration(peer.heard_s)} ago`,
     status ? snapshotOf(status, peer) : "–",
     node.address,
     node.redis || "–",
@@ -78,8 +77,8 @@ function snapshotOf(status, peer) {
     return make("progress", {
       max: peer.snapshot_bytes,
       value: peer.snapshot_sent,
-      title: `${bytesOf(peer.snapshot_sent)} of ${bytesOf(peer.snapshot_bytes)}`,
+      title: `${formatBytes(peer.snapshot_sent)} of ${formatBytes(peer.snapshot_bytes)}`,
     });
   }
-  return status.snapshot_index ? `through ${status.snapshot_index}, ${bytesOf(status.snapshot_bytes)}` : "–";
+  return status.snapshot_index ? `through ${status.snapshot_index}, ${formatBytes(status.snapshot_bytes)}` : "–";
 }

@@ -5,11 +5,11 @@
  * @import {Ring} from "./ring.js"
  */
 
-import { timerOf } from "../model/timer.js";
-import { remarkOn, roleOf } from "../words/nodes.js";
+import { timerOf } from "../model/world.js";
+import { hueOf } from "../text/format.js";
+import { remarkOn, roleOf } from "../text/nodes.js";
 import { arrange, change, draw, write } from "./dom.js";
-import { hueOf } from "./hue.js";
-import { nodeIn } from "./standing.js";
+import { nodeIn } from "./scene.js";
 
 /** The corners of each role's shape, as angles; other roles are circles. @type {Record<string, number[]>} */
 const CORNERS = { leader: [-90, -30, 30, 90, 150, 210], candidate: [-90, 0, 90, 180] };

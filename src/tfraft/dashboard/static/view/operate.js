@@ -5,11 +5,11 @@
 
 import { addressOf } from "../server/api.js";
 import { Chart } from "./chart.js";
-import { CHARTS } from "./charts.js";
+import { CHARTS } from "./chart_definitions.js";
 import { DoctorView } from "./doctor.js";
 import { arrange, change, make, write } from "./dom.js";
+import { NODE_COLUMNS, nodeRow } from "./node_table.js";
 import { RoundTripView } from "./round_trips.js";
-import { nodeRow, NODE_COLUMNS } from "./node_table.js";
 
 /** Updated with each status; charts without values are hidden. */
 export class OperateView {

@@ -1,27 +1,27 @@
 /** All parts of the page, which display the same scene.
  *
- * @import {Following, Recording} from "../model/session.js"
+ * @import {LiveSession, RecordedSession} from "../model/session.js"
  * @import {Status} from "../server/status.js"
  * @import {Scene, Selection} from "./scene.js"
  */
 
 import { leaderOf } from "../model/world.js";
-import { partitionMeans } from "../words/consequences.js";
-import { ActionView } from "./actions.js";
+import { describePartition } from "../text/consequences.js";
+import { ActionRunner } from "./action_runner.js";
+import { ForkBanner } from "./banners.js";
 import { CaptionView } from "./caption.js";
-import { ClientView } from "./client.js";
 import { ClusterView } from "./cluster.js";
-import { byId } from "./dom.js";
+import { ClusterActionView } from "./cluster_actions.js";
+import { CommandLineView } from "./command_line.js";
+import { byId, change } from "./dom.js";
 import { FeedView } from "./feed.js";
-import { Hands } from "./hands.js";
 import { HealthView } from "./health.js";
 import { InspectorView } from "./inspector.js";
 import { LogView } from "./logs.js";
-import { OriginView } from "./origin.js";
-import { standingOf } from "./standing.js";
-import { TapeView } from "./tape.js";
-import { ClusterActionView } from "./cluster_actions.js";
-import { TransportView } from "./transport.js";
+import { NodeActionView } from "./node_actions.js";
+import { PlaybackView } from "./playback.js";
+import { quorumStateOf } from "./scene.js";
+import { TimelineView } from "./timeline.js";
 
 const SLOW_LINK_MS = 200;
 
@@ -32,50 +32,50 @@ export class Page {
   /** @type {Scene | null} */
   #scene = null;
 
-  /** @param {{refresh: () => void, save: () => void, goLive: () => void}} wishes  Actions of the app. */
+  /** @param {{refresh: () => void, save: () => void, goLive: () => void}} app  Actions of the app. */
   constructor({ refresh, save, goLive }) {
-    this.hands = new Hands(byId("hands"), refresh);
-    this.transport = new TransportView(byId("tape"), this.hands, { save, goLive });
+    this.runner = new ActionRunner(byId("cluster-actions"), refresh);
+    this.playback = new PlaybackView(byId("playback"), this.runner, { save, goLive });
     this.health = new HealthView();
     this.cluster = new ClusterView(byId("picture"), {
       link: (from, to, isSlowed) =>
         void (isSlowed
-          ? this.hands.do(
+          ? this.runner.run(
               ["POST", "v1/network:slow-link", { from, to, ms: SLOW_LINK_MS }],
               `Slow ${from} – ${to}`,
               `Each message between them is delayed by ${SLOW_LINK_MS} ms.`,
             )
-          : this.hands.do(
+          : this.runner.run(
               ["POST", "v1/network:cut", { from, to, both: true }],
               `Cut ${from} – ${to}`,
               "All messages between them are lost.",
             )),
       groups: (groups) =>
-        void this.hands.do(
+        void this.runner.run(
           ["POST", "v1/network:partition", { groups }],
           "Partition the cluster",
-          this.#meaning(groups),
+          this.#describePartition(groups),
         ),
-      tell: (groups) => this.#meaning(groups),
+      describe: (groups) => this.#describePartition(groups),
     });
-    this.client = new ClientView(byId("client"));
+    this.client = new CommandLineView(byId("client"));
     /** @type {{show: (scene: Scene) => void}[]} */
     this.parts = [
-      new OriginView(),
+      new ForkBanner(),
       new CaptionView(),
       this.cluster,
-      new ClusterActionView(byId("hands"), this.hands),
+      new ClusterActionView(byId("cluster-actions"), this.runner),
       this.client,
       new LogView(byId("logs")),
-      new InspectorView(byId("inspector"), new ActionView(this.hands)),
+      new InspectorView(byId("inspector"), new NodeActionView(this.runner)),
       new FeedView(byId("feed")),
-      new TapeView(byId("tape")),
-      this.transport,
+      new TimelineView(byId("playback")),
+      this.playback,
     ];
   }
 
   /**
-   * @param {Recording | Following} session
+   * @param {RecordedSession | LiveSession} session
    * @param {Status | null} status
    * @param {{age: number | null, rate: number | null}} server  `age` is null without a server.
    */
@@ -112,7 +112,24 @@ export class Page {
   }
 
   /** @param {string[][]} groups */
-  #meaning(groups) {
-    return this.#scene ? partitionMeans(standingOf(this.#scene), groups) : "";
+  #describePartition(groups) {
+    return this.#scene ? describePartition(quorumStateOf(this.#scene), groups) : "";
   }
+}
+
+const TABS = ["teach", "operate"];
+
+/** Set up the two tabs. The selected one is stored in the URL. */
+export function prepareTabs() {
+  const choose = (/** @type {string} */ tab) => {
+    document.body.dataset.tab = tab;
+    for (const name of TABS) change(byId(`tab-${name}`), "aria-pressed", String(name === tab));
+  };
+  for (const name of TABS) {
+    byId(`tab-${name}`).addEventListener("click", () => {
+      choose(name);
+      history.replaceState(null, "", `#${name}`);
+    });
+  }
+  if (location.hash === "#operate") choose("operate");
 }

@@ -3,9 +3,9 @@
  * @import {Status} from "../server/status.js"
  */
 
-import { RoundTrips } from "../model/round_trips.js";
+import { RoundTrips } from "../model/statistics.js";
+import { formatDuration } from "../text/format.js";
 import { make } from "./dom.js";
-import { lengthOf } from "./time.js";
 
 const LEGEND =
   "The time from a message of a leader (row) to the reply of a follower (column), including its disk: the median of " +
@@ -44,6 +44,6 @@ export class RoundTripView {
   #cell(from, to) {
     if (from === to) return make("td", {}, "–");
     const seconds = this.#trips.between(from, to);
-    return seconds === null ? make("td", { class: "unknown" }, "unknown") : make("td", {}, lengthOf(seconds));
+    return seconds === null ? make("td", { class: "unknown" }, "unknown") : make("td", {}, formatDuration(seconds));
   }
 }

@@ -1,11 +1,31 @@
 /** The list of recorded stories, of bugs if the page has a simulator, and of experiments for a running cluster.
  *
- * @import {Link, Run} from "../server/stories.js"
+ * @import {Link, Run} from "../server/run_links.js"
  */
 
 import { addressOf } from "../server/api.js";
-import { EXPERIMENTS } from "../words/experiments.js";
 import { byId, make } from "./dom.js";
+
+/** First experiments for a test cluster. @type {[string, string][]} */
+const EXPERIMENTS = [
+  [
+    "Stop the leader.",
+    "Choose it in the picture, then Kill. The first of the others whose election timer expires requests votes.",
+  ],
+  [
+    "Write without a majority.",
+    "Send SET a 1, which opens the client's session. An isolated leader steps down quickly, so slow time " +
+      "down to 0.01× with the − below (tf-raft start memory can do that). Choose the leader, Isolate, and send " +
+      "SET a 2: it is stored there, but not committed. When there is a new leader, heal the network, and see what " +
+      "happened to the entry.",
+  ],
+  [
+    "Let a node catch up.",
+    "Kill a node, write a few entries, and start it again. The leader goes back in its log until both agree.",
+  ],
+  ["Add a server.", "Add a node. It receives the log before it becomes a voter."],
+  ["Transfer leadership.", "Choose a follower, then Make leader. This needs no election timeout."],
+];
 
 /** @typedef {{name: string, title: string, chapter?: string}} Listed  Only bugs have a chapter. */
 

@@ -1,6 +1,6 @@
 /** "Why?" links, which open the idea of a section of the dissertation. */
 
-import { sectionsIn } from "../words/sections.js";
+import { SECTIONS } from "../text/dissertation.js";
 import { make } from "./dom.js";
 
 /**
@@ -16,5 +16,19 @@ export function why(text) {
     { class: "why" },
     make("summary", { title: `Ongaro's dissertation, ${text}` }, "why? ", make("span", {}, text ?? "")),
     ...sections.map(({ number, title, idea }) => make("p", {}, make("b", {}, `§${number} ${title}. `), idea)),
+  );
+}
+
+/**
+ * The sections mentioned in a text such as "§3.6.2 / §6.4".
+ *
+ * @param {string} text
+ * @returns {{number: string, title: string, idea: string}[]}
+ */
+export function sectionsIn(text) {
+  const numbers = text.match(/\d+(\.\d+)+/g) ?? [];
+  return numbers.map(
+    (number) =>
+      SECTIONS.find((one) => one.number === number) ?? { number, title: "a section of the dissertation", idea: "" },
   );
 }

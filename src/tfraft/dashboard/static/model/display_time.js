@@ -1,0 +1,71 @@
+/** Determines when the page shows each event. Messages take a tenth of a millisecond, too fast to see an election. So
+ * important messages are shown for long enough to be seen, and the page catches up during quiet times.
+ *
+ * @import {TrackedMessage, Moment, TraceEvent} from "./types.js"
+ */
+
+/** @type {Record<string, number>} Minimum display time in seconds for each kind of message. */
+const TRANSIT_S = {
+  PreVote: 0.7,
+  PreVoteReply: 0.6,
+  RequestVote: 0.9,
+  RequestVoteReply: 0.8,
+  TimeoutNow: 0.9,
+  AppendEntries: 0.6,
+  AppendEntriesReply: 0.45,
+  InstallSnapshot: 0.6,
+  InstallSnapshotReply: 0.3,
+};
+const OF_ELECTIONS = new Set(["PreVote", "PreVoteReply", "RequestVote", "RequestVoteReply", "TimeoutNow"]);
+/** While the page is behind, quiet times are shortened to this share. */
+const CATCH_UP_SHARE = 0.4;
+
+/**
+ * The maximum delay in seconds behind the cluster, while an election or a write is shown.
+ *
+ * @typedef {{election: number, write: number}} MaxDelay
+ */
+
+/** @type {MaxDelay} */
+export const LIVE = { election: 8, write: 1.5 };
+/** @type {MaxDelay} */
+export const RECORDED = { election: Infinity, write: Infinity };
+
+/** Above this number of requests per second, single writes cannot be followed, and are not slowed down. */
+const BUSY_FROM = 4;
+
+/** The number of requests in about the last second. */
+export class RequestRate {
+  #requests = 0;
+  #t = 0;
+
+  /** @param {TraceEvent} event */
+  take({ t, action }) {
+    this.#requests = this.#requests * Math.exp(this.#t - t) + (action === "ClientRequest" ? 1 : 0);
+    this.#t = t;
+  }
+
+  get isHigh() {
+    return this.#requests > BUSY_FROM;
+  }
+}
+
+/**
+ * The time at which `event` is displayed: its own time, or later if earlier events were slowed down.
+ *
+ * @param {TraceEvent} event
+ * @param {Moment | undefined} before  The moment before this one.
+ * @param {TrackedMessage | undefined} message  The message that arrives with this event.
+ * @param {MaxDelay} maxDelay
+ * @returns {number}
+ */
+export function displayTimeOf(event, before, message, maxDelay) {
+  if (!before) return event.t;
+  const passed = Math.max(0, event.t - before.event.t);
+  // Simultaneous events are still displayed one after the other, so that each is a step.
+  const next = Math.max(event.t, before.at + passed * CATCH_UP_SHARE, before.at + 1e-6);
+  if (!message || message.routine) return next;
+  const behind = before.at - before.event.t;
+  const allowed = OF_ELECTIONS.has(message.kind) ? maxDelay.election : maxDelay.write;
+  return behind < allowed ? Math.max(next, message.sent.at + (TRANSIT_S[message.kind] ?? 0)) : next;
+}

@@ -1,0 +1,133 @@
+/** Matches the sending and the arrival of each message by its id, and finds the messages in transit at a given time.
+ *
+ * @import {TrackedMessage, Message, Moment, TraceEvent, World} from "./types.js"
+ */
+
+import { countUpTo } from "./binary_search.js";
+
+/** Maximum number of messages that have not arrived; older ones are dropped. */
+const WAITING_AT_MOST = 2000;
+
+/** Pairs the events of each message. */
+export class MessageTracker {
+  /** @type {TrackedMessage[]} In the order of sending. */
+  messages = [];
+  /** @type {Map<number, TrackedMessage>} */
+  #waiting = new Map();
+
+  /**
+   * The message that arrives or is lost with `event`.
+   *
+   * @param {TraceEvent} event
+   * @returns {TrackedMessage | undefined}
+   */
+  arriving({ node, message }) {
+    return message && node !== message.from ? this.#waiting.get(message.id) : undefined;
+  }
+
+  /**
+   * The message that is sent, arrives or is lost at this moment, if any. `world` is the state before it.
+   *
+   * @param {Moment} moment
+   * @param {World} world
+   * @returns {TrackedMessage | undefined}
+   */
+  take(moment, world) {
+    const { node, message, action } = moment.event;
+    const tracked = this.arriving(moment.event);
+    if (tracked && action === "DropMessage") tracked.dropped = true;
+    else if (tracked && node === tracked.to) tracked.arrived ??= moment;
+    else if (message && node === message.from) return this.#send(moment, message, world);
+    return tracked;
+  }
+
+  /** Drop all messages except those sent at these moments. @param {Moment[]} moments */
+  keep(moments) {
+    const kept = new Set(moments);
+    this.messages = this.messages.filter(({ sent }) => kept.has(sent));
+  }
+
+  /** @param {Moment} sent @param {Message} message @param {World} world */
+  #send(sent, message, world) {
+    const tracked = { ...message, sent, arrived: null, dropped: false, routine: isRoutine(message, world) };
+    this.messages.push(tracked);
+    this.#waiting.set(message.id, tracked);
+    if (this.#waiting.size > WAITING_AT_MOST) this.#waiting.delete(this.#waiting.keys().next().value ?? 0);
+    return tracked;
+  }
+}
+
+/**
+ * The number of entries in a message.
+ *
+ * @param {Message} message
+ * @returns {number}
+ */
+export function entriesIn({ fields }) {
+  const entries = /** @type {{count: number} | undefined} */ (fields?.entries);
+  return entries?.count ?? 0;
+}
+
+/** Whether it is an AppendEntries without entries. @param {Message} message */
+export function isHeartbeat(message) {
+  return message.kind === "AppendEntries" && entriesIn(message) === 0;
+}
+
+/**
+ * Whether it is a heartbeat, or an answer that tells the leader nothing new.
+ *
+ * @param {Message} message
+ * @param {World} world
+ */
+function isRoutine(message, world) {
+  const { kind, fields, from, to } = message;
+  if (isHeartbeat(message)) return true;
+  if (kind !== "AppendEntriesReply" || fields?.success === false) return false;
+  return Number(fields?.match_index ?? 0) <= (world.nodes[to]?.match[from] ?? 0);
+}
+
+/** Minimum time in seconds for which a message is visible. */
+const MIN_TRANSIT_S = 0.45;
+/** A lost message is visible for this time, and gets half way. */
+const LOST_AFTER_S = 1.2;
+/** Minimum distance in time between AppendEntries messages on a busy link, so that they are readable. */
+const APART_S = 0.2;
+/** Maximum number of messages checked; older ones have arrived. */
+const LOOKED_AT = 1000;
+
+/**
+ * A message in transit, and the part of its way that it has covered.
+ *
+ * @typedef {{message: TrackedMessage, part: number}} InTransit
+ */
+
+/**
+ * The messages visible at `at`, if one second of display time is `rate` seconds of the cluster. Of several messages in
+ * quick succession on one link, only one is shown.
+ *
+ * @param {TrackedMessage[]} messages
+ * @param {number} at
+ * @param {number} rate
+ * @returns {InTransit[]}
+ */
+export function inTransitAt(messages, at, rate) {
+  const seen = new Set();
+  const sentBy = countUpTo(messages, at, (message) => message.sent.at);
+  return messages.slice(Math.max(0, sentBy - LOOKED_AT), sentBy).flatMap((message) => {
+    const sent = message.sent.at;
+    // Show the first message per link in each interval of time, so that a visible message stays until it arrives.
+    const place = `${message.from} ${message.to} ${message.kind} ${Math.floor(sent / (apart(message) * rate))}`;
+    if (seen.has(place)) return [];
+    seen.add(place);
+    const lasts = Math.max((message.arrived?.at ?? sent + LOST_AFTER_S) - sent, MIN_TRANSIT_S * rate);
+    return at < sent + lasts ? [{ message, part: (at - sent) / lasts }] : [];
+  });
+}
+
+/**
+ * @param {TrackedMessage} message
+ */
+function apart({ arrived, routine }) {
+  if (!arrived) return LOST_AFTER_S;
+  return routine ? MIN_TRANSIT_S : APART_S;
+}

@@ -1,0 +1,38 @@
+/** The operations that the user may perform on this server. */
+
+import { addressOf } from "./api.js";
+
+const ROLE = "X-Tfraft-Role";
+
+/**
+ * The user's role, null if there is no access control; and the permitted operations, from the server's own description:
+ * "POST /v1/nodes/{id}:kill", and so on.
+ *
+ * @returns {Promise<{role: string | null, offered: Set<string>}>}
+ */
+export async function permissions() {
+  const response = await fetch(addressOf("openapi.json"));
+  /** @type {{paths?: Record<string, Record<string, unknown>>}} */
+  const { paths = {} } = await response.json();
+  const role = response.headers.get(ROLE);
+  const operations = Object.entries(paths).flatMap(([path, methods]) =>
+    Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`),
+  );
+  return { role, offered: new Set(operations.filter((operation) => mayDo(role, operation))) };
+}
+
+/** Whether this role may read the event stream, which contains data written by clients. @param {string | null} role */
+export function mayFollow(role) {
+  return role !== "read" && role !== "write";
+}
+
+/**
+ * Whether this role may perform the operation. The server checks that itself, too.
+ *
+ * @param {string | null} role
+ * @param {string} operation
+ */
+export function mayDo(role, operation) {
+  if (mayFollow(role) || operation.startsWith("GET ")) return true;
+  return role === "write" && operation === "POST /v1/commands";
+}

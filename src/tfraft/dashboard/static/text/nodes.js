@@ -1,0 +1,81 @@
+/** Describes the role and activity of a node, briefly and in a sentence.
+ *
+ * @import {Node} from "../model/types.js"
+ */
+
+import { majority } from "../model/quorum.js";
+import { formatNumber } from "./format.js";
+
+/** The role, with the number of votes for a candidate. @param {Node | undefined} node */
+export function roleOf(node) {
+  if (!node) return "unknown";
+  if (node.role === "down") return "✕ down";
+  if (node.paused) return "‖ paused";
+  if (node.role === "leader") return "★ leader";
+  const votes = `${node.votes.length} of ${majority(node.voters.length)} votes`;
+  if (node.role === "candidate") return `candidate · ${votes}`;
+  if (node.role === "pre-candidate") return `asks first · ${votes}`;
+  return node.learners.includes(node.id) ? "learner" : "follower";
+}
+
+/**
+ * Additional information: the delay of its messages, and its vote during an election.
+ *
+ * @param {Node} node
+ * @param {boolean} electing
+ * @param {number} [delay_ms]
+ */
+export function remarkOn(node, electing, delay_ms) {
+  if (node.role === "down") return "";
+  const hasVoted = electing && node.voted_for && node.voted_for !== node.id;
+  return [delay_ms && `slow: +${formatNumber(delay_ms)} ms`, hasVoted && `voted for ${node.voted_for}`]
+    .filter(Boolean)
+    .join(" · ");
+}
+
+/**
+ * What it is doing, and the section that explains it.
+ *
+ * @param {Node} node
+ * @param {number} [delay_ms]
+ * @returns {[string, string]}
+ */
+export function describeNode(node, delay_ms) {
+  const [sentence, section] = node.paused && node.role !== "down" ? PAUSED : doing(node);
+  if (!delay_ms || node.role === "down") return [sentence, section];
+  return [`${sentence} Each message to and from it is delayed by ${formatNumber(delay_ms)} ms.`, section];
+}
+
+/** @type {[string, string]} */
+const PAUSED = [
+  "Its process is paused: it neither sends nor receives messages, while time passes for the others.",
+  "§3.9",
+];
+
+/** @param {Node} node @returns {[string, string]} */
+function doing(node) {
+  const quorum = majority(node.voters.length);
+  switch (node.role) {
+    case "leader":
+      return [
+        `It accepts all writes, and sends them to the others. Entries on ${quorum} of ${node.voters.length} disks are committed.`,
+        "§3.5",
+      ];
+    case "candidate":
+      return [
+        `It had no leader for an election timeout, and requests votes: it has ${node.votes.length} of ${quorum}.`,
+        "§3.4",
+      ];
+    case "pre-candidate":
+      return ["It had no leader for an election timeout, and requests pre-votes before it increases its term.", "§9.6"];
+    case "down":
+      return ["It is not running. It keeps the data on its disk, and continues from there.", "§3.8"];
+    default:
+      return [
+        node.leader
+          ? `It follows ${node.leader}, whose heartbeats reset its election timer. Without them, it starts an election.`
+          : "It has no leader. When its election timer expires, it starts an election.",
+        "§3.4",
+      ];
+  }
+}
