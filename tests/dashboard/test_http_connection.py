@@ -8,9 +8,9 @@ import pytest
 from starlette.responses import PlainTextResponse
 
 from tests.support.recorder import DEADLINE_S, run
-from tfraft.dashboard import http_connection
+from tfraft.dashboard import http_server
+from tfraft.dashboard.http_server import MAX_REQUESTS
 from tfraft.dashboard.page_server import PageServer
-from tfraft.dashboard.server import MAX_REQUESTS
 
 ASK = b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
@@ -52,7 +52,7 @@ async def connections(server: PageServer, count: int) -> AsyncIterator[list[RawC
 
 
 def test_connections_without_a_request_do_not_keep_others_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(http_connection, "IDENTIFICATION_TIMEOUT_S", 0.5)
+    monkeypatch.setattr(http_server, "IDENTIFICATION_TIMEOUT_S", 0.5)
 
     async def story() -> None:
         async with GreetingServer("127.0.0.1:0") as server, connections(server, MAX_REQUESTS) as silent:
@@ -66,7 +66,7 @@ def test_connections_without_a_request_do_not_keep_others_out(monkeypatch: pytes
 def test_incomplete_request_is_disconnected_after_a_timeout(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(http_connection, "IDENTIFICATION_TIMEOUT_S", 0.5)
+    monkeypatch.setattr(http_server, "IDENTIFICATION_TIMEOUT_S", 0.5)
 
     async def story() -> None:
         async with GreetingServer("127.0.0.1:0") as server:

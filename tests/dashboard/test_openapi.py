@@ -6,8 +6,7 @@ import re
 import pytest
 
 from tfraft.dashboard.openapi import description
-from tfraft.dashboard.operations import OPERATIONS, PREFIX
-from tfraft.dashboard.resources import PAGE, RESOURCES
+from tfraft.dashboard.operations import OPERATIONS, PAGE, PREFIX, RESOURCES
 from website.from_openapi import http_api
 
 

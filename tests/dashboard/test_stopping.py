@@ -11,7 +11,7 @@ from tfraft.dashboard.page_server import ClusterPageServer
 
 
 def test_write_in_progress_is_answered_before_the_dashboard_of_a_server_ends(monkeypatch):
-    monkeypatch.setattr("tfraft.dashboard.server.SHUTDOWN_TIMEOUT_S", 20)
+    monkeypatch.setattr("tfraft.dashboard.http_server.SHUTDOWN_TIMEOUT_S", 20)
     # Without its follower the leader soon steps down, so the write must have arrived by then.
     monkeypatch.setattr("tests.support.hosted.IN_PROCESS", RaftConfig(election_timeout_s=1.0))
 

@@ -20,7 +20,7 @@ Send = Callable[[str, object], None]
 async def start(nodes: int) -> ASGIApp:
     """The dashboard of a new cluster, as `tf-raft start memory NODES` has it."""
     cluster = open_cluster("memory", nodes)
-    app = live(OwnCluster(cluster, "tf-raft", (), forks_of(cluster, ())))
+    app = live(OwnCluster(cluster, "tf-raft", (), forks_of(cluster, (), live)))
     await cluster.__aenter__()
     return app
 

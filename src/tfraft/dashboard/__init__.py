@@ -2,13 +2,13 @@
 
 documents       the types of requests and responses
 reports         the state of the cluster as such documents
-operations      the operations of the API, by path
-resources       other things to read: streams and texts
+operations      the operations of the API, by path, and other things to read: streams and texts
 openapi         the OpenAPI description, generated from all of these
 metrics         metrics for Prometheus
 guard           access control, also against other web pages
 cluster_view    the displayed cluster: one in this process, or that of a node in this process
+forks           new clusters from an earlier state, each with its own page
 app             all of it as one ASGI application, with the event stream and the health checks
-http_listener   the port; the web server is loaded on the first connection
+http_listener   the port; `http_server` is loaded on the first connection
 page_server     the complete dashboard as a context manager
 """

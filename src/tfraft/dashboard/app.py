@@ -23,10 +23,9 @@ from tfraft.dashboard import metrics
 from tfraft.dashboard.cluster_view import ClusterView
 from tfraft.dashboard.guard import HttpGuard
 from tfraft.dashboard.openapi import description
-from tfraft.dashboard.operations import OPERATIONS, PREFIX, ApiOperation, OperationCall
+from tfraft.dashboard.operations import OPERATIONS, PREFIX, RESOURCES, ApiOperation, OperationCall
 from tfraft.dashboard.page_files import index_page, page_files, without_caching
 from tfraft.dashboard.problems import RequestRefused
-from tfraft.dashboard.resources import RESOURCES
 from tfraft.dashboard.responses import Download, download_response, json_response, problem_response
 from tfraft.node.status import NodeStatus
 from tfraft.version import __version__

@@ -14,9 +14,22 @@ from tfraft.node.node import RaftNode
 from tfraft.node.status import NodeStatus
 
 if TYPE_CHECKING:
-    from tfraft.dashboard.forks import Forks
+    from starlette.types import ASGIApp
 
 Statuses = Mapping[ServerId, NodeStatus | None]
+
+
+class Forks(Protocol):
+    """The forks of a cluster, each with its own page."""
+
+    async def begin(self, at_s: float | None, name: str) -> str:
+        """Start a new fork from the state at `at_s`; returns the path of its page, relative to that of the cluster."""
+
+    def serve_with(self, app: "ASGIApp") -> "ASGIApp":
+        """Serves the pages of the forks, and passes all other requests to `app`."""
+
+    async def close(self) -> None:
+        """End all forks."""
 
 
 class ClusterView(Protocol):
@@ -26,7 +39,7 @@ class ClusterView(Protocol):
     name: str
     hosts: Sequence[str]
     guard: Guard
-    forks: "Forks | None"
+    forks: Forks | None
 
     async def cluster(self) -> tuple[Cluster, Feed]:
         """The cluster and its event feed. Raises `Unavailable` if there is none yet."""
@@ -46,7 +59,7 @@ class OwnCluster:
 
     guard = NO_GUARD
 
-    def __init__(self, cluster: Cluster, name: str, hosts: Sequence[str], forks: "Forks | None" = None) -> None:
+    def __init__(self, cluster: Cluster, name: str, hosts: Sequence[str], forks: Forks | None = None) -> None:
         self.name = name
         self.hosts = hosts
         self.forks = forks

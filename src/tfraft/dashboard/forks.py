@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.local.fork import Fork
 from tfraft.clusters.local.memory import MemoryCluster
+from tfraft.dashboard.cluster_view import ClusterView, Forks, OwnCluster
 from tfraft.errors import SettingError
 
 if TYPE_CHECKING:
@@ -19,21 +20,24 @@ IDLE_TIMEOUT_S: Final = 60.0
 """A fork without active requests ends after this time. An open page always has one, for its event stream."""
 _PATH: Final = re.compile(r"/forks/([0-9]{1,9})(?=/)")
 
+MakeApp = Callable[[ClusterView], "ASGIApp"]
 
-def forks_of(cluster: Cluster, hosts: Sequence[str]) -> "Forks | None":
+
+def forks_of(cluster: Cluster, hosts: Sequence[str], make_app: MakeApp) -> Forks | None:
     """Forks are possible for clusters in memory, except for forks themselves, which would allow any number of them."""
     if isinstance(cluster, MemoryCluster) and cluster.remembers and not isinstance(cluster, Fork):
-        return Forks(cluster, hosts)
+        return MemoryForks(cluster, hosts, make_app)
     return None
 
 
-class Forks:
+class MemoryForks(Forks):
     """The forks of `cluster` by number. Their count is limited, because they use the memory of this process.
 
-    They accept the same `hosts` as the cluster."""
+    They accept the same `hosts` as the cluster. `make_app` creates the dashboard of each."""
 
-    def __init__(self, cluster: MemoryCluster, hosts: Sequence[str]) -> None:
+    def __init__(self, cluster: MemoryCluster, hosts: Sequence[str], make_app: MakeApp) -> None:
         self._cluster = cluster
+        self._make_app = make_app
         self._hosts = hosts
         self._numbers = count(1)
         self._open: dict[int, ForkDashboard] = {}
@@ -41,24 +45,21 @@ class Forks:
         self._end_tasks: set[asyncio.Task[None]] = set()
 
     async def begin(self, at_s: float | None, name: str) -> str:
-        """Start a new fork from the state at `at_s`; returns the path of its page, relative to that of the cluster.
+        """If there are too many forks, an unused one is ended.
 
-        If there are too many, an unused one is ended. Raises SettingError if all are in use, or if the state is not
-        available."""
+        Raises SettingError if all are in use, or if the state is not available."""
         async with self._lock:
             moment = self._cluster.moment(at_s)
             if len(self._open) >= MAX_FORKS:
                 await self._end(self._find_idle())
             number = next(self._numbers)
             cluster = Fork(self._cluster, moment)
-            fork = ForkDashboard(cluster, name, self._hosts, lambda: self._end_soon(number))
+            fork = ForkDashboard(cluster, name, self._hosts, self._make_app, lambda: self._end_soon(number))
             await cluster.__aenter__()
             self._open[number] = fork
             return f"forks/{number}/"
 
     def serve_with(self, app: "ASGIApp") -> "ASGIApp":
-        """Serves the pages of the forks, and passes all other requests to `app`."""
-
         async def serve(scope: "Scope", receive: "Receive", send: "Send") -> None:
             path_match = _PATH.match(scope.get("path", ""))
             fork = self._open.get(int(path_match[1])) if path_match else None
@@ -70,7 +71,6 @@ class Forks:
         return serve
 
     async def close(self) -> None:
-        """End all forks."""
         async with self._lock:
             for number in list(self._open):
                 await self._end(number)
@@ -97,16 +97,14 @@ class Forks:
 class ForkDashboard:
     """A fork with its dashboard; create it before entering the fork. `on_idle` is called when it is unused."""
 
-    def __init__(self, cluster: Fork, name: str, hosts: Sequence[str], on_idle: Callable[[], None]) -> None:
-        # Imported here because it loads the web server, which is already loaded when a fork is requested.
-        from tfraft.dashboard.app import live
-        from tfraft.dashboard.cluster_view import OwnCluster
-
+    def __init__(
+        self, cluster: Fork, name: str, hosts: Sequence[str], make_app: MakeApp, on_idle: Callable[[], None]
+    ) -> None:
         self.active_requests = 0
         """The number of active requests, including event streams."""
         self._cluster = cluster
         self._view = OwnCluster(cluster, name, hosts)
-        self._app = live(self._view)
+        self._app = make_app(self._view)
         self._on_idle = on_idle
         self._end = self._end_later()
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from starlette.types import ASGIApp
 
-    from tfraft.dashboard.server import HttpServer
+    from tfraft.dashboard.http_server import HttpServer
 
 logger = logging.getLogger(__name__)
 
@@ -85,6 +85,6 @@ def listen(address: str, *, or_next: bool = False) -> socket.socket:
 
 
 def _create_server(make_app: "Callable[[], ASGIApp]", tls: "SSLContext | None") -> "HttpServer":
-    from tfraft.dashboard.server import HttpServer
+    from tfraft.dashboard.http_server import HttpServer
 
     return HttpServer(make_app(), tls)

@@ -7,9 +7,8 @@ import msgspec
 
 from tfraft.dashboard.documents import Problem
 from tfraft.dashboard.guard import TOKEN_HEADER, minimum_rank
-from tfraft.dashboard.operations import OPERATIONS, PREFIX, ApiOperation
+from tfraft.dashboard.operations import OPERATIONS, PAGE, PREFIX, RESOURCES, ApiOperation, Resource
 from tfraft.dashboard.problems import MEDIA_TYPE
-from tfraft.dashboard.resources import PAGE, RESOURCES, Resource
 from tfraft.dashboard.responses import FILE_TYPE, Download
 from tfraft.security.rank import Rank
 from tfraft.version import __version__

@@ -54,6 +54,12 @@ class PageServer(ABC):
             await self._listener.close()
 
 
+def _live(view: ClusterView) -> "ASGIApp":
+    from tfraft.dashboard.app import live
+
+    return live(view)
+
+
 class ClusterPageServer(PageServer):
     """Displays a running cluster, with controls for experiments."""
 
@@ -62,9 +68,7 @@ class ClusterPageServer(PageServer):
         self._view = view
 
     def _app(self) -> "ASGIApp":
-        from tfraft.dashboard.app import live
-
-        return live(self._view)
+        return _live(self._view)
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
@@ -83,7 +87,7 @@ class Dashboard(ClusterPageServer):
         # Imported here, because the LivePanel of a server process does not need the clusters in memory.
         from tfraft.dashboard.forks import forks_of
 
-        super().__init__(OwnCluster(cluster, name or "tf-raft", hosts, forks_of(cluster, hosts)), address)
+        super().__init__(OwnCluster(cluster, name or "tf-raft", hosts, forks_of(cluster, hosts, _live)), address)
 
 
 class TracePageServer(PageServer):
