@@ -4,7 +4,7 @@ import pytest
 from redis import Redis
 from redis.sentinel import Sentinel
 
-from tests.support.servers import Site, eventually
+from tests.support.server_processes import Site, eventually
 
 pytestmark = pytest.mark.process
 
