@@ -1,7 +1,7 @@
-"""The number of Python function calls for a request, which is the same on every machine.
+"""A loose guard against requests that take far more work than they should, for example because batching broke.
 
-Time is measured in bench/; it differs from machine to machine, and from run to run. The number of calls does not, and
-follows it closely. If a limit is exceeded, the failure lists the calls by file and function.
+It counts function calls, which are the same on every machine. They are no target: 42 % fewer calls once changed no
+throughput. The limits are about twice the current numbers; raise them if bench/ shows no loss.
 """
 
 import asyncio
@@ -14,21 +14,17 @@ from random import Random
 import pytest
 
 import tfraft
-from tests.resp.gateway_lab import Follower
 from tests.resp.resp_lab import request
 from tests.support.recorder import eventually, run
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
 from tfraft.core.config import IN_PROCESS
 from tfraft.core.configuration import Configuration
-from tfraft.core.entry import Entries, Entry, EntryKind
-from tfraft.core.messages import AppendEntries
 from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
 from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.server import RespServer
-from tfraft.store.envelope import encode_plain
 
 SOURCE = str(Path(tfraft.__file__).parent)
 SET = request("SET", "k", "v")
@@ -60,13 +56,9 @@ class Calls:
     def total(self):
         return self.by_function.total()
 
-    @property
-    def files(self):
-        return len({path for path, _ in self.by_function})
-
     def __str__(self):
         lines = [f"{count:4} {path} {name}" for (path, name), count in self.by_function.items()]
-        return "\n".join([f"{self.total} calls in {self.files} files:", *lines])
+        return "\n".join([f"{self.total} calls:", *lines])
 
 
 @asynccontextmanager
@@ -118,43 +110,14 @@ async def calls_of_request(names, sent, reply, most_calls):
         return min(attempts, key=lambda calls: calls.total)
 
 
-async def calls_of_append_entries():
-    """The calls on a follower for an AppendEntries with one entry, until its reply is sent."""
-    follower = Follower()
-    await follower.start(1.0, 1.0)
-    follower.follow("b")
-    await eventually(lambda: follower.leaders["b"].messages)
-    attempts = []
-    for index in range(1, ATTEMPTS):
-        entry = Entries.of(Entry(1, EntryKind.COMMAND, encode_plain(index, b"v")))
-        message = AppendEntries(1, "b", index - 1, 1 if index > 1 else 0, entry, leader_commit=index - 1)
-        with Calls() as calls:
-            follower.node.receive(message)
-            for _ in range(4):
-                await asyncio.sleep(0)
-        attempts.append(calls)
-    await follower.gateway.close()
-    await follower.node.stop(hand_over=False)
-    return min(attempts, key=lambda calls: calls.total)
-
-
 @pytest.mark.parametrize(
-    ("names", "sent", "reply", "most_calls", "most_files"),
+    ("sent", "reply", "most_calls"),
     [
-        pytest.param("a", SET, b"+OK\r\n", 88, 30, id="SET on one node"),
-        pytest.param("abc", SET, b"+OK\r\n", 205, 34, id="SET on three nodes"),
-        pytest.param("a", GET, b"$1\r\nv\r\n", 52, 22, id="GET on one node"),
-        pytest.param("abc", GET, b"$1\r\nv\r\n", 144, 27, id="GET on three nodes"),
-        pytest.param("a", SET * 16, b"+OK\r\n" * 16, 137, 34, id="16 SETs in a pipeline on one node"),
-        pytest.param("abc", SET * 16, b"+OK\r\n" * 16, 254, 38, id="16 SETs in a pipeline on three nodes"),
+        pytest.param(SET, b"+OK\r\n", 500, id="SET"),
+        pytest.param(GET, b"$1\r\nv\r\n", 350, id="GET"),
+        pytest.param(SET * 16, b"+OK\r\n" * 16, 700, id="16 SETs in a pipeline"),
     ],
 )
-def test_a_request_makes_few_calls(names, sent, reply, most_calls, most_files):
-    calls = run(calls_of_request(names, sent, reply, most_calls))
+def test_the_work_for_a_request_on_three_servers_is_bounded(sent, reply, most_calls):
+    calls = run(calls_of_request("abc", sent, reply, most_calls))
     assert calls.total <= most_calls, str(calls)
-    assert calls.files <= most_files, str(calls)
-
-
-def test_append_entries_makes_few_calls_on_a_follower():
-    calls = run(calls_of_append_entries())
-    assert calls.total <= 41, str(calls)

@@ -114,7 +114,7 @@ def count_vote(raft: RaftState, reply: PreVoteReply | RequestVoteReply) -> None:
 
 def on_own_vote_saved(raft: RaftState) -> None:
     """Count our own vote once it is on disk. If it counted earlier, a crash could lead to two leaders in one term."""
-    if raft.saved_term == raft.current_term:
+    if raft.role is Role.CANDIDATE and raft.saved_term == raft.current_term:
         # The term started with this vote, so both were saved together.
         raft.votes_granted.add(raft.server_id)
         become_leader_if_elected(raft)

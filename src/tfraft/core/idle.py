@@ -7,12 +7,8 @@ the other two took a seventh of the leader's time.
 In doubt, these functions say that there is work: an unnecessary turn costs time, but a missing one delays requests.
 """
 
-from typing import Final
-
 from tfraft.core.progress import Progress
 from tfraft.core.state import RaftState, Role
-
-_LEADER: Final = Role.LEADER
 
 
 def is_idle(raft: RaftState) -> bool:
@@ -23,10 +19,8 @@ def is_idle(raft: RaftState) -> bool:
         return False
     if raft.save_under_way is None and (raft.replies or lacks_save(raft)):
         return False
-    if raft.role is not _LEADER:
+    if raft.role is not Role.LEADER:
         return not (raft.reads_to_ask or raft.asked_read)
-    if not raft.progress and raft.durable_index > raft.commit_index:
-        return False  # It leads alone, so it can commit what it has saved.
     if raft.reads_waiting or raft.open_round or raft.broadcast_due or raft.stored_index() > raft.commit_index:
         return False
     for progress in raft.progress.values():

@@ -44,8 +44,6 @@ class Log:
         """Whether the log contains the leader's entry at `index`: the consistency check of AppendEntries (§3.5).
 
         Always true below the base: those entries are committed, so every leader has the same ones."""
-        if index == self.last_index and self._terms:  # Nearly always: the leader goes on where our log ends.
-            return self._terms[-1] == term
         return index < self.base_index or (index <= self.last_index and self.term_at(index) == term)
 
     def is_up_to_date(self, last_log_index: int, last_log_term: int) -> bool:
@@ -98,13 +96,13 @@ class Log:
 
     def read(self, first: int, last: int) -> Entries:
         """The entries from `first` to `last` inclusive, as far as they are in the log."""
-        row = max(first - self.base_index - 1, 0)
+        row = max(self._row(first), 0)
         rows = slice(row, max(last - self.base_index, row))
         return Entries(self._terms[rows], bytes(self._kinds[rows]), self._data[rows])
 
     def size_bytes(self, first: int, last: int) -> int:
         """The total size of the commands from `first` to `last`."""
-        return sum(map(len, self._data[first - self.base_index - 1 : last - self.base_index]))
+        return sum(map(len, self._data[self._row(first) : last - self.base_index]))
 
     def start_of_tail(self, last: int, max_entries: int, max_bytes: int) -> int:
         """The index before the longest run of entries that ends at `last` and stays within both limits."""
@@ -116,7 +114,7 @@ class Log:
         """The entries from `first` on that fit into one AppendEntries; at least one if there is any."""
         if first == self.last_index and max_entries:
             return self.read(first, first)
-        row = first - self.base_index - 1
+        row = self._row(first)
         sizes = list(accumulate(map(len, self._data[row : row + max_entries])))
         fitting = max(bisect_right(sizes, max_bytes), 1) if sizes else 0
         return self.read(first, first + fitting - 1)

@@ -40,9 +40,6 @@ from tfraft.core.requests import AnswerStatus, Consistency, MembershipChange, Tr
 from tfraft.core.roles import become_follower
 from tfraft.core.state import RaftState, ReadRound, Role, configurations_in
 
-_CANDIDATE: Final = Role.CANDIDATE
-_LEADER: Final = Role.LEADER
-"""Looking up an enum member by name takes as long as a function call in Python 3.11: too long for every proposal."""
 APPLIED_BYTES: Final = 1024 * 1024
 """Maximum size of the commands that are applied in one turn; a single larger command is applied alone. Applying this
 much takes up to 20 ms. After a restart there may be 64 MB, and a leader that applied them all at once would be
@@ -106,7 +103,7 @@ class Raft:
     def deadline(self) -> float:
         """When `tick` should be called next. Read it again after each turn, as it may change at any time."""
         raft = self.state
-        deadline = raft.heartbeat_deadline if raft.role is _LEADER else raft.election_deadline
+        deadline = raft.heartbeat_deadline if raft.role is Role.LEADER else raft.election_deadline
         if raft.transfer is not None:
             deadline = min(deadline, raft.transfer.deadline)
         if raft.asked_read is not None:
@@ -125,13 +122,13 @@ class Raft:
         raft = self.state
         raft.time_is(now)
         # On every tick, not only with heartbeats: clients are waiting, and another server may lead already.
-        if raft.role is _LEADER and replication.steps_down_without_quorum(raft):
+        if raft.role is Role.LEADER and replication.steps_down_without_quorum(raft):
             become_follower(raft, raft.current_term)
         if raft.transfer is not None and now >= raft.transfer.deadline:
             transfer.give_up_transfer(raft)
-        if raft.role is _LEADER and now >= raft.heartbeat_deadline:
+        if raft.role is Role.LEADER and now >= raft.heartbeat_deadline:
             replication.on_heartbeat_timeout(raft)
-        elif raft.role is not _LEADER and now >= raft.election_deadline:
+        elif raft.role is not Role.LEADER and now >= raft.election_deadline:
             election.on_election_timeout(raft)
 
     def receive(self, message: Message, now: float) -> None:
@@ -171,7 +168,7 @@ class Raft:
         During a leadership transfer, or while this server is being removed from the cluster, proposals are delayed: the
         next leader may execute them, and would not know about entries that we had started to replicate (§3.10)."""
         raft = self.state
-        if raft.role is not _LEADER:
+        if raft.role is not Role.LEADER:
             raft.settle(token, AnswerStatus.NOT_LEADER)
         elif len(data) > MAX_ENTRY_BYTES:
             limit = f"the limit is {MAX_ENTRY_BYTES} bytes"
@@ -245,8 +242,7 @@ class Raft:
         raft.saved_term = save.current_term
         raft.saved_vote = save.voted_for
         raft.durable_index = max(raft.durable_index, raft.saving_through)
-        if raft.role is _CANDIDATE:
-            election.on_own_vote_saved(raft)
+        election.on_own_vote_saved(raft)
 
     def halt(self) -> list[Settled]:
         """Stop the server and return the results of all waiting requests. No inputs are allowed afterwards.
@@ -254,7 +250,7 @@ class Raft:
         The other servers may still commit a proposal (TIMEOUT). Reads, and changes that are not in the log, get
         NOT_LEADER."""
         raft = self.state
-        if raft.role is _LEADER:
+        if raft.role is Role.LEADER:
             become_follower(raft, raft.current_term)
         transfer.give_up_transfer(raft)
         reads.forget_reads(raft)
@@ -268,12 +264,12 @@ class Raft:
     def take_effects(self) -> Effects:
         """Apply the rules that depend only on the state, then return all pending effects. Each is returned once."""
         raft = self.state
-        if raft.role is _LEADER:
+        if raft.role is Role.LEADER:
             if raft.commit_index < raft.log.last_index:
                 replication.advance_commit_index(raft)
             if not cluster_is_settled(raft):
                 self._manage_cluster()
-        if raft.role is _LEADER:
+        if raft.role is Role.LEADER:
             if raft.reads_waiting or raft.open_round is not None:
                 reads.advance_reads(raft)
             if raft.progress:
@@ -285,7 +281,7 @@ class Raft:
             reads.advance_asked_reads(raft)
         repaired = raft.repairing and repair.end_repair(raft)
         idle = raft.save_under_way is None
-        save = self._take_save() if idle and (raft.dirty_from or lacks_save(raft)) else None
+        save = self._take_save() if idle and lacks_save(raft) else None
         effects = Effects(
             messages=raft.messages,
             save=save,
@@ -338,7 +334,7 @@ class Raft:
         first, count = raft.last_applied + 1, raft.commit_index - raft.last_applied
         entries = raft.log.batch(first, count, APPLIED_BYTES) if count > 1 else raft.log.read(first, first)
         committed = Committed(first, entries, [])
-        raft.last_applied += len(entries.data)
+        raft.last_applied += len(entries)
         if raft.proposals:
             committed.tokens.extend(map(raft.proposals.pop, range(first, raft.last_applied + 1), repeat(None)))
         if raft.orphans:

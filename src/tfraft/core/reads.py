@@ -5,26 +5,19 @@ leader. The read is answered when the state machine has applied the entries up t
 leader for a read index, and then answer the read themselves.
 """
 
-from typing import Final
-
 from tfraft.core.effects import Token
 from tfraft.core.messages import ReadIndex, ReadIndexReply
 from tfraft.core.requests import AnswerStatus, Consistency
 from tfraft.core.roles import become_follower
 from tfraft.core.state import AskedRead, RaftState, ReadRound, RemoteRead, Role
 
-# Looking up an enum member by name takes as long as a function call in Python 3.11: too long for every read.
-_LEADER: Final = Role.LEADER
-_LEASE: Final = Consistency.LEASE
-_STALE: Final = Consistency.STALE
-
 
 def query(raft: RaftState, token: Token, now: float, consistency: Consistency, max_staleness_s: float) -> None:
     """Accept a read. It is confirmed or refused in this turn or a later one."""
     raft.time_is(now)
-    if consistency is _STALE:
+    if consistency is Consistency.STALE:
         query_stale(raft, token, max_staleness_s)
-    elif raft.role is _LEADER:
+    elif raft.role is Role.LEADER:
         query_leader(raft, token, consistency)
     elif consistency is Consistency.FOLLOWER:
         ask_later(raft, token)
@@ -39,7 +32,7 @@ def query_leader(raft: RaftState, token: Token, consistency: Consistency) -> Non
     """Accept a read on the leader, confirmed by the lease if requested and valid, or by the next heartbeat round."""
     if len(raft.reads_waiting) >= raft.config.max_waiting:
         raft.settle(token, AnswerStatus.OVERLOADED, f"{len(raft.reads_waiting)} reads are already waiting")
-    elif consistency is _LEASE and lease_holds(raft):
+    elif consistency is Consistency.LEASE and lease_holds(raft):
         raft.confirmed.append(ReadRound(raft.read_round, raft.commit_index, [token]))
     else:
         raft.reads_waiting.append(token)

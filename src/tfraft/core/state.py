@@ -3,7 +3,6 @@
 from dataclasses import dataclass, field
 from enum import Enum
 from random import Random
-from typing import Final
 
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.config import RaftConfig
@@ -15,7 +14,6 @@ from tfraft.core.progress import Progress
 from tfraft.core.requests import Answer, AnswerStatus, MembershipChange
 from tfraft.record import record
 
-_CONFIGURATION: Final = EntryKind.CONFIGURATION
 """Stored separately, because looking it up takes as long as the rest of `append_entry` in Python 3.11."""
 
 
@@ -256,11 +254,7 @@ class RaftState:
     def speaking(self) -> list[tuple[ServerId, Progress]]:
         """The progress of all other servers, except those that have lost their disk since they got their vote."""
         voting = dict(self.configuration.incarnations)
-        speaking = []
-        for server, progress in self.progress.items():  # A plain loop, as a comprehension takes longer for a few.
-            if progress.incarnation == voting.get(server, 0):
-                speaking.append((server, progress))
-        return speaking
+        return [(server, peer) for server, peer in self.progress.items() if peer.incarnation == voting.get(server, 0)]
 
     def heard_majority_at(self) -> float:
         """On a leader: when the latest message answered by a majority was sent. No other leader was elected before."""
@@ -279,9 +273,8 @@ class RaftState:
             ahead += progress.match_index > commit_index
         if 2 * ahead <= len(self.configuration.voters):
             return commit_index
-        stored = {self.server_id: self.durable_index}
-        for server, progress in self.speaking() if self.progress else ():
-            stored[server] = progress.match_index
+        stored = {server: progress.match_index for server, progress in self.speaking()}
+        stored[self.server_id] = self.durable_index
         return self.configuration.agreed(stored)
 
     def address_of(self, server: ServerId) -> str:
@@ -302,7 +295,7 @@ class RaftState:
         index = self.log.append(self.current_term, kind, data)
         self.dirty_from = self.dirty_from or index
         self.uncommitted_bytes += len(data)
-        if kind is _CONFIGURATION:
+        if kind is EntryKind.CONFIGURATION:
             self.configurations.append((index, Configuration.decode(data)))
             self.put_in_force()
         return index
@@ -312,7 +305,7 @@ class RaftState:
         first = self.log.last_index + 1
         self.log.extend(entries)
         self.dirty_from = self.dirty_from or first
-        if _CONFIGURATION in entries.kinds:
+        if EntryKind.CONFIGURATION in entries.kinds:
             self.configurations.extend(configurations_in(entries, first))
             self.put_in_force()
 
@@ -376,7 +369,7 @@ class RaftState:
 
 def configurations_in(entries: Entries, first_index: int) -> list[tuple[int, Configuration]]:
     """The configurations in a sequence of entries that starts at `first_index`, with their indexes."""
-    if _CONFIGURATION not in entries.kinds:
+    if EntryKind.CONFIGURATION not in entries.kinds:
         return []
     return [
         (first_index + row, Configuration.decode(entries.data[row]))

@@ -16,7 +16,7 @@ from tfraft.node.fingerprints import Fingerprints
 from tfraft.node.settings import NodeSettings
 from tfraft.ports import OnAnswer
 from tfraft.record import record
-from tfraft.store.envelope import CommandEnvelope, Registration, encode_plain
+from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.session import RAISED, Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
 
@@ -32,11 +32,7 @@ DONE = Answer(AnswerStatus.OK)
 NOTHING_TO_DO = Outcome(OutcomeKind.DONE)
 """The outcome of entries that do not concern the state machine."""
 
-# Looking up an enum member by name takes as long as a call in Python 3.11, and would be done for every command.
-_OK: Final = AnswerStatus.OK
 _AT_A_LEADER: Final = (Consistency.LINEARIZABLE, Consistency.LEASE)
-_COMMAND: Final = EntryKind.COMMAND
-_REGISTER_CLIENT: Final = EntryKind.REGISTER_CLIENT
 
 
 QueryWithCallback = tuple[bytes, OnAnswer]
@@ -107,8 +103,6 @@ class Applier:
 
     def entry_of(self, request: ClientRequest) -> bytes:
         """The entry data for `request`. They contain the time, because replicas must not use their own clocks."""
-        if not request.client_id:
-            return encode_plain(self._clock.now_ms(), request.command)
         return CommandEnvelope(
             self._clock.now_ms(), request.command, request.client_id, request.sequence_num, request.lowest_unanswered
         ).encode()
@@ -124,13 +118,13 @@ class Applier:
         If so many keys expire before one of them that other work would have to wait, this returns the entries that are
         left. Pass them to `apply` again in the next turn, and answer no reads before."""
         began = perf_counter()
-        has_mark = committed.first_index + len(committed.entries.data) > self.fingerprints.next_index
+        has_mark = committed.first_index + len(committed.entries) > self.fingerprints.next_index
         for run in self.fingerprints.runs(committed) if has_mark else (committed,):
             rows = zip(run.entries.kinds, run.entries.data, run.tokens or repeat(None), strict=False)
             for index, (kind, data, token) in enumerate(rows, run.first_index):
-                if kind == _COMMAND:
+                if kind == EntryKind.COMMAND:
                     outcome = self._sessions.apply(data)
-                elif kind == _REGISTER_CLIENT:
+                elif kind == EntryKind.REGISTER_CLIENT:
                     outcome = self._sessions.register(index, data)
                 else:
                     outcome = NOTHING_TO_DO
@@ -185,4 +179,4 @@ class Applier:
             if response is None:
                 self._request(ClientRequest(query), on_answer)
             else:
-                on_answer(Answer(_OK, response))
+                on_answer(Answer(AnswerStatus.OK, response))

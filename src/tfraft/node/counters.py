@@ -18,7 +18,6 @@ BOUNDS_S: Final = (0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0
 
 _OUTCOMES: Final = {AnswerStatus.TIMEOUT: "unknown"}
 """The outcomes of requests without a committed entry; all other statuses count as rejected."""
-_LEADER: Final = Role.LEADER
 
 
 class Histogram:
@@ -92,15 +91,7 @@ class Counters:
         for settled in effects.settled:
             self._proposals[_OUTCOMES.get(settled.answer.status, "rejected")] += 1
         self._proposals_in_flight = len(raft.proposals) + len(raft.delayed_proposals)
-        # Measure one entry at a time, not all: from the turn that sends it to the turn that commits it.
-        if raft.role is not _LEADER:
-            self._timed_index = 0
-        elif not self._timed_index:
-            if raft.log.last_index > raft.commit_index:
-                self._timed_index, self._timed_at = raft.log.last_index, self._time()
-        elif raft.commit_index >= self._timed_index:
-            self._commit_times.observe(self._time() - self._timed_at)
-            self._timed_index = 0
+        self._time_commits(raft)
         if raft.role is not self._role or raft.leader_id != self._leader:
             self._count_election(raft)
         if self.on_turn is not None:
@@ -119,6 +110,17 @@ class Counters:
         yield from self._commit_times.samples("commit_duration_seconds")
         for part in self.parts:
             yield from part.samples()
+
+    def _time_commits(self, raft: RaftState) -> None:
+        """Measure one entry at a time, not all: from the turn that sends it to the turn that commits it."""
+        if raft.role is not Role.LEADER:
+            self._timed_index = 0
+        elif not self._timed_index:
+            if raft.log.last_index > raft.commit_index:
+                self._timed_index, self._timed_at = raft.log.last_index, self._time()
+        elif raft.commit_index >= self._timed_index:
+            self._commit_times.observe(self._time() - self._timed_at)
+            self._timed_index = 0
 
     def _count_election(self, raft: RaftState) -> None:
         if raft.leader_id not in (None, self._leader):

@@ -21,7 +21,7 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from random import Random, SystemRandom
-from typing import Final, Protocol, Self
+from typing import Protocol, Self
 
 from tfraft.core.base import Snapshot
 from tfraft.core.config import RaftConfig
@@ -66,9 +66,6 @@ from tfraft.store.store import Store
 logger = logging.getLogger(__name__)
 
 OnEvent = Callable[[Event], None]
-
-_LEADER: Final = Role.LEADER
-"""A constant, because looking up an enum member by name takes as long as two calls in Python 3.11."""
 
 
 class CommandCheck(Protocol):
@@ -214,8 +211,7 @@ class RaftNode:
         except BaseException as error:
             self._fail_after_exception(error)
             raise
-        if not self._turn_due and not is_idle(self.raft.state):
-            self._schedule_turn()
+        self._schedule_turn_unless_idle()
 
     def request(self, request: NodeRequest, on_answer: OnAnswer) -> None:
         """Process a request from a client or an operator (see `ports.Handler`)."""
@@ -278,6 +274,10 @@ class RaftNode:
             self._turn_due = True
             self._loop.call_soon(self._turn)
 
+    def _schedule_turn_unless_idle(self) -> None:
+        if not self._turn_due and not is_idle(self.raft.state):
+            self._schedule_turn()
+
     def _turn(self) -> None:
         self._turn_due = False
         if not self._running:
@@ -292,12 +292,11 @@ class RaftNode:
                 self._events.observe(effects)
             if self._shutdown.is_waiting:
                 self._shutdown.after_turn()
-            if raft.configuration.removed:
-                self._stop_if_removed()
+            self._stop_if_removed()
             if raft.commit_index > raft.last_applied and raft.installing is None:
                 self._schedule_turn()  # There are more entries to apply than one turn may take.
             if self._running:
-                deadline, leads = self.raft.deadline, raft.role is _LEADER
+                deadline, leads = self.raft.deadline, raft.role is Role.LEADER
                 if deadline < self._timer.at:
                     self._timer.set(deadline)
                 # Applied entries can change the next deadline of the state machine.
@@ -348,10 +347,8 @@ class RaftNode:
                 self._fail(error)
                 return
             self.raft.saved(save.current_term, save.last_index)
-            if replies:
-                self._peers.send(replies)
-            if not self._turn_due and not is_idle(self.raft.state):
-                self._schedule_turn()
+            self._peers.send(replies)
+            self._schedule_turn_unless_idle()
 
         self._state.save(save, on_saved)
         if replies:

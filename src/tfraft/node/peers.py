@@ -6,15 +6,7 @@ from typing import get_args
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Envelope
-from tfraft.core.messages import (
-    AppendEntries,
-    AppendEntriesReply,
-    InstallSnapshot,
-    Message,
-    Reply,
-    address_in,
-    sender_of,
-)
+from tfraft.core.messages import InstallSnapshot, Message, Reply, address_in, sender_of
 from tfraft.node.counters import HasMetrics, Sample
 from tfraft.node.snapshots import send_piece
 from tfraft.ports import OnReply, PeerConnection, PeerFactory, SnapshotStore
@@ -45,15 +37,9 @@ class Peers:
 
     def received(self, message: Message, on_reply: OnReply | None) -> None:
         """Record the time, the sender's address, and the callback if the sender waits for the reply to a unary call."""
-        match message:
-            case AppendEntries():  # Nearly all messages are of this type or the next.
-                sender, address = message.leader_id, message.leader_address
-            case AppendEntriesReply():
-                sender, address = message.server_id, ""
-            case _:
-                sender, address = sender_of(message), address_in(message)
+        sender = sender_of(message)
         self._received_at[sender] = self._time()
-        if address:
+        if type(message) not in REPLIES and (address := address_in(message)):
             self._reported_addresses[sender] = address
         if on_reply is not None:
             self._reply_callbacks[sender] = on_reply
@@ -66,17 +52,13 @@ class Peers:
     def send(self, envelopes: list[Envelope]) -> None:
         """Send each message to its server. Pieces of a snapshot are sent after their data have been read."""
         for server, message in envelopes:
-            if self._reply_callbacks and server in self._reply_callbacks and isinstance(message, REPLIES):
+            if server in self._reply_callbacks and isinstance(message, REPLIES):
                 self._reply_callbacks.pop(server)(message)
-            elif type(message) is InstallSnapshot and not message.data:
+            elif type(message) is InstallSnapshot:
                 assert self._snapshots is not None, "a log is compacted only where snapshots are kept"
-                send_piece(self._snapshots, message, partial(self._send_piece, server))
-            elif self._open:
-                address = self._address_of(server) or self._reported_addresses.get(server, "")
-                connection = self._peers.get(server)
-                if connection is None or connection[0] != address:
-                    connection = self._connect_to(server, address)
-                connection[1].send(message)
+                send_piece(self._snapshots, message, partial(self._send_one, server))
+            else:
+                self._send_one(server, message)
 
     def samples(self) -> Iterator[Sample]:
         """The metrics of the connections."""
@@ -93,10 +75,14 @@ class Peers:
         for peer in [*self._retired, *(peer for _, peer in self._peers.values())]:
             await peer.close()
 
-    def _send_piece(self, server: ServerId, message: InstallSnapshot) -> None:
-        """Send a piece of a snapshot after its data have been read."""
-        if message.data:
-            self.send([(server, message)])
+    def _send_one(self, server: ServerId, message: Message) -> None:
+        """Send to the address in the configuration, or else to the one that the server has reported."""
+        if self._open:
+            address = self._address_of(server) or self._reported_addresses.get(server, "")
+            connection = self._peers.get(server)
+            if connection is None or connection[0] != address:
+                connection = self._connect_to(server, address)
+            connection[1].send(message)
 
     def _connect_to(self, server: ServerId, address: str) -> tuple[str, PeerConnection]:
         """Connect to a server for the first time, or at its new address."""

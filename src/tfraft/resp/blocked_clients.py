@@ -39,7 +39,6 @@ MAX_TIMEOUT_S: Final = 10 * 365 * 86_400.0
 TIMED_OUT: Final = replies.NIL
 UNBLOCKED: Final = b"-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
 
-_OK: Final = AnswerStatus.OK
 _UNKNOWN: Final = (AnswerStatus.TIMEOUT, AnswerStatus.FAILED)
 
 
@@ -111,7 +110,7 @@ class BlockedClients:
         """Send an internal command about these tickets, until it is executed."""
 
         def on_answer(answer: Answer) -> None:
-            if answer.status is not _OK and not self.is_stopped:
+            if answer.status is not AnswerStatus.OK and not self.is_stopped:
                 self.loop.call_later(RETRY_S, self._write, name, tickets)
 
         self.gateway.write([codec.encode([name, *tickets])], on_answer)
@@ -228,19 +227,19 @@ class BlockingCommand:
     def _on_answer(self, answer: Answer) -> None:
         self._is_sent = False
         status, reply = answer.status, answer.response
-        if status is _OK and reply.startswith(LATER):
+        if status is AnswerStatus.OK and reply.startswith(LATER):
             self.set_words(codec.decode(reply.removeprefix(LATER)))
             reply = replies.NIL
-        if status is _OK and reply != replies.NIL:
+        if status is AnswerStatus.OK and reply != replies.NIL:
             self._deliver(reply)
         elif status in _UNKNOWN:
             self._last_reply = reply_to_write(answer)
             self._leave()
-        elif status is not _OK and not self.is_blocked:
+        elif status is not AnswerStatus.OK and not self.is_blocked:
             self._finish(reply_to_write(answer))
         elif self._is_ending:
             self._leave()
-        elif status is not _OK:
+        elif status is not AnswerStatus.OK:
             if not self._is_retrying:
                 self._is_retrying = True
                 self._clients.loop.call_later(RETRY_S, self._retry)

@@ -38,8 +38,6 @@ _ORDINARY: Final[dict[_Shape, str]] = {
 
 # An error, or a type that differs between RESP2 and RESP3. A match within a value only costs time.
 _UNUSUAL: Final = re.compile(rb"\n[-*_#%~,(=]").search
-_OK: Final = AnswerStatus.OK
-_ON: Final = ReplyMode.ON
 
 
 def execute_run(client: ClientState, first: list[bytes]) -> bool:
@@ -47,7 +45,7 @@ def execute_run(client: ClientState, first: list[bytes]) -> bool:
 
     Returns False, without any effect, if there are none."""
     shape = first[0], len(first)
-    if shape not in _ORDINARY or client.reply_mode is not _ON or client.server.subscribers.has_monitors:
+    if shape not in _ORDINARY or client.reply_mode is not ReplyMode.ON or client.server.subscribers.has_monitors:
         return False
     names, commands = _following_writes(client)
     if not names:
@@ -109,4 +107,4 @@ class PipelineSlot(ReplySlot):
     def on_write(self, answer: Answer) -> None:
         """Handle the answer to the whole run. An answer other than OK applies to each command."""
         self._queue.open_writes -= 1
-        self.fill(answer.response if answer.status is _OK else reply_to_write(answer) * self.count)
+        self.fill(answer.response if answer.status is AnswerStatus.OK else reply_to_write(answer) * self.count)

@@ -19,6 +19,7 @@ from tfraft.resp.protocol.resp2 import to_resp2
 from tfraft.resp.statistics import Statistics
 
 _OK: Final = AnswerStatus.OK
+"""Enum members are slow to look up in Python 3.11. Per request, that adds 5 % to the instructions of pipelined GETs."""
 _USUAL: Final = frozenset(b"+:$")
 """First bytes of replies that are no errors and are the same in RESP2 and RESP3."""
 _ERROR: Final = ord("-")

@@ -142,9 +142,9 @@ class ReplyMode(Enum):
     SKIP_NEXT = "skip"
 
 
+# Needed for every request: see `_OK` in `reply_queue`.
 _ON: Final = ReplyMode.ON
 _LINEARIZABLE: Final = Consistency.LINEARIZABLE
-_STALE: Final = Consistency.STALE
 
 
 @record
@@ -374,7 +374,7 @@ class ClientState:
         if mode.consistency is _LINEARIZABLE:
             self.server.gateway.read(command, slot.on_read)
             return
-        on_answer = slot.on_stale_read if mode.consistency is _STALE else slot.on_read
+        on_answer = slot.on_stale_read if mode.consistency is Consistency.STALE else slot.on_read
         self.server.gateway.request(ClientQuery(command, mode.consistency, mode.max_staleness_s), on_answer)
 
     def send_write(self, request: ClientCall, slot: ReplySlot) -> None:

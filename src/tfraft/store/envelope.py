@@ -21,10 +21,6 @@ _PLAIN_HEADER = Struct("<BQ")
 _SESSION_HEADER = Struct("<BQQQQ")
 _REGISTRATION_FORM = Struct("<BQQQ")
 
-_PLAIN_BYTES: Final = _PLAIN_HEADER.size
-_pack_plain = _PLAIN_HEADER.pack
-_unpack_plain = _PLAIN_HEADER.unpack_from
-
 
 class EnvelopeError(TfRaftError):
     """The bytes are not a valid client entry. The message says what was expected and found."""
@@ -53,8 +49,8 @@ class CommandEnvelope:
     @staticmethod
     def decode(data: bytes) -> "CommandEnvelope":
         """The inverse of `encode`. Raises EnvelopeError for any other data."""
-        if len(data) >= _PLAIN_BYTES and data[0] == _PLAIN:
-            return CommandEnvelope(_unpack_plain(data)[1], data[_PLAIN_BYTES:])
+        if len(data) >= _PLAIN_HEADER.size and data[0] == _PLAIN:
+            return CommandEnvelope(_PLAIN_HEADER.unpack_from(data)[1], data[_PLAIN_HEADER.size :])
         if len(data) < _SESSION_HEADER.size or data[0] != _IN_SESSION:
             raise _malformed("a command", data)
         _, time_ms, client_id, sequence_num, lowest_unanswered = _SESSION_HEADER.unpack_from(data)
@@ -64,8 +60,8 @@ class CommandEnvelope:
 
 
 def encode_plain(time_ms: int, command: bytes) -> bytes:
-    """Like `CommandEnvelope(time_ms, command).encode()`, but faster."""
-    return _pack_plain(_PLAIN, time_ms) + command
+    """The data of a log entry for a command without a session."""
+    return _PLAIN_HEADER.pack(_PLAIN, time_ms) + command
 
 
 @record

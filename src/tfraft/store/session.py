@@ -81,7 +81,7 @@ class Session:
     def store(self, sequence_num: int, outcome: Outcome) -> None:
         """Store the outcome of a request, for when it is repeated."""
         self._outcomes[sequence_num] = outcome
-        self._stored_bytes += _ROW_BYTES + len(outcome.response) + len(outcome.reason)  # As `_size`, for every write.
+        self._stored_bytes += _size(outcome)
 
     def forget_below(self, lowest_unanswered: int) -> None:
         """Remove the outcomes of requests below this number, which will never be executed again."""

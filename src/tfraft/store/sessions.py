@@ -28,7 +28,6 @@ _SNAPSHOT_VERSION: Final = 1
 _TIME_MS = msgspec.msgpack.Decoder(int)
 _ROWS = msgspec.msgpack.Decoder(list[SessionRow] | int)
 _ENCODER = msgspec.msgpack.Encoder()
-_DONE: Final = OutcomeKind.DONE
 _SHOWN_CHARACTERS: Final = 1000  # Maximum length of an error message.
 
 
@@ -195,7 +194,7 @@ class Sessions:
 
     def _execute(self, command: bytes) -> Outcome:
         try:
-            return Outcome(_DONE, self._machine.apply(command))
+            return Outcome(OutcomeKind.DONE, self._machine.apply(command))
         except (MemoryError, PackageMissing, KeyboardInterrupt, SystemExit):
             # These errors affect only this server: the others execute the whole command. Returning a result would hide
             # that.
@@ -206,25 +205,30 @@ class Sessions:
             return Outcome(OutcomeKind.FAILED, reason=f"{RAISED}{_text_of(error)}")
 
     def _apply_in_session(self, command: CommandEnvelope) -> Outcome:
-        client_id = command.client_id
-        session = self._sessions.get(client_id)
-        if session is not None and self._has_ended(session):
-            # It was kept by a less recently used session with a longer timeout.
-            session = None
-            del self._sessions[client_id]
+        session = self._use(command.client_id)
         if session is None:
-            reason = f"there is no session {client_id}: it has expired, or was never opened"
+            reason = f"there is no session {command.client_id}: it has expired, or was never opened"
             return Outcome(OutcomeKind.EXPIRED, reason=reason)
-        if session.generation != self._generation:
-            session = self._sessions[client_id] = session.copy(self._generation)
-        session.last_used_ms = self.time_ms
-        self._sessions.move_to_end(client_id)
         session.forget_below(command.lowest_unanswered)
         outcome = session.outcome_of(command.sequence_num)
         if outcome is None:
             outcome = self._execute(command.command)
             session.store(command.sequence_num, outcome)
         return outcome
+
+    def _use(self, client_id: int) -> Session | None:
+        """The session, ready to be changed and marked as the most recently used; None if there is none."""
+        session = self._sessions.get(client_id)
+        if session is None:
+            return None
+        if self._has_ended(session):  # It was kept by a less recently used session with a longer timeout.
+            del self._sessions[client_id]
+            return None
+        if session.generation != self._generation:
+            session = self._sessions[client_id] = session.copy(self._generation)
+        session.last_used_ms = self.time_ms
+        self._sessions.move_to_end(client_id)
+        return session
 
     def _has_ended(self, session: Session) -> bool:
         return self.time_ms - session.last_used_ms > session.timeout_ms

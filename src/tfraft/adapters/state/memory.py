@@ -58,7 +58,7 @@ class MemoryStateManager:
 
     def save(self, save: Save, on_saved: OnSaved) -> None:
         """Apply `save`, and call `on_saved` before returning."""
-        if self._disk.owner is self or self._may_write(on_saved):
+        if self._may_write(on_saved):
             self._disk.write(save)
             on_saved(None)
 

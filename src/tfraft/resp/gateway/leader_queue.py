@@ -64,14 +64,6 @@ class RequestState(Enum):
     """The client has its answer."""
 
 
-# In Python 3.11 looking up an enum member by name takes as long as a call, and every request needs these.
-_WAITING: Final = RequestState.WAITING
-_LOCAL: Final = RequestState.LOCAL
-_ANSWERED: Final = RequestState.ANSWERED
-_LEADER: Final = Role.LEADER
-_OK: Final = AnswerStatus.OK
-
-
 @dataclass(slots=True, eq=False)
 class PendingRequest:
     """A client request and its state. `number` is its position among the requests of its queue.
@@ -85,7 +77,7 @@ class PendingRequest:
     on_answer: OnAnswer
     deadline: float
     on_failure: "Callable[[PendingRequest, Answer], None]"
-    state: RequestState = _WAITING
+    state: RequestState = RequestState.WAITING
     ends_at: float = 0.0
     session: WriteSession | None = None
     """The session of this node in which the request is sent, if it has no session itself."""
@@ -98,10 +90,10 @@ class PendingRequest:
 
     def __call__(self, answer: Answer) -> None:
         # A late answer is ignored: the client already has a timeout.
-        if self.state is not _LOCAL:
+        if self.state is not RequestState.LOCAL:
             return
-        if answer.status is _OK:
-            self.state = _ANSWERED
+        if answer.status is AnswerStatus.OK:
+            self.state = RequestState.ANSWERED
             if self.session is not None and self.in_session is not None:
                 self.session.answered(self.in_session, answer.response)
             self.on_answer(answer)
@@ -269,25 +261,23 @@ class LeaderQueue:
     def _has_local(self) -> bool:
         """Whether this node still has unanswered requests."""
         local = self._local
-        while local and local[0].state is not _LOCAL:
+        while local and local[0].state is not RequestState.LOCAL:
             local.popleft()
         return bool(local)
 
     def _execute_locally(self, pending: PendingRequest, now: float) -> bool:
         """Execute `pending` on this node. Returns False, without any effect, if it does not lead, or if the request has
         to wait for earlier ones or for the session."""
-        local, session, term = self._local, self._session, self._raft.current_term
-        while local and local[0].state is not _LOCAL:  # As in `_has_local`: drop the answered ones.
-            local.popleft()
-        if self._raft.role is not _LEADER and not self._local_only:
+        has_local, session, term = self._has_local(), self._session, self._raft.current_term
+        if self._raft.role is not Role.LEADER and not self._local_only:
             return False
-        if self._ordered and (self._in_flight or (local and self._local_term != term)):
+        if self._ordered and (self._in_flight or (has_local and self._local_term != term)):
             return False
-        if session is not None and session.must_pause and (local or not session.renew()):
+        if session is not None and session.must_pause and (has_local or not session.renew()):
             return False
-        local.append(pending)
+        self._local.append(pending)
         self._local_term = term
-        pending.state = _LOCAL
+        pending.state = RequestState.LOCAL
         pending.ends_at = now + self._timeouts.answer_wait_s
         if self._timeout_timer is None:
             self._timeout_timer = self._loop.call_at(pending.ends_at, self._check_timeouts)
@@ -306,7 +296,7 @@ class LeaderQueue:
         if self._local and now - self._local[0].ends_at > SUSPENSION_S:
             for pending in self._local:  # The process was suspended, and the answers may have arrived meanwhile.
                 pending.ends_at = now + self._timeouts.answer_wait_s
-        still_leads = self._raft.role is _LEADER and self._local_term == self._raft.current_term
+        still_leads = self._raft.role is Role.LEADER and self._local_term == self._raft.current_term
         while self._has_local() and self._local[0].ends_at <= now:
             pending = self._local.popleft()
             if still_leads or self._local_only:

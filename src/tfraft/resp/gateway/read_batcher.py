@@ -12,7 +12,6 @@ If this node is not the leader, reads go to the queue, which sends them to the l
 
 import asyncio
 from collections import deque
-from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery
 from tfraft.core.state import Role
@@ -21,8 +20,6 @@ from tfraft.node.node import RaftNode
 from tfraft.ports import OnAnswer
 from tfraft.resp.gateway.leader_queue import LeaderQueue
 from tfraft.resp.gateway.write_batcher import GATHER_S
-
-_LEADER: Final = Role.LEADER
 
 
 class ReadBatcher:
@@ -50,7 +47,7 @@ class ReadBatcher:
                 reads.append((query, on_answer))
             else:
                 on_answer(Answer(AnswerStatus.OVERLOADED, reason=f"{len(reads)} reads are already waiting"))
-        elif raft.role is _LEADER:
+        elif raft.role is Role.LEADER:
             while batches and not batches[0].reads:
                 batches.popleft()
             batch = ReadBatch(self._refused)

@@ -22,8 +22,7 @@ from tfraft.resp.gateway.leader_queue import BATCH_BYTES, BATCH_REQUESTS, Leader
 from tfraft.store import replies
 from tfraft.store.transactions import replies_in, together
 
-_OK: Final = AnswerStatus.OK
-_USUAL: Final = {reply: Answer(_OK, reply) for reply in (replies.OK, replies.NIL, b":0\r\n", b":1\r\n")}
+_USUAL: Final = {reply: Answer(AnswerStatus.OK, reply) for reply in (replies.OK, replies.NIL, b":0\r\n", b":1\r\n")}
 """The answers to most writes, created once: creating one takes as long as everything else here."""
 
 BatchedRequest = tuple[int, OnAnswer]
@@ -54,15 +53,14 @@ class WriteBatcher:
 
         See `Gateway`."""
         count = len(commands)
-        size_bytes = len(commands[0]) if count == 1 else sum(map(len, commands))
+        size_bytes = sum(map(len, commands))
         is_full = len(self._commands) + count > BATCH_REQUESTS or self._size_bytes + size_bytes > BATCH_BYTES
         if is_full:
             self.flush()
         if self._due is None and self._unanswered:
             self._due = self._loop.call_later(GATHER_S, self.flush)
         elif self._due is None:
-            expected = 0 if self._answered_several else 1
-            self._due = self._loop.call_soon(self._send_when_complete, expected, self._loop.time() + GATHER_S)
+            self._gather(0 if self._answered_several else 1)
         self._commands += commands
         self._requests.append((count, on_answer))
         self._size_bytes += size_bytes
@@ -71,14 +69,21 @@ class WriteBatcher:
         """Send the collected writes now. Must be called before anything else is sent to the queue."""
         if self._due is not None:
             self._due.cancel()
-            self._send_when_complete(0, self._loop.time())
+            self._send()
+
+    def _gather(self, count: int) -> None:
+        """Send the batch in the next iteration of the event loop, unless it has grown beyond `count` requests."""
+        self._due = self._loop.call_soon(self._send_when_complete, count, self._loop.time() + GATHER_S)
 
     def _send_when_complete(self, count: int, latest: float) -> None:
         """Send the batch, unless the last iteration of the event loop has added to its `count` requests. Then check
         again after the next one, until the time is past `latest`."""
         if len(self._requests) > count and self._loop.time() < latest:
             self._due = self._loop.call_soon(self._send_when_complete, len(self._requests), latest)
-            return
+        else:
+            self._send()
+
+    def _send(self) -> None:
         self._due = None
         commands, requests = self._commands, self._requests
         self._commands, self._requests, self._size_bytes = [], [], 0
@@ -95,17 +100,16 @@ class WriteBatcher:
         on_answer(answer)
         if self._due is not None and not self._unanswered:
             self._due.cancel()
-            count = len(self._requests)
-            self._due = self._loop.call_soon(self._send_when_complete, count, self._loop.time() + GATHER_S)
+            self._gather(len(self._requests))
 
 
 def answer_each(requests: list[BatchedRequest], answer: Answer) -> None:
     """Pass each request the replies to its commands. An answer other than OK applies to all requests."""
-    if answer.status is not _OK:
+    if answer.status is not AnswerStatus.OK:
         for _, on_answer in requests:
             on_answer(answer)
         return
     left = iter(replies_in(answer.response))
     for count, on_answer in requests:
         reply = next(left) if count == 1 else b"".join(islice(left, count))
-        on_answer(_USUAL.get(reply) or Answer(_OK, reply))
+        on_answer(_USUAL.get(reply) or Answer(AnswerStatus.OK, reply))

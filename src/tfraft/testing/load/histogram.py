@@ -35,9 +35,7 @@ class LatencyHistogram:
 
     def record(self, us: int) -> None:
         """Count a value, which must not be negative."""
-        # `bucket_of` without the function call, because this runs once per request.
-        shift = us.bit_length() - _DIGITS
-        self._counts[us if shift <= 0 else shift * _HALF + (us >> shift)] += 1
+        self._counts[bucket_of(us)] += 1
         self.total_us += us
         if us > self.longest_us:
             self.longest_us = us

@@ -31,8 +31,6 @@ from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Unavailable
 from tfraft.security.login import Login
 
-_MESSAGE: Final = FrameKind.MESSAGE
-"""A module constant, because access to an enum member is slow: see `tcp/sessions.py`."""
 UNKNOWN: Final = Answer(AnswerStatus.TIMEOUT)
 
 
@@ -69,7 +67,7 @@ class TcpLink(asyncio.Protocol):
         if self._transport is not None:
             parts: list[bytes] = []
             for message in messages:
-                parts += header(_MESSAGE, len(message)), message
+                parts += header(FrameKind.MESSAGE, len(message)), message
             self._transport.writelines(parts)
 
     async def ask(self, number: int, request: bytes) -> Answer:

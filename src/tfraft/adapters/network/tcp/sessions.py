@@ -47,8 +47,6 @@ from tfraft.security.tls import server_ids_of
 
 logger = logging.getLogger(__name__)
 
-_MESSAGE: Final = int(FrameKind.MESSAGE)
-"""Access to an enum member by name takes Python 3.11 as long as two calls: too slow for every message."""
 
 MAX_OPEN_REQUESTS: Final = 1_000
 """Maximum number of open requests per connection; further ones are not read until some are answered."""
@@ -190,7 +188,7 @@ class PeerSession(asyncio.Protocol):
     # --- Frames ---
 
     def _handle_frame(self, kind: int, body: bytes) -> None:
-        if kind == _MESSAGE and self._is_node:  # The most frequent case.
+        if kind == FrameKind.MESSAGE and self._is_node:  # The most frequent case.
             self._context.handler.receive(wire.decode(body))
             return
         is_unidentified = self._admission is None and self._login_task is None
