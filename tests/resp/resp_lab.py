@@ -14,10 +14,10 @@ from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, ClientRequest, PubSub, RegisterClient
 from tfraft.node.status import NodeStatus, PeerStatus
 from tfraft.ports import OnAnswer
+from tfraft.resp.gateway.pubsub_peers import PeerReply, answer_queries, decode_replies
 from tfraft.resp.gateway.write_batcher import answer_each
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.pubsub import Subscribers
-from tfraft.resp.pubsub_peers import PeerReply, answer_queries, decode_replies
 from tfraft.resp.server import RespServer
 from tfraft.resp.upgrade import UpgradeInProgress
 from tfraft.store.envelope import CommandEnvelope, Registration

@@ -7,9 +7,9 @@ import pytest
 from tests.resp.resp_lab import Client, Lab, lab, on_both_loops, request, requests
 from tests.support.recorder import eventually
 from tfraft.core.requests import AnswerStatus, PubSub
+from tfraft.resp.gateway.pubsub_peers import add_counts, answer_queries, decode_replies, merge_names
 from tfraft.resp.limits import MAX_PATTERNS, MAX_SUBSCRIBED_BYTES, RespLimits
 from tfraft.resp.pubsub import Subscribers, SubscriptionKind
-from tfraft.resp.pubsub_peers import add_counts, answer_queries, decode_replies, merge_names
 from tfraft.store import codec
 from tfraft.store.types.values import MAX_KEY_BYTES
 

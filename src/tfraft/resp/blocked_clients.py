@@ -11,11 +11,13 @@ disconnected (see `store.deliveries`).
 
 import asyncio
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol
 
 from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.resp.protocol.resp2 import NIL_ARRAY
+from tfraft.resp.reply_queue import ReplySlot
 from tfraft.resp.store_commands import args_for_store
 from tfraft.store import codec, null_array, replies
 from tfraft.store.command import Command
@@ -23,10 +25,6 @@ from tfraft.store.deliveries import DELIVERED, RETURN
 from tfraft.store.selection import in_database
 from tfraft.store.wait_queues import SERVER_BYTES
 from tfraft.store.waiting import LATER, LEAVE, WAIT
-
-if TYPE_CHECKING:
-    from tfraft.resp.gateway.gateway import Gateway
-    from tfraft.resp.state import ClientState
 
 GRACE_S: Final = 0.2
 """How long a server has to send the command of a client whose turn it is. Then it is considered to be down."""
@@ -42,10 +40,22 @@ UNBLOCKED: Final = b"-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
 _UNKNOWN: Final = (AnswerStatus.TIMEOUT, AnswerStatus.FAILED)
 
 
+class WaitingClient(Protocol):
+    """A client whose command may wait. `blocking` is that command while it is in progress."""
+
+    blocking: "BlockingCommand | None"
+    database: int
+    in_resp2: bool
+    is_closing: bool
+
+    def slot(self) -> ReplySlot:
+        """Append a slot for the reply to its last command."""
+
+
 class BlockedClients:
     """The commands of all clients of a server that may wait. `server_token` identifies the server in the log."""
 
-    def __init__(self, gateway: "Gateway", loop: asyncio.AbstractEventLoop, server_token: bytes) -> None:
+    def __init__(self, gateway: Gateway, loop: asyncio.AbstractEventLoop, server_token: bytes) -> None:
         assert len(server_token) == SERVER_BYTES, "the wait queues find the tickets of a server by their first bytes"
         self.gateway = gateway
         self.loop = loop
@@ -62,7 +72,7 @@ class BlockedClients:
         self._is_announcing = False
         gateway.waiting.on_called = self._on_called
 
-    def start(self, client: "ClientState", command: Command, args: list[bytes]) -> None:
+    def start(self, client: WaitingClient, command: Command, args: list[bytes]) -> None:
         """Execute a command that may wait, after all earlier requests of the client."""
         self._last_number += 1
         ticket = b"%b%d" % (self.server_token, self._last_number)
@@ -172,7 +182,7 @@ class BlockingCommand:
     def __init__(
         self,
         clients: BlockedClients,
-        client: "ClientState",
+        client: WaitingClient,
         command: Command,
         args: list[bytes],
         ticket: bytes,
@@ -269,9 +279,7 @@ class BlockingCommand:
             self._finish(replies.NIL)
             return
         self.is_blocked = True
-        statistics = self._client.server.statistics
-        if statistics.timed is self._slot:
-            statistics.timed = None  # The time of a command does not include waiting.
+        self._slot.stop_timing()  # The time of a command does not include waiting.
         if self._client.is_closing or self._clients.is_stopped:
             self.end(None)
         elif wait.timeout_ms:

@@ -63,7 +63,7 @@ class Connection(asyncio.Protocol):
     def connection_lost(self, exc: Exception | None) -> None:
         """Remove the client. Its open requests continue, and their answers are discarded."""
         if self._client is not None:
-            del self._server.clients[self._client.identity.connection_id]
+            del self._server.clients[self._client.connection_id]
             self._client.close()
         self._transport = self._client = None
 

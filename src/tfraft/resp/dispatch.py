@@ -36,7 +36,7 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     Requests that the client has sent after it are in `client.unprocessed`, and may be executed with it."""
     pause = client.server.pause
     if pause is not None and _waits_for_end(pause, client, args):
-        pause.blocked_ids.add(client.identity.connection_id)
+        pause.blocked_ids.add(client.connection_id)
         return False
     if client.subscriptions.are_any and client.in_resp2 and (refusal := _refusal_while_subscribed(args)):
         _refuse(client, args, refusal)

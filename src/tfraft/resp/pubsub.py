@@ -7,15 +7,20 @@ in the format of Redis.
 import re
 from collections.abc import Collection, Sequence
 from enum import Enum
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol
 
 from tfraft.resp.limits import MAX_PATTERNS, MAX_SUBSCRIBED_BYTES
+from tfraft.resp.reply_queue import ReplyQueue
 from tfraft.store import replies
 from tfraft.store.glob import Glob, compile_glob
 from tfraft.store.types.values import MAX_KEY_BYTES
 
-if TYPE_CHECKING:
-    from tfraft.resp.state import ClientState
+
+class Subscriber(Protocol):
+    """A client that gets messages."""
+
+    replies: ReplyQueue
+    in_resp2: bool
 
 
 class SubscriptionKind(Enum):
@@ -36,14 +41,14 @@ class Subscribers:
     __slots__ = ("_clients", "_patterns", "has_monitors")
 
     def __init__(self) -> None:
-        self._clients: dict[SubscriptionKind, dict[bytes, dict[ClientState, None]]] = {
+        self._clients: dict[SubscriptionKind, dict[bytes, dict[Subscriber, None]]] = {
             kind: {} for kind in SubscriptionKind
         }
         self._patterns: dict[bytes, Glob] = {}
         self.has_monitors = False
         """Whether there are any monitors. This is checked for every command."""
 
-    def add(self, kind: SubscriptionKind, name: bytes, client: "ClientState") -> None:
+    def add(self, kind: SubscriptionKind, name: bytes, client: Subscriber) -> None:
         """Subscribe the client to `name`."""
         clients = self._clients[kind]
         if name not in clients:
@@ -53,7 +58,7 @@ class Subscribers:
         clients[name][client] = None
         self.has_monitors = bool(self._clients[SubscriptionKind.MONITOR])
 
-    def remove(self, kind: SubscriptionKind, name: bytes, client: "ClientState") -> None:
+    def remove(self, kind: SubscriptionKind, name: bytes, client: Subscriber) -> None:
         """Unsubscribe the client from `name`, to which it must be subscribed."""
         clients = self._clients[kind]
         del clients[name][client]
@@ -81,7 +86,7 @@ class Subscribers:
         """The number of subscribers of `name`."""
         return len(self.clients(kind, name))
 
-    def clients(self, kind: SubscriptionKind, name: bytes) -> list["ClientState"]:
+    def clients(self, kind: SubscriptionKind, name: bytes) -> list[Subscriber]:
         """The current subscribers of `name`, as a copy: clients may be disconnected while it is used."""
         return list(self._clients[kind].get(name, ()))
 
@@ -109,7 +114,7 @@ class Subscriptions:
 
     __slots__ = ("_client", "_names", "_size_bytes", "_subscribers", "are_any")
 
-    def __init__(self, subscribers: Subscribers, client: "ClientState") -> None:
+    def __init__(self, subscribers: Subscribers, client: Subscriber) -> None:
         self.are_any = False
         """Whether there are any subscriptions. This is checked before each command."""
         self._subscribers = subscribers
@@ -162,9 +167,6 @@ class Subscriptions:
 ALL_COMMANDS: Final = b""
 """The name under which monitors are subscribed."""
 
-_HIDDEN: Final = ("ACL", "CONFIG", "DEBUG", "MONITOR")
-"""Commands about the server itself are not shown."""
-_REDACTED: Final = b"(redacted)"
 _UNPRINTABLE: Final = re.compile(rb'[^ -~]|["\\]')
 _SHORT: Final = {
     b"\n": b"\\n",
@@ -177,25 +179,11 @@ _SHORT: Final = {
 }
 
 
-def send_to_monitors(client: "ClientState", command: str, args: list[bytes]) -> None:
-    """Send the command `args` of `client` to all monitors, without passwords."""
-    if command.partition("|")[0] in _HIDDEN:
-        return
-    seconds, microseconds = divmod(client.server.wall_clock_us(), 1_000_000)
-    words = b" ".join(map(_quoted, _without_password(args)))
-    address = client.identity.address.encode()
-    line = b"+%d.%06d [%d %b] %b\r\n" % (seconds, microseconds, client.database, address, words)
-    for monitor in client.server.subscribers.clients(SubscriptionKind.MONITOR, ALL_COMMANDS):
-        monitor.replies.push(line)
-
-
-def _without_password(args: list[bytes]) -> list[bytes]:
-    """`args` with the user name and password after AUTH redacted."""
-    for place, word in enumerate(args):
-        if word.upper() == b"AUTH" and args[0].upper() in (b"AUTH", b"HELLO"):
-            after = args[place + 1 : place + 3]
-            return [*args[: place + 1], *(_REDACTED for _ in after), *args[place + 3 :]]
-    return args
+def monitor_line(time_us: int, database: int, address: str, args: list[bytes]) -> bytes:
+    """What monitors get when the client at `address` executes `args`."""
+    seconds, microseconds = divmod(time_us, 1_000_000)
+    words = b" ".join(map(_quoted, args))
+    return b"+%d.%06d [%d %b] %b\r\n" % (seconds, microseconds, database, address.encode(), words)
 
 
 def _quoted(word: bytes) -> bytes:

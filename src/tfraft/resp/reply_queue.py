@@ -92,6 +92,11 @@ class ReplySlot:
         if (queue.slots and queue.slots[0] is self) or queue.unsent_bytes > OUTPUT_HIGH_WATER_BYTES:
             queue.on_change()
 
+    def stop_timing(self) -> None:
+        """Leave this command out of the statistics of durations."""
+        if self._queue.statistics.timed is self:
+            self._queue.statistics.timed = None
+
     def skip(self) -> None:
         """Send no reply."""
         self._is_silent = True

@@ -17,7 +17,7 @@ from tfraft.resp.authentication import DEFAULT_USER, Authentication
 from tfraft.resp.blocked_clients import BlockedClients, BlockingCommand
 from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.limits import RespLimits
-from tfraft.resp.pubsub import Subscribers, Subscriptions, send_to_monitors
+from tfraft.resp.pubsub import ALL_COMMANDS, Subscribers, SubscriptionKind, Subscriptions, monitor_line
 from tfraft.resp.redis_addresses import Advertised, RedisAddresses
 from tfraft.resp.reply_queue import ConvertingSlot, ReplyQueue, ReplySlot, Then
 from tfraft.resp.statistics import Statistics
@@ -98,7 +98,7 @@ class ServerState:
         self.port = 0
         self.run_id = secrets.token_hex(20)
         self.blocked_clients = BlockedClients(gateway, loop, self.run_id[:SERVER_BYTES].encode())
-        self.tracked = TrackedKeys(self)
+        self.tracked = TrackedKeys(gateway, loop, self.clients)
         self.started_at_s = loop.time()
         self._log_limit = LogLimit()
 
@@ -215,6 +215,20 @@ class Delay:
         self._on_end()
 
 
+_HIDDEN: Final = ("ACL", "CONFIG", "DEBUG", "MONITOR")
+"""Commands about the server itself are not shown."""
+_REDACTED: Final = b"(redacted)"
+
+
+def _without_password(args: list[bytes]) -> list[bytes]:
+    """`args` with the user name and password after AUTH redacted."""
+    for place, word in enumerate(args):
+        if word.upper() == b"AUTH" and args[0].upper() in (b"AUTH", b"HELLO"):
+            after = args[place + 1 : place + 3]
+            return [*args[: place + 1], *(_REDACTED for _ in after), *args[place + 3 :]]
+    return args
+
+
 class ClientState:
     """The state of one connection. `abort` closes it at once; `close` does so after all pending replies are sent."""
 
@@ -281,6 +295,11 @@ class ClientState:
         self.stop_tracking()
 
     @property
+    def connection_id(self) -> int:
+        """The id of the connection, as in CLIENT ID."""
+        return self.identity.connection_id
+
+    @property
     def user_name(self) -> str:
         """The name of the user, empty before the login. Without users it is always `default`."""
         if self.authentication is None:
@@ -330,8 +349,14 @@ class ClientState:
         """Record that `command` with these `args` is executed now, or later with the queued transaction."""
         self.last_command = command
         self.server.statistics.calls[command] += 1
-        if self.server.subscribers.has_monitors:
-            send_to_monitors(self, command, args)
+        if self.server.subscribers.has_monitors and command.partition("|")[0] not in _HIDDEN:
+            self.send_to_monitors(_without_password(args))
+
+    def send_to_monitors(self, args: list[bytes]) -> None:
+        """Show all monitors that this client executes `args`."""
+        line = monitor_line(self.server.wall_clock_us(), self.database, self.identity.address, args)
+        for monitor in self.server.subscribers.clients(SubscriptionKind.MONITOR, ALL_COMMANDS):
+            monitor.replies.push(line)
 
     def record_commands(self, commands: list[str]) -> None:
         """Like `record_command`, for several commands while there are no monitors."""

@@ -11,17 +11,16 @@ received before it.
 A server that has lost the leader does not notice changes, so it then invalidates all keys.
 """
 
-from collections.abc import Iterable
+import asyncio
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol
 
+from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.protocol.resp2 import NIL as NIL_IN_RESP2
-from tfraft.resp.pubsub import push
+from tfraft.resp.pubsub import Subscriber, Subscriptions, push
 from tfraft.store import replies
 from tfraft.store.members import bulks
-
-if TYPE_CHECKING:
-    from tfraft.resp.state import ClientState, ServerState
 
 OPT_IN: Final = b"OPTIN"
 OPT_OUT: Final = b"OPTOUT"
@@ -51,14 +50,28 @@ class Tracking:
     is_redirect_broken: bool = False
 
 
+class TrackingClient(Subscriber, Protocol):
+    """A client that may cache what it reads."""
+
+    tracking: Tracking | None
+    subscriptions: Subscriptions
+    last_command: str
+
+    @property
+    def connection_id(self) -> int:
+        """The id of its connection."""
+
+
 class TrackedKeys:
-    """The keys that the clients of `server` may have cached."""
+    """The keys that the clients of a server may have cached. `connected` has all of its clients, by connection id."""
 
-    __slots__ = ("_changed", "_had_leader", "_lengths", "_prefixes", "_readers", "_server", "_size_bytes", "clients")
-
-    def __init__(self, server: "ServerState") -> None:
-        self._server = server
-        self.clients: dict[int, ClientState] = {}
+    def __init__(
+        self, gateway: Gateway, loop: asyncio.AbstractEventLoop, connected: Mapping[int, TrackingClient]
+    ) -> None:
+        self._gateway = gateway
+        self._loop = loop
+        self._connected = connected
+        self.clients: dict[int, TrackingClient] = {}
         """The clients with tracking, by connection id."""
         self._readers: dict[bytes, set[int]] = {}
         """The ids of the clients that have read each key. Some may have disconnected."""
@@ -70,33 +83,33 @@ class TrackedKeys:
         """The changed keys whose messages are sent in the next iteration of the event loop."""
         self._had_leader = True
 
-    def start(self, client: "ClientState", tracking: Tracking) -> None:
+    def start(self, client: TrackingClient, tracking: Tracking) -> None:
         """Begin tracking for a client, or change its options."""
         self._remove_prefixes(client)
         if not self.clients:
-            self._server.gateway.observe(self._on_change)
+            self._gateway.observe(self._on_change)
         client.tracking = tracking
-        self.clients[client.identity.connection_id] = client
+        self.clients[client.connection_id] = client
         for prefix in tracking.prefixes:
-            self._prefixes.setdefault(prefix, set()).add(client.identity.connection_id)
+            self._prefixes.setdefault(prefix, set()).add(client.connection_id)
         self._lengths = {len(prefix) for prefix in self._prefixes}
 
-    def stop(self, client: "ClientState") -> None:
+    def stop(self, client: TrackingClient) -> None:
         """End tracking for a client."""
         self._remove_prefixes(client)
         client.tracking = None
-        del self.clients[client.identity.connection_id]
+        del self.clients[client.connection_id]
         if not self.clients:
-            self._server.gateway.observe(None)
+            self._gateway.observe(None)
             self._clear()
 
-    def note_read(self, client: "ClientState", tracking: Tracking, keys: Iterable[bytes]) -> None:
+    def note_read(self, client: TrackingClient, tracking: Tracking, keys: Iterable[bytes]) -> None:
         """Note that `client` is about to read these keys. Must be called before the command is recorded."""
         is_chosen = tracking.is_chosen and client.last_command == CACHING
         if is_chosen is (tracking.choice == OPT_IN):
             self.add(client, tracking, keys)
 
-    def add(self, client: "ClientState", tracking: Tracking, keys: Iterable[bytes]) -> None:
+    def add(self, client: TrackingClient, tracking: Tracking, keys: Iterable[bytes]) -> None:
         """Send `client` a message when one of these keys changes."""
         if tracking.is_broadcast:
             return
@@ -105,8 +118,8 @@ class TrackedKeys:
             if readers is None:
                 readers = self._readers[key] = set()
                 self._size_bytes += len(key) + _KEY_BYTES
-            if client.identity.connection_id not in readers:
-                readers.add(client.identity.connection_id)
+            if client.connection_id not in readers:
+                readers.add(client.connection_id)
                 self._size_bytes += _READER_BYTES
         if self._size_bytes > MAX_TRACKED_BYTES:
             self._invalidate_all()
@@ -120,10 +133,10 @@ class TrackedKeys:
     def _on_change(self, key: bytes | None) -> None:
         """Called for each change on this server, while a command is executed; None stands for all keys."""
         if key is None:
-            self._server.loop.call_soon(self._invalidate_all)
+            self._loop.call_soon(self._invalidate_all)
         elif key in self._readers or any(key[:length] in self._prefixes for length in self._lengths):
             if not self._changed:
-                self._server.loop.call_soon(self._send)
+                self._loop.call_soon(self._send)
             self._changed[key] = None
 
     def _send(self) -> None:
@@ -152,9 +165,9 @@ class TrackedKeys:
         self._clear()
         self._invalidate(self.clients, replies.NIL)
 
-    def _send_to(self, client: "ClientState", tracking: Tracking, keys: bytes) -> None:
+    def _send_to(self, client: TrackingClient, tracking: Tracking, keys: bytes) -> None:
         """Send the message for `client` with these keys, an array, or nil for all keys."""
-        target = self._server.clients.get(tracking.redirect) if tracking.redirect else client
+        target = self._connected.get(tracking.redirect) if tracking.redirect else client
         if target is None:
             tracking.is_redirect_broken = True
             if not client.in_resp2:
@@ -166,10 +179,10 @@ class TrackedKeys:
             value = NIL_IN_RESP2 if keys is replies.NIL else keys
             target.replies.push(replies.array((replies.bulk(b"message"), replies.bulk(_CHANNEL), value)))
 
-    def _remove_prefixes(self, client: "ClientState") -> None:
+    def _remove_prefixes(self, client: TrackingClient) -> None:
         for prefix in () if client.tracking is None else client.tracking.prefixes:
             clients = self._prefixes[prefix]
-            clients.remove(client.identity.connection_id)
+            clients.remove(client.connection_id)
             if not clients:
                 del self._prefixes[prefix]
         self._lengths = {len(prefix) for prefix in self._prefixes}

@@ -11,8 +11,7 @@ from tests.support.recorder import eventually, run
 from tfraft import TcpCluster
 from tfraft.client.session import MAX_UNANSWERED
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, RegisterClient
-from tfraft.resp.gateway.leader_queue import PendingRequest
-from tfraft.resp.gateway.write_session import STORED_BYTES, WriteSession
+from tfraft.resp.gateway.write_session import STORED_BYTES, PendingRequest, WriteSession
 
 OK = Answer(AnswerStatus.OK)
 FULL = Answer(AnswerStatus.REFUSED, reason="3 responses of 1048576 bytes are stored for the session")

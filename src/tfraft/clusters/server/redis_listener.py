@@ -11,9 +11,9 @@ from tfraft.core.requests import NodeRequest, PubSub
 from tfraft.node.node import RaftNode
 from tfraft.ports import Handler, OnAnswer, PeerFactory, Server
 from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
+from tfraft.resp.gateway.pubsub_peers import answer_queries
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.pubsub import Subscribers
-from tfraft.resp.pubsub_peers import answer_queries
 from tfraft.resp.redis_addresses import Advertised, GetAddress, RedisAddresses
 from tfraft.resp.server import RespServer
 

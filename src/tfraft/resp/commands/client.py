@@ -14,7 +14,7 @@ _ONLY_WRITES = {b"WRITE": True, b"ALL": False}
 
 def get_id(client: ClientState, args: list[bytes]) -> bytes:
     """CLIENT ID: return the id of this connection, which is never used again."""
-    return replies.integer(client.identity.connection_id)
+    return replies.integer(client.connection_id)
 
 
 def getname(client: ClientState, args: list[bytes]) -> bytes:

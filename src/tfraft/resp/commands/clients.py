@@ -187,7 +187,7 @@ def _filter(client: ClientState, name: bytes, value: bytes) -> Filter | bytes:
         case b"ID":
             if not _ID.fullmatch(value):
                 return b"-ERR client-id should be greater than 0\r\n"
-            return lambda one: one.identity.connection_id == int(value)
+            return lambda one: one.connection_id == int(value)
         case b"TYPE":
             if value.upper() not in _TYPES:
                 return replies.error(b"ERR Unknown client type '%b'" % value)

@@ -42,7 +42,7 @@ def hello(client: ClientState, args: list[bytes]) -> bytes:
     client.in_resp2 = protocol == 2
     fields = (
         *(_word("server"), _word("redis"), _word("version"), _word(REDIS_VERSION)),
-        *(_word("proto"), replies.integer(protocol), _word("id"), replies.integer(client.identity.connection_id)),
+        *(_word("proto"), replies.integer(protocol), _word("id"), replies.integer(client.connection_id)),
         *(_word("mode"), _word("standalone"), _word("role"), _word("master"), _word("modules"), replies.array([])),
     )
     return b"%%%d\r\n%b" % (len(fields) // 2, b"".join(fields))

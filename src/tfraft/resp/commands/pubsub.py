@@ -9,10 +9,10 @@ from functools import partial
 from typing import Final
 
 from tfraft.resp.commands.declaration import NOTHING, ConnectionCommand, DelayedReply, Order, RunCommand, container
+from tfraft.resp.gateway.pubsub_peers import PeerReply, add_counts, answer_query, merge_names
 from tfraft.resp.limits import MAX_PATTERNS, MAX_SUBSCRIBED_BYTES
 from tfraft.resp.protocol.resp2 import to_resp2
 from tfraft.resp.pubsub import ALL_COMMANDS, SubscriptionKind, push
-from tfraft.resp.pubsub_peers import PeerReply, add_counts, answer_query, merge_names
 from tfraft.resp.state import ClientState
 from tfraft.store import codec, replies
 from tfraft.store.glob import read_glob

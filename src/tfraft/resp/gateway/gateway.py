@@ -12,9 +12,9 @@ from tfraft.node.status import NodeStatus
 from tfraft.ports import OnAnswer, PeerFactory
 from tfraft.resp.gateway.leader_queue import LeaderQueue, RequestTimeouts
 from tfraft.resp.gateway.peer_connections import PeerConnections
+from tfraft.resp.gateway.pubsub_peers import PeerQueries, PeerReply
 from tfraft.resp.gateway.read_batcher import ReadBatcher
 from tfraft.resp.gateway.write_batcher import WriteBatcher
-from tfraft.resp.pubsub_peers import PeerQueries, PeerReply
 from tfraft.resp.upgrade import UpgradeInProgress
 from tfraft.store import codec
 from tfraft.store.changes import OnChange

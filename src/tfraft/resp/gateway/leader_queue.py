@@ -15,13 +15,10 @@ is collected: the higher the latency, the larger the batch.
 import asyncio
 from collections import deque
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
-from enum import Enum, auto
 from heapq import heapify, heappop, heappush
 from itertools import chain, count, repeat
 from typing import Final
 
-from tfraft.client.retry import may_retry, outcome_of_write
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import (
     Answer,
@@ -37,7 +34,7 @@ from tfraft.node.node import RaftNode
 from tfraft.ports import OnAnswer
 from tfraft.record import record
 from tfraft.resp.gateway.peer_connections import PeerConnections
-from tfraft.resp.gateway.write_session import WriteSession
+from tfraft.resp.gateway.write_session import PendingRequest, RequestState, WriteSession
 
 Register = Callable[[RegisterClient, OnAnswer], None]
 """Opens a session at the leader."""
@@ -49,93 +46,6 @@ SUSPENSION_S: Final = 1.0
 BATCH_REQUESTS: Final = 1024
 BATCH_BYTES: Final = 1024 * 1024
 """Limits of a batch: the number of requests, and the bytes of their commands. A single larger request is sent alone."""
-
-
-class RequestState(Enum):
-    """Where the request is now."""
-
-    WAITING = auto()
-    """In the queue: no attempt is in progress."""
-    LOCAL = auto()
-    """At this node, as the leader or for a local read."""
-    REMOTE = auto()
-    """At another server, as part of a batch."""
-    ANSWERED = auto()
-    """The client has its answer."""
-
-
-@dataclass(slots=True, eq=False)
-class PendingRequest:
-    """A client request and its state. `number` is its position among the requests of its queue.
-
-    It is sent to a leader before `deadline` or not at all; once this node has it, it must be answered by `ends_at`.
-    Call the object with the answer of this node: OK goes to `on_answer`, anything else to `on_failure`, which may retry
-    the request."""
-
-    number: int
-    request: ClientCall
-    on_answer: OnAnswer
-    deadline: float
-    on_failure: "Callable[[PendingRequest, Answer], None]"
-    state: RequestState = RequestState.WAITING
-    ends_at: float = 0.0
-    session: WriteSession | None = None
-    """The session of this node in which the request is sent, if it has no session itself."""
-    in_session: ClientRequest | None = None
-    """The request as it is sent in `session`."""
-    maybe_executed: bool = False
-    """Whether an earlier attempt may have been executed."""
-    reason: str = ""
-    """Why the last attempt failed."""
-
-    def __call__(self, answer: Answer) -> None:
-        # A late answer is ignored: the client already has a timeout.
-        if self.state is not RequestState.LOCAL:
-            return
-        if answer.status is AnswerStatus.OK:
-            self.state = RequestState.ANSWERED
-            if self.session is not None and self.in_session is not None:
-                self.session.answered(self.in_session, answer.response)
-            self.on_answer(answer)
-        else:
-            self.on_failure(self, answer)
-
-    @property
-    def is_write(self) -> bool:
-        """Whether the request is a write, so that it matters if it was executed. An unused session or a read does no
-        harm."""
-        return isinstance(self.request, ClientRequest)
-
-    @property
-    def may_retry(self) -> bool:
-        """Whether the request may be sent again although an earlier attempt may have been executed."""
-        return may_retry(self.in_session or self.request)
-
-    def without_session(self) -> ClientCall:
-        """The request to send if this node has no session. After an attempt in an expired one that may have been
-        executed, it is only sent in that session again."""
-        if not self.maybe_executed:
-            self.in_session = None
-        return self.in_session or self.request
-
-    def finish(self, answer: Answer) -> None:
-        """Pass the client its answer."""
-        self._leave_session()
-        self.state = RequestState.ANSWERED
-        self.on_answer(outcome_of_write(answer, self.maybe_executed) if self.is_write else answer)
-
-    def fail(self) -> None:
-        """Answer that the request has failed, and whether it may have been executed."""
-        self._leave_session()
-        unknown = self.is_write and (self.maybe_executed or self.state in (RequestState.LOCAL, RequestState.REMOTE))
-        self.state = RequestState.ANSWERED
-        status = AnswerStatus.TIMEOUT if unknown else AnswerStatus.NOT_LEADER
-        self.on_answer(Answer(status, reason=self.reason))
-
-    def _leave_session(self) -> None:
-        """Note that the request will not be sent again."""
-        if self.session is not None and self.in_session is not None:
-            self.session.answered(self.in_session)
 
 
 @record

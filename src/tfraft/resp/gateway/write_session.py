@@ -1,8 +1,8 @@
-"""The session in which a node sends the writes of its Redis clients (§6.3).
+"""Requests on their way to the leader, and the session in which a node sends the writes of its Redis clients (§6.3).
 
-It makes a write safe to retry when the leader has failed or the node has lost its leadership, and the outcome is
-unknown: the state machine executes each sequence number once, and answers a repeated one with the stored response. All
-clients of a node share one session. It is opened for the first write, and again after it has expired.
+The session makes a write safe to retry when the leader has failed or the node has lost its leadership, and the outcome
+is unknown: the state machine executes each sequence number once, and answers a repeated one with the stored response.
+All clients of a node share one session. It is opened for the first write, and again after it has expired.
 
 The state machine stores the responses from `lowest_unanswered` on, at most 1,024 of them and 1 MiB, and refuses further
 requests until that number rises. No later write may then overtake a refused one. So the number rises only while no
@@ -11,22 +11,107 @@ request is in flight: everything after a refused request is refused too, and all
 
 from collections import OrderedDict
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import Final
 
+from tfraft.client.retry import may_retry, outcome_of_write
 from tfraft.client.session import MAX_UNANSWERED
 from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientRequest, RegisterClient
 from tfraft.ports import OnAnswer
 
-if TYPE_CHECKING:
-    from tfraft.resp.gateway.leader_queue import PendingRequest
-
 STORED_BYTES: Final = 512 * 1024
 """The session pauses after this many bytes of responses, well before the state machine refuses requests."""
-
-
 MAX_EXPIRATIONS: Final = 3
 """After this many sessions in a row have expired unused, the cluster evidently keeps too few sessions for all its
 clients."""
+
+
+class RequestState(Enum):
+    """Where the request is now."""
+
+    WAITING = auto()
+    """In the queue: no attempt is in progress."""
+    LOCAL = auto()
+    """At this node, as the leader or for a local read."""
+    REMOTE = auto()
+    """At another server, as part of a batch."""
+    ANSWERED = auto()
+    """The client has its answer."""
+
+
+@dataclass(slots=True, eq=False)
+class PendingRequest:
+    """A client request and its state. `number` is its position among the requests of its queue.
+
+    It is sent to a leader before `deadline` or not at all; once this node has it, it must be answered by `ends_at`.
+    Call the object with the answer of this node: OK goes to `on_answer`, anything else to `on_failure`, which may retry
+    the request."""
+
+    number: int
+    request: ClientCall
+    on_answer: OnAnswer
+    deadline: float
+    on_failure: "Callable[[PendingRequest, Answer], None]"
+    state: RequestState = RequestState.WAITING
+    ends_at: float = 0.0
+    session: "WriteSession | None" = None
+    """The session of this node in which the request is sent, if it has no session itself."""
+    in_session: ClientRequest | None = None
+    """The request as it is sent in `session`."""
+    maybe_executed: bool = False
+    """Whether an earlier attempt may have been executed."""
+    reason: str = ""
+    """Why the last attempt failed."""
+
+    def __call__(self, answer: Answer) -> None:
+        # A late answer is ignored: the client already has a timeout.
+        if self.state is not RequestState.LOCAL:
+            return
+        if answer.status is AnswerStatus.OK:
+            self.state = RequestState.ANSWERED
+            if self.session is not None and self.in_session is not None:
+                self.session.answered(self.in_session, answer.response)
+            self.on_answer(answer)
+        else:
+            self.on_failure(self, answer)
+
+    @property
+    def is_write(self) -> bool:
+        """Whether the request is a write, so that it matters if it was executed. An unused session or a read does no
+        harm."""
+        return isinstance(self.request, ClientRequest)
+
+    @property
+    def may_retry(self) -> bool:
+        """Whether the request may be sent again although an earlier attempt may have been executed."""
+        return may_retry(self.in_session or self.request)
+
+    def without_session(self) -> ClientCall:
+        """The request to send if this node has no session. After an attempt in an expired one that may have been
+        executed, it is only sent in that session again."""
+        if not self.maybe_executed:
+            self.in_session = None
+        return self.in_session or self.request
+
+    def finish(self, answer: Answer) -> None:
+        """Pass the client its answer."""
+        self._leave_session()
+        self.state = RequestState.ANSWERED
+        self.on_answer(outcome_of_write(answer, self.maybe_executed) if self.is_write else answer)
+
+    def fail(self) -> None:
+        """Answer that the request has failed, and whether it may have been executed."""
+        self._leave_session()
+        unknown = self.is_write and (self.maybe_executed or self.state in (RequestState.LOCAL, RequestState.REMOTE))
+        self.state = RequestState.ANSWERED
+        status = AnswerStatus.TIMEOUT if unknown else AnswerStatus.NOT_LEADER
+        self.on_answer(Answer(status, reason=self.reason))
+
+    def _leave_session(self) -> None:
+        """Note that the request will not be sent again."""
+        if self.session is not None and self.in_session is not None:
+            self.session.answered(self.in_session)
 
 
 class WriteSession:
@@ -70,7 +155,7 @@ class WriteSession:
         self.must_pause = False
         return True
 
-    def request_for(self, pending: "PendingRequest") -> ClientCall:
+    def request_for(self, pending: PendingRequest) -> ClientCall:
         """The request to send for `pending`. A write that does not come from a session gets a number in this one, and
         keeps it when it is sent again."""
         request, sent = pending.request, pending.in_session

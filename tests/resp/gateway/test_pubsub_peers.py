@@ -9,7 +9,7 @@ import msgspec
 from tests.resp.gateway_lab import Follower, follower, three_gateways
 from tests.support.recorder import eventually, run
 from tfraft.core.requests import Answer, AnswerStatus, PubSub
-from tfraft.resp.pubsub_peers import MAX_WAITING_BYTES, PeerReply
+from tfraft.resp.gateway.pubsub_peers import MAX_WAITING_BYTES, PeerReply
 from tfraft.store import codec
 
 SILENCE = Answer(AnswerStatus.TIMEOUT)
