@@ -124,12 +124,10 @@ def test_unexpected_clients_do_no_harm(site: Site) -> None:
     asyncio.run(story())
     for server in site.servers:
         told = Counter(line["msg"].partition(":")[0] for line in server.lines if line["level"] != "INFO")
-        assert max(told.values()) <= 2, f"strangers can fill the log: {told}"
+        assert max(told.values()) <= 3, f"strangers can fill the log: {told}"
     opened, guarded = site.servers
     assert sum("it uses HTTP or TLS on the port for Redis clients" in line["msg"] for line in opened.lines) == 1
-    assert sum("TLS handshake with 127.0.0.1" in line["msg"] for line in guarded.lines) == 2, (
-        "one for each listener of ours"
-    )
+    assert sum("TLS handshake with 127.0.0.1" in line["msg"] for line in guarded.lines) == 3, "one for each port"
 
 
 def test_idle_connections_do_not_keep_other_clients_out(site: Site) -> None:

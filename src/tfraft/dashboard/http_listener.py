@@ -63,7 +63,7 @@ class HttpListener:
             # In a thread, because loading takes longer than some election timeouts, and nodes may run in this process.
             server = await asyncio.to_thread(_create_server, self._make_app, self._tls)
             self._stop_server = server.end
-            await server.serve([self._socket])
+            await server.serve_at(self._socket)
         except Exception:
             logger.exception("the dashboard has failed")
 

@@ -1,6 +1,7 @@
 """The HTTP server: uvicorn in the event loop of the cluster, without its signal handlers."""
 
 import asyncio
+import socket
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -12,15 +13,19 @@ import uvicorn
 from starlette.types import ASGIApp
 from uvicorn.protocols.http.h11_impl import H11Protocol
 
-from tfraft.adapters.network.access.handshake_limit import IDENTIFICATION_TIMEOUT_S, HandshakeLimit, HandshakeTimeout
+from tfraft.adapters.network.access.handshake_limit import (
+    IDENTIFICATION_TIMEOUT_S,
+    HandshakeLimit,
+    HandshakeTimeout,
+    within_file_limit,
+)
+from tfraft.adapters.network.access.tls_listener import TlsListener
 from tfraft.adapters.network.wrong_port import NOT_FOR_REDIS
 
 SHUTDOWN_TIMEOUT_S: Final = 1
 """Maximum time for active requests when the server ends."""
 MAX_REQUESTS: Final = 256
-"""Maximum number of simultaneous requests; further ones get an error."""
-MAX_IDLE_CONNECTIONS: Final = 128
-"""Maximum number of connections that wait for a request; half of that per address."""
+"""Maximum number of simultaneous requests; further ones get an error. Half as many connections may wait for one."""
 
 
 class HttpConnection(H11Protocol):
@@ -72,6 +77,7 @@ class HttpServer(uvicorn.Server):
     """Serves `app` until `end` is called; uses TLS if `tls` is given."""
 
     def __init__(self, app: ASGIApp, tls: SSLContext | None = None) -> None:
+        max_requests = within_file_limit(MAX_REQUESTS, 16)
         config = uvicorn.Config(
             app,
             ws="none",
@@ -81,15 +87,28 @@ class HttpServer(uvicorn.Server):
             access_log=False,
             proxy_headers=False,
             server_header=False,
-            limit_concurrency=MAX_REQUESTS,
+            limit_concurrency=max_requests,
             timeout_graceful_shutdown=SHUTDOWN_TIMEOUT_S,
         )
         config.load()
-        config.ssl = tls  # With its own file settings, it would not notice replaced certificates.
-        config.http_protocol_class = cast(
-            type[asyncio.Protocol], partial(HttpConnection, HandshakeLimit(MAX_IDLE_CONNECTIONS))
-        )
+        self._connection = partial(HttpConnection, HandshakeLimit(max_requests // 2))
+        config.http_protocol_class = cast(type[asyncio.Protocol], self._connection)
         super().__init__(config)
+        self._tls = tls
+
+    async def serve_at(self, listening: socket.socket) -> None:
+        """Serve the connections of this socket until `end` is called."""
+        if (tls := self._tls) is None:
+            await self.serve([listening])
+            return
+        # uvicorn does not limit TLS handshakes, so silent connections could use up the files of the process.
+        listening.setblocking(False)
+        listener = TlsListener([listening], partial(self._connection, self.config, self.server_state, {}), lambda: tls)
+        try:
+            await self.serve([])
+        finally:
+            listener.close()
+            await listener.wait_closed()
 
     def end(self) -> None:
         """Accept no more requests, and end soon."""

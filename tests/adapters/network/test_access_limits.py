@@ -1,23 +1,34 @@
 """Limits for connections before authentication: no address can use all of them."""
 
+from functools import partial
+
 from tfraft.adapters.network.access.handshake_limit import HandshakeLimit
 from tfraft.adapters.network.access.log_limit import INTERVAL_S, LogLimit
 
 
-def test_handshake_limit_reserves_places_for_other_addresses() -> None:
-    crowd = HandshakeLimit(4)
-    assert [crowd.enter("10.0.0.1") for _ in range(3)] == [True, True, False]
-    assert [crowd.enter("10.0.0.2") for _ in range(3)] == [True, True, False]
-    assert not crowd.enter("10.0.0.3")
-    crowd.leave("10.0.0.1")
-    assert not crowd.enter("10.0.0.2")
-    assert crowd.enter("10.0.0.3")
+def displaced_by(limit, clients):
+    """The clients that are disconnected when these connect in this order. The first letter of each is its address."""
+    handshakes, displaced = HandshakeLimit(limit), []
+    for client in clients.split():
+        handshakes.enter(client[0], partial(displaced.append, client))
+    return displaced
 
 
-def test_handshake_limit_always_accepts_loopback_addresses() -> None:
-    crowd = HandshakeLimit(2)
-    assert [crowd.enter("10.0.0.1"), crowd.enter("10.0.0.2"), crowd.enter("10.0.0.3")] == [True, True, False]
-    assert all(crowd.enter(address) for address in ("127.0.0.1", "::1", "127.0.0.1"))
+def test_handshake_limit_reserves_places_for_other_addresses():
+    assert displaced_by(4, "a1 b1 b2 b3 b4 b5 c1") == ["b1", "b2", "b3"]
+
+
+def test_new_client_replaces_the_oldest_one_even_of_its_own_address():
+    assert displaced_by(2, "a1 a2 a3 a4") == ["a1", "a2"]
+
+
+def test_client_that_has_left_is_not_disconnected():
+    handshakes, displaced = HandshakeLimit(1), []
+    first = partial(displaced.append, "first")
+    handshakes.enter("a", first)
+    handshakes.leave("a", first)
+    handshakes.leave("a", first)
+    assert (handshakes.make_room(), handshakes.count, displaced) == (False, 0, [])
 
 
 def test_log_limit_suppresses_repeated_warnings() -> None:

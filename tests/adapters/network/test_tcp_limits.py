@@ -2,10 +2,11 @@
 
 import asyncio
 import socket
+from contextlib import AsyncExitStack
 
+import grpc
 import pytest
 
-from tests.adapters.network.grpc_lab import raw_client
 from tests.adapters.network.tcp_lab import (
     MIB,
     OK,
@@ -21,11 +22,15 @@ from tests.adapters.network.tcp_lab import (
 from tests.support.recorder import Recorder, eventually, vote
 from tfraft.adapters.network import outbox, sockets
 from tfraft.adapters.network import raft_pb2 as pb
+from tfraft.adapters.network.grpc.peer import connector as grpc_connector
+from tfraft.adapters.network.raft_pb2_grpc import RaftNodeStub
 from tfraft.adapters.network.tcp import peer as tcp_peer
 from tfraft.adapters.network.tcp import sessions
 from tfraft.adapters.network.tcp.frames import Frame, FrameKind, FrameReader, frame
 from tfraft.adapters.network.tcp.requests import write_request
 from tfraft.adapters.network.tcp.server import TcpServer, connect
+from tfraft.adapters.network.tcp.server import connector as tcp_connector
+from tfraft.adapters.network.wire.identity import Claim
 from tfraft.adapters.network.wire.messages import decode
 from tfraft.core.config import MAX_ENTRY_BYTES
 from tfraft.core.messages import AppendEntries
@@ -117,25 +122,75 @@ def test_largest_entry_can_be_sent(loop_factory: LoopFactory | None) -> None:
 # --- Limits for connections and requests ----------------------------------------------------------
 
 
+async def connect_clients(stack, address, count, claim=None):
+    """Open this many connections of clients, or of peers with this claim. The server must accept each."""
+    connections = []
+    for _ in range(count):
+        connection = await stack.enter_async_context(raw_connection(address))
+        await connection.send_all(hello(claim))
+        assert await connection.receive_frame() == MET
+        connections.append(connection)
+    return connections
+
+
+async def connect_grpc_clients(stack, address, count):
+    for _ in range(count):
+        channel = grpc.aio.insecure_channel(address, options=[("grpc.use_local_subchannel_pool", 1)])
+        await RaftNodeStub(await stack.enter_async_context(channel)).clientQuery(pb.ClientQuery())
+
+
+async def connect_silently(stack, address, count):
+    for _ in range(count):
+        await stack.enter_async_context(raw_connection(address))
+
+
 @on_each_loop
-def test_connection_beyond_the_limit_is_closed_and_a_later_one_accepted(
-    loop_factory: LoopFactory | None,
-) -> None:
-    async def story() -> None:
-        handler = Recorder(answer=lambda _: OK)
-        async with serving(handler, TcpServer(max_connections=3)) as server:
-            first, third = connect("n2", server.address), connect("n2", server.address)
-            assert await first.request(ClientRequest(b"1"), 20) == OK
-            async with raw_client(server.address) as stub, raw_connection(server.address):
-                assert await stub.clientQuery(pb.ClientQuery()) == pb.Answer(response=b"answer")
-                assert (await third.request(ClientRequest(b"3"), 20)).status is AnswerStatus.NOT_LEADER
-                async with raw_connection(server.address) as one_more:
-                    assert await one_more.receive_frame() is None
-                assert await first.request(ClientRequest(b"1"), 20) == OK
-                await first.close()
-                await eventually(lambda: handler.messages, meanwhile=lambda: third.send(vote(3)))
-                assert await stub.clientQuery(pb.ClientQuery()) == pb.Answer(response=b"answer")
-            await third.close()
+@pytest.mark.parametrize("connector", [tcp_connector, grpc_connector], ids=["tcp", "grpc"])
+@pytest.mark.parametrize("crowd", [connect_clients, connect_grpc_clients, connect_silently])
+def test_peer_gets_and_keeps_a_place_at_a_full_port(loop_factory, connector, crowd):
+    async def story():
+        held = []
+        handler = Recorder(answer=lambda request: OK)
+        async with serving(handler, TcpServer(max_connections=8)) as server, AsyncExitStack() as stack:
+            await crowd(stack, server.address, 12)
+            peer = connector("cluster", "n1")("n2", server.address)
+            stack.push_async_callback(peer.close)
+            await eventually(lambda: handler.messages, meanwhile=lambda: peer.send(vote(1)))
+            answer_at_once, handler.request = handler.request, lambda request, on_answer: held.append(on_answer)
+            waiting = asyncio.create_task(peer.request(ClientRequest(b"1"), 20))
+            await eventually(lambda: held)
+            handler.request = answer_at_once
+            await crowd(stack, server.address, 12)
+            held[0](OK)
+            assert await waiting == OK
+
+    run(story(), loop_factory)
+
+
+@on_each_loop
+def test_new_connection_displaces_only_a_client_beyond_three_quarters_of_the_places(loop_factory):
+    async def story():
+        async with (
+            serving(Recorder(answer=lambda _: OK), TcpServer(max_connections=4)) as server,
+            AsyncExitStack() as stack,
+        ):
+            clients = await connect_clients(stack, server.address, 5)
+            assert await clients.pop(3).receive_frame() is None
+            for client in clients:
+                await client.send_all(frame(FrameKind.REQUEST, write_request(1, ClientRequest(b"1"))))
+                assert (await client.receive_frame())[0] == FrameKind.ANSWER
+
+    run(story(), loop_factory)
+
+
+@on_each_loop
+def test_connection_is_closed_if_peers_have_all_places(loop_factory):
+    async def story():
+        async with serving(Recorder(), TcpServer(max_connections=2)) as server, AsyncExitStack() as stack:
+            await connect_clients(stack, server.address, 2, Claim("", "n1", ""))
+            async with raw_connection(server.address) as one_more:
+                await one_more.send_all(hello())
+                assert await one_more.receive_frame() is None
 
     run(story(), loop_factory)
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.network.tcp_lab import OK, LoopFactory, hello, on_each_loop, run
+from tests.adapters.network.tcp_lab import OK, LoopFactory, hello, on_each_loop, raw_connection, run
 from tests.support.certificates import DAYS, HERE, authority, long_ago, of_client, of_server, write
 from tests.support.recorder import Recorder, vote
 from tfraft.adapters.network.access import tls_listener
@@ -217,22 +217,19 @@ def test_client_without_a_tls_handshake_is_disconnected(
     run(story(), loop_factory)
 
 
-def test_number_of_simultaneous_tls_handshakes_is_limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Loopback clients have no limit, so here they count as remote."""
-    monkeypatch.setattr(tls_listener, "MAX_HANDSHAKES", 4)
-    monkeypatch.setattr("tfraft.adapters.network.access.handshake_limit._is_loopback", lambda address: False)
+@on_each_loop
+def test_silent_connections_lose_their_tls_handshakes_to_a_new_client(loop_factory, tmp_path, monkeypatch):
+    monkeypatch.setattr(tls_listener, "MAX_HANDSHAKES", 2)
+    monkeypatch.setattr(tls_listener, "HANDSHAKE_TIMEOUT_S", 1000)
 
     async def story() -> None:
-        async with serving(Guard(of_server(tmp_path))) as (server, _):
-            host, _, port = server.address.rpartition(":")
-            connections = [await asyncio.open_connection(host, int(port)) for _ in range(3)]
-            async with asyncio.timeout(20):
-                with suppress(ConnectionError):
-                    assert await connections[2][0].read() == b""
+        async with (
+            serving(Guard(of_server(tmp_path))) as (server, _),
+            raw_connection(server.address) as oldest,
+            raw_connection(server.address),
+        ):
             connect = connectors_for(Credentials(of_client(tmp_path)))[0]
-            connections[0][1].close()
             await until_answered(lambda: answer_to(connect, server.address))
-            for _, writer in connections[1:]:
-                writer.close()
+            assert await oldest.receive_frame() is None
 
-    run(story(), None)
+    run(story(), loop_factory)

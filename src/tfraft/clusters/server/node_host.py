@@ -9,10 +9,11 @@ from dataclasses import field, replace
 from functools import partial
 from typing import Final
 
+from tfraft.adapters.network.access.handshake_limit import within_file_limit
 from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.grpc.server import identify
 from tfraft.adapters.network.links import LinkFaults, Links
-from tfraft.adapters.network.tcp.server import TcpServer
+from tfraft.adapters.network.tcp.server import MAX_CONNECTIONS, TcpServer
 from tfraft.adapters.network.wire.identity import LeaderInfo
 from tfraft.adapters.state.slow_disk import SlowDisk
 from tfraft.clusters.addresses import host_of, is_everywhere, port_of
@@ -20,6 +21,7 @@ from tfraft.clusters.moved_members import MovedMembers
 from tfraft.clusters.node_storage import is_durable
 from tfraft.clusters.server.access import NO_GUARDS, Guards
 from tfraft.clusters.server.redis_listener import RedisListener
+from tfraft.clusters.server.resource_limits import raise_file_limit
 from tfraft.clusters.transports import Transport, connector_of
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
@@ -170,6 +172,7 @@ async def _find_redis_address(host: HostSettings, server_id: ServerId, address: 
 
 
 def _create_server(host: HostSettings, admin: AdminServer) -> TcpServer:
+    raise_file_limit()
     return TcpServer(
         host_of(host.listen),
         port_of(host.listen),
@@ -177,6 +180,7 @@ def _create_server(host: HostSettings, admin: AdminServer) -> TcpServer:
         cluster_id=host.cluster_id,
         server_id=host.server_id,
         admin=admin,
+        max_connections=within_file_limit(MAX_CONNECTIONS, 12),
         guard=host.guards.servers,
     )
 

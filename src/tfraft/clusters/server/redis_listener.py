@@ -4,8 +4,9 @@ import asyncio
 from typing import Final
 
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
+from tfraft.adapters.network.access.handshake_limit import within_file_limit
 from tfraft.clusters.addresses import host_of, port_of
-from tfraft.clusters.server.resource_limits import max_redis_clients
+from tfraft.clusters.server.resource_limits import raise_file_limit
 from tfraft.core.config import RaftConfig
 from tfraft.core.requests import NodeRequest, PubSub
 from tfraft.node.node import RaftNode
@@ -48,7 +49,8 @@ class RedisListener:
         self._durable = durable
         self._ask = ask
         self._guard = guard
-        self._limits = RespLimits(max_clients=max_redis_clients(RespLimits().max_clients))
+        raise_file_limit()
+        self._limits = RespLimits(max_clients=within_file_limit(RespLimits().max_clients, 2))
         self._open: tuple[RespServer, NodeGateway] | None = None
 
     @property

@@ -22,28 +22,18 @@ from tfraft.resp.commands.info import resident_bytes
 from tfraft.resp.protocol.answers import OUT_OF_MEMORY
 from tfraft.store.freeing import freeing_part, frees
 
-RESERVED_FILES: Final = 1_100
-"""File descriptors for other servers and operators, up to 1,000 connections, and for the log and the snapshots."""
-
-
-def max_redis_clients(limit: int) -> int:
-    """The maximum number of Redis clients, up to `limit`. Raises this process's limit of open files to the hard limit.
-
-    The hard limit is usually far above the soft one of 1,024. A node that cannot open another file cannot continue its
-    log, so without a limit anyone could stop it by opening connections."""
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if hard == resource.RLIM_INFINITY:
-        return limit
-    if soft != hard:
-        resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    return min(limit, max(hard - RESERVED_FILES, hard // 2))
-
-
 logger = logging.getLogger(__name__)
 
 CHECK_INTERVAL_S: Final = 1.0
 TRANSFER_INTERVAL_S: Final = 10.0
 """How often a leader without free disk space looks for a server that has some."""
+
+
+def raise_file_limit() -> None:
+    """Raise this process's limit of open files to the hard limit, which is usually far above the soft one of 1,024."""
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if hard != resource.RLIM_INFINITY:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
 
 
 class ResourceMonitor:

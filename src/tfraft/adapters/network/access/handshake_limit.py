@@ -1,68 +1,84 @@
 """Limits for clients that have not identified themselves: their number, and their time."""
 
 import asyncio
-from ipaddress import ip_address
+import os
+from collections.abc import Callable
 from typing import Final
 
 IDENTIFICATION_TIMEOUT_S: Final = 10.0
 """Timeout for a client to identify itself."""
 
+Disconnect = Callable[[], object]
+
+
+def within_file_limit(connections: int, divisor: int) -> int:
+    """`connections`, but at most the process's limit of open files divided by `divisor`.
+
+    A node that cannot open another file cannot continue its log, so the ports together must not use up that limit. They
+    get these shares: Redis clients 1/2; the port for servers 1/4, with up to three descriptors per connection; the TLS
+    handshakes of each of the three ports 1/32; HTTP connections 1/16."""
+    files = os.sysconf("SC_OPEN_MAX")
+    return connections if files < 0 else min(connections, max(1, files // divisor))
+
 
 class HandshakeLimit:
-    """Limits the number of unidentified clients of one server to `limit`, and to half of that per address.
+    """Limits the number of unidentified clients of one port to `limit`.
 
-    So a single machine cannot block all others. Loopback clients are always accepted: one may be the operator who wants
-    to stop an attack."""
+    A new client is never refused, because it may be a peer or an operator. It replaces the oldest client of the address
+    that has the most, so a single machine cannot displace the others."""
 
     def __init__(self, limit: int) -> None:
         self._limit = limit
-        self._by_address: dict[str, int] = {}
-        self._count = 0
+        self._by_address: dict[str, dict[Disconnect, None]] = {}
+        self.count = 0
 
-    def enter(self, address: str) -> bool:
-        """Add a client; False if the limit is reached. After True, `leave` must be called once."""
-        address_count = self._by_address.get(address, 0)
-        is_full = self._count >= self._limit or address_count >= max(1, self._limit // 2)
-        if is_full and not _is_loopback(address):
+    def enter(self, address: str, disconnect: Disconnect) -> None:
+        """Add a client. `disconnect` is called if it has to make room before it leaves."""
+        if self.count >= self._limit:
+            self.make_room()
+        self._by_address.setdefault(address, {})[disconnect] = None
+        self.count += 1
+
+    def leave(self, address: str, disconnect: Disconnect) -> None:
+        """Remove a client that has disconnected or identified itself. Can be called twice."""
+        clients = self._by_address.get(address, {})
+        if disconnect in clients:
+            del clients[disconnect]
+            self.count -= 1
+            if not clients:
+                del self._by_address[address]
+
+    def make_room(self) -> bool:
+        """Disconnect one client; False if there is none."""
+        if not self.count:
             return False
-        self._by_address[address] = address_count + 1
-        self._count += 1
+        address, clients = max(self._by_address.items(), key=lambda item: len(item[1]))
+        disconnect = next(iter(clients))
+        self.leave(address, disconnect)
+        disconnect()
         return True
-
-    def leave(self, address: str) -> None:
-        """Remove a client that has disconnected or identified itself."""
-        self._count -= 1
-        self._by_address[address] -= 1
-        if not self._by_address[address]:
-            del self._by_address[address]
 
 
 class HandshakeTimeout:
-    """The handshake timeout of one client. If the limit is reached, the connection is closed at once."""
+    """Closes a connection after `timeout_s`, or earlier if `limit` needs its place."""
 
     def __init__(self, limit: HandshakeLimit, transport: asyncio.Transport, timeout_s: float) -> None:
         self._limit = limit
-        self._address = address_of(transport)
-        self._is_counted = limit.enter(self._address)
-        delay_s = timeout_s if self._is_counted else 0.0
-        self._timer = asyncio.get_running_loop().call_later(delay_s, transport.abort)
+        self._client = address_of(transport), transport.abort
+        self._timer = asyncio.get_running_loop().call_later(timeout_s, transport.abort)
+        limit.enter(*self._client)
+
+    def stop_timer(self) -> None:
+        """Keep the connection open for as long as its place is not needed."""
+        self._timer.cancel()
 
     def end(self) -> None:
-        """Stop the timeout: the client has disconnected or identified itself. Can be called twice."""
+        """The client has disconnected, or keeps its place from now on. Can be called twice."""
         self._timer.cancel()
-        if self._is_counted:
-            self._is_counted = False
-            self._limit.leave(self._address)
+        self._limit.leave(*self._client)
 
 
 def address_of(transport: asyncio.BaseTransport) -> str:
     """The client's address, without the port."""
     peer = transport.get_extra_info("peername")
     return str(peer[0]) if isinstance(peer, tuple) and peer else ""
-
-
-def _is_loopback(address: str) -> bool:
-    try:
-        return ip_address(address).is_loopback
-    except ValueError:
-        return False

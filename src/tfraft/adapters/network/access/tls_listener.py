@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Final
 
-from tfraft.adapters.network.access.handshake_limit import HandshakeLimit
+from tfraft.adapters.network.access.handshake_limit import HandshakeLimit, within_file_limit
 from tfraft.adapters.network.access.log_limit import LogLimit
 
 logger = logging.getLogger(__name__)
@@ -40,7 +40,7 @@ class TlsListener:
         self._sockets = sockets
         self._factory = factory
         self._context = context
-        self._handshake_limit = HandshakeLimit(MAX_HANDSHAKES)
+        self._handshake_limit = HandshakeLimit(within_file_limit(MAX_HANDSHAKES, 32))
         self._log_limit = LogLimit()
         self._handshake_tasks: set[asyncio.Task[None]] = set()
         self._accept_tasks = [asyncio.create_task(self._accept(sock), name="accepting TLS") for sock in sockets]
@@ -65,15 +65,16 @@ class TlsListener:
                 logger.error("cannot accept a connection: %s", error.strerror or error)
                 await asyncio.sleep(_PAUSE_S)
                 continue
-            if self._handshake_limit.enter(address[0]):
-                task = loop.create_task(self._do_handshake(sock, address[0]))
-                self._handshake_tasks.add(task)
-                task.add_done_callback(self._handshake_tasks.discard)
-            else:
-                sock.close()
+            task = loop.create_task(self._do_handshake(sock, address[0]))
+            self._handshake_tasks.add(task)
+            task.add_done_callback(self._handshake_tasks.discard)
+            await asyncio.sleep(0)  # `sock_accept` does not yield while connections wait, and heartbeats are due.
 
     async def _do_handshake(self, sock: socket.socket, address: str) -> None:
         """Do the TLS handshake, then pass the connection to a new protocol."""
+        task = asyncio.current_task()
+        assert task is not None
+        self._handshake_limit.enter(address, task.cancel)
         try:
             await asyncio.get_running_loop().connect_accepted_socket(
                 lambda: _HandshakeDone(self._factory),
@@ -86,7 +87,7 @@ class TlsListener:
             if self._log_limit.is_due(asyncio.get_running_loop().time()):
                 logger.warning("TLS handshake with %s failed (similar failures are not logged): %s", address, error)
         finally:
-            self._handshake_limit.leave(address)
+            self._handshake_limit.leave(address, task.cancel)
 
 
 class _HandshakeDone(asyncio.Protocol):

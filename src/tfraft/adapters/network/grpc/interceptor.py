@@ -19,7 +19,7 @@ class CallerLookup(Protocol):
     def remote(self, peer: str) -> Remote | None:
         """The client at the other end; None if it did not connect through our port."""
 
-    def on_authenticated(self, peer: str) -> None:
+    def on_authenticated(self, peer: str, claim: Claim | None) -> None:
         """The client was authenticated."""
 
 
@@ -30,7 +30,7 @@ class AddressOnly:
         """Only the address is known."""
         return Remote(peer)
 
-    def on_authenticated(self, peer: str) -> None:
+    def on_authenticated(self, peer: str, claim: Claim | None) -> None:
         """Nothing to do."""
 
 
@@ -58,7 +58,7 @@ class GrpcGate:
             await _abort(context, StatusCode.UNAUTHENTICATED, str(error))
         except Refused as error:
             await _abort(context, StatusCode.RESOURCE_EXHAUSTED, str(error))
-        self._callers.on_authenticated(context.peer())
+        self._callers.on_authenticated(context.peer(), claim)
         if refusal := why_forbidden(admission.rank, MINIMUM_RANKS[call]):
             await _abort(context, StatusCode.PERMISSION_DENIED, refusal)
         return admission

@@ -41,8 +41,8 @@ MAX_CONNECTIONS: Final = 1_000
 class GrpcServer(BaseServer):
     """The Server of a node that accepts only gRPC; see `BaseServer`.
 
-    Connections beyond `max_connections` are closed at once. Only for trusted networks: a `TcpServer` accepts gRPC as
-    well, and supports access control."""
+    Connections beyond `max_connections` are closed at once, also those of peers. Only for trusted networks and few
+    clients: a `TcpServer` accepts gRPC as well, keeps places for peers, and supports access control."""
 
     def __init__(
         self,

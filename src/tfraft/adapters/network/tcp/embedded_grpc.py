@@ -19,6 +19,7 @@ from tfraft.adapters.network.grpc.interceptor import GrpcGate
 from tfraft.adapters.network.grpc.relay import RelayEnd
 from tfraft.adapters.network.grpc.running_server import RunningGrpc
 from tfraft.adapters.network.tcp.sessions import ProtocolDetector, ServerContext
+from tfraft.adapters.network.wire.identity import Claim
 
 _PREFIX = "unix-abstract:"
 
@@ -60,7 +61,7 @@ class EmbeddedGrpcServer:
         detector.transport.pause_reading()
         detector.transport.set_protocol(outer)
         if not self._context.guard.is_needed:
-            detector.handshake_timeout.end()
+            detector.handshake_timeout.stop_timer()
         task = asyncio.create_task(self._relay(name, outer, detector.transport, received))
         self._relay_tasks.add(task)
         task.add_done_callback(self._relay_tasks.discard)
@@ -72,10 +73,10 @@ class EmbeddedGrpcServer:
         detector = self._callers.get(peer.removeprefix(_PREFIX))
         return None if detector is None else detector.remote()
 
-    def on_authenticated(self, peer: str) -> None:
-        """The client was authenticated: stop its handshake timeout."""
+    def on_authenticated(self, peer: str, claim: Claim | None) -> None:
+        """See `ProtocolDetector.on_authenticated`."""
         if detector := self._callers.get(peer.removeprefix(_PREFIX)):
-            detector.handshake_timeout.end()
+            detector.on_authenticated(claim)
 
     # --- Relaying ---
 

@@ -63,7 +63,8 @@ def connector(cluster_id: str, own_id: ServerId, credentials: Credentials = NO_C
 class TcpServer(BaseServer):
     """The Server of a node. Accepts frames and gRPC on one port, with access control by `guard`; see `BaseServer`.
 
-    Connections beyond `max_connections` are closed at once."""
+    It has at most `max_connections`. Clients can keep only three quarters of them: further clients are served, but are
+    disconnected when their place is needed. So peers and operators can always connect."""
 
     def __init__(
         self,
@@ -80,6 +81,8 @@ class TcpServer(BaseServer):
         super().__init__(host, port, advertise, cluster_id, server_id)
         self._admin = admin
         self._max_connections = max_connections
+        self._displaceable = HandshakeLimit(max(1, max_connections // 2))
+        """The connections that are not identified yet, and the clients beyond their share."""
         self._guard = guard
         self._running: tuple[Listener, EmbeddedGrpcServer] | None = None
         self._is_open = False
@@ -90,11 +93,9 @@ class TcpServer(BaseServer):
         """Start listening, and pass everything that arrives to `handler`. Raises `SettingError` if the port is in
         use."""
         assert self._running is None, "the server is already running"
-        context = ServerContext(
-            handler, self._identity, self._guard, HandshakeLimit(max(1, self._max_connections // 2))
-        )
+        context = ServerContext(handler, self._identity, self._guard, self._displaceable, self._has_place_for_client)
         grpc = EmbeddedGrpcServer(context)
-        await grpc.start(self._admin, self._max_connections)
+        await grpc.start(self._admin, 2 * self._max_connections)  # gRPC notices only later that one has ended.
         self._is_open = True
         try:
             listener, self._port = await listen(
@@ -127,11 +128,15 @@ class TcpServer(BaseServer):
     def _accept(self, context: ServerContext, grpc: EmbeddedGrpcServer) -> asyncio.Protocol:
         # asyncio also calls this for connections found just before the listener was closed, but never reports their
         # end.
-        if not self._is_open or len(self._connections) >= self._max_connections:
+        is_full = len(self._connections) >= self._max_connections
+        if not self._is_open or (is_full and not self._displaceable.make_room()):
             return _RejectedConnection()
         connection = ProtocolDetector(context, grpc.relay, self._on_closed)
         self._connections.add(connection)
         return connection
+
+    def _has_place_for_client(self) -> bool:
+        return len(self._connections) - self._displaceable.count < self._max_connections * 3 // 4
 
     def _on_closed(self, connection: ProtocolDetector) -> None:
         self._connections.discard(connection)

@@ -64,6 +64,7 @@ class ServerContext:
     identity: Identity
     guard: Guard
     handshake_limit: HandshakeLimit
+    has_place_for_client: Callable[[], bool]
 
 
 class ProtocolDetector(asyncio.Protocol):
@@ -101,6 +102,13 @@ class ProtocolDetector(asyncio.Protocol):
     def remote(self) -> Remote:
         """The address and certificate of the client."""
         return Remote(address_of(self.transport), server_ids_of(self.transport.get_extra_info("ssl_object")))
+
+    def on_authenticated(self, claim: Claim | None) -> None:
+        """Stop the timeout. A peer keeps its place from now on, and a client if there is one for it."""
+        if (claim is not None and claim.caller) or self._context.has_place_for_client():
+            self.handshake_timeout.end()
+        else:
+            self.handshake_timeout.stop_timer()
 
     def close(self) -> None:
         """Stop reading, and close once all answers are sent. gRPC connections are closed by the gRPC server."""
@@ -224,7 +232,7 @@ class PeerSession(asyncio.Protocol):
             self._refuse(str(error))
 
     def _accept(self, admission: Admission) -> None:
-        self._detector.handshake_timeout.end()
+        self._detector.on_authenticated(self._claim)
         self._admission = admission
         self._is_node = admission.rank is Rank.NODE
         self._reader.max_frame_bytes = MAX_FRAME_BYTES
