@@ -3,7 +3,7 @@
 # Pass arguments in ARGS:  make start ARGS="TCP 5"     make test ARGS="tests/paper -k vote"
 
 .DEFAULT_GOAL := help
-.PHONY: help start test check lint types layers format bench docs site simulate museum mutants faults redis programs fuzz proto clean pure lowest coverage chaos FORCE
+.PHONY: help start test check lint types layers format bench reference docs site simulate museum mutants faults redis programs fuzz proto clean pure lowest coverage chaos FORCE
 .NOTPARALLEL:
 MAKEFLAGS += --no-builtin-rules --no-print-directory
 # If this is set, each process compiles all modules again, which takes a third of the startup time of a node.
@@ -73,6 +73,9 @@ format: $(DEV_READY) ## format the code, and fix what ruff can fix
 
 bench: $(RUNTIME_READY) ## run the benchmarks; see bench/
 	@$(BIN)/python -m bench $(ARGS)
+
+reference: $(DEV_READY) ## write the pages that are generated from the code, such as docs/reference/
+	@$(BIN)/python -m website.reference
 
 docs: $(DEV_READY) ## build the documentation in build/site
 	@$(BIN)/sphinx-build --quiet --fail-on-warning --keep-going -c website . build/site

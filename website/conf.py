@@ -1,4 +1,4 @@
-"""Sphinx configuration. The website has the pages of the repository, and pages generated from the code.
+"""Sphinx configuration. The website has the pages of the repository.
 
 The source directory is the whole repository, so that the relative links in the pages work.
 """
@@ -12,17 +12,13 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 project = "tf-raft"
 author = "the tf-raft maintainers"
 release = version = version_of("tf-raft")
-extensions = ["myst_parser", "sphinx.ext.autodoc", "website.from_code"]
+extensions = ["myst_parser", "website.from_code"]
 
 root_doc = "website/index"
 source_suffix = {".md": "markdown"}
 include_patterns = ["*.md", "docs/**", "website/**"]
 # There are no pages here, and searching them would take longer than everything else.
 exclude_patterns = [".*", "build", "src", "tests"]
-
-# Omit members inherited from Python's own types.
-autodoc_default_options = {"members": True, "inherited-members": "BaseException,Enum,Generic,Protocol,int,object,str"}
-autodoc_typehints_format = "short"
 
 html_theme = "furo"
 html_title = "tf-raft"

@@ -1,8 +1,9 @@
-"""Tables for the website that the program prints itself: commands, settings, metrics and faults."""
+"""The tables of the reference: commands, settings, metrics, faults, and the bugs of the museum."""
 
 from collections.abc import Iterator
 from typing import Final
 
+from tfraft.cli.commands.museum_run import seeds_text
 from tfraft.clusters.server.settings import SETTINGS
 from tfraft.dashboard.metrics import METRICS, PREFIX
 from tfraft.resp.commands.declaration import ConnectionCommand
@@ -10,6 +11,8 @@ from tfraft.resp.commands.table import CONNECTION_COMMANDS
 from tfraft.store.command import Command, Group
 from tfraft.store.commands import COMMANDS
 from tfraft.testing.chaos.faults import FAULTS
+from tfraft.testing.museum.registry import CHAPTERS
+from tfraft.testing.museum.search_results import known
 
 HEADINGS: Final[dict[Group, str]] = {
     "string": "Strings",
@@ -74,3 +77,18 @@ def faults() -> Iterator[str]:
     """The faults of `tf-raft chaos`."""
     yield from ("| fault | what happens |", "|---|---|")
     yield from (f"| `{name}` | {fault.what} |" for name, fault in FAULTS.items())
+
+
+def bugs() -> Iterator[str]:
+    """The bugs of the museum by chapter, with the stored results of the search for them."""
+    for chapter in CHAPTERS:
+        yield from (f"## {chapter.title}", "", "| bug | found by | broken rule | source |", "|---|---|---|---|")
+        for name, exhibit in chapter.exhibits.items():
+            found = known()[name]
+            yield f"| `{name}` ({exhibit.section}) | {seeds_text(found)} | {found.rule} | {exhibit.source} |"
+        yield ""
+
+
+def row(*cells: str) -> str:
+    """A row of a table. A bar would end a cell, even in code."""
+    return "| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |"

@@ -57,7 +57,7 @@ def test_what_a_server_needs_is_put_in_its_place_as_the_page_says(tmp_path: Path
 
 @pytest.mark.slow
 def test_bugs_and_seeds_are_run_as_the_pages_say(shell: Shell) -> None:
-    shell.run(the_block("website/reference/museum.md", "tf-raft museum").typed(), failure_is_told=False)
+    shell.run(the_block("docs/reference/museum.md", "tf-raft museum").typed(), failure_is_told=False)
     shell.run(the_block("docs/simulator.md", "tf-raft simulate").typed({"2000": "20"}), failure_is_told=False)
 
 

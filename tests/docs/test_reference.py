@@ -1,0 +1,39 @@
+"""A reader of the repository gets complete and current pages, without building the website."""
+
+import posixpath
+import re
+
+import pytest
+
+from tests.docs.blocks import PAGES
+from tests.support.project import ROOT
+from website.reference import GENERATED, current
+
+
+@pytest.mark.parametrize("page", GENERATED)
+def test_generated_page_is_current(page):
+    assert PAGES[page] == current(page), "run `make reference`"
+
+
+def links_in(page):
+    """The links of a page within the repository, as paths from its root and anchors."""
+    text = re.sub(r"```.*?```|`[^`\n]*`", "code", PAGES[page], flags=re.DOTALL)
+    for path, anchor in re.findall(r"\]\((?!\w+:)([^)#\s]*)#?([^)\s]*)\)", text):
+        yield posixpath.normpath(posixpath.join(posixpath.dirname(page), path)) if path else page, anchor
+
+
+def anchors_of(page):
+    headings = re.findall(r"^#+ (.*)", PAGES[page], re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+@pytest.mark.parametrize("page", PAGES)
+def test_links_lead_to_existing_files_and_headings(page):
+    links = list(links_in(page))
+    assert [path for path, _ in links if not (ROOT / path).exists()] == []
+    assert [(path, anchor) for path, anchor in links if anchor and anchor not in anchors_of(path)] == []
+
+
+def test_no_link_leads_to_a_page_that_needs_the_website():
+    """The pages in website/ are complete only after Sphinx has built them."""
+    assert [(page, path) for page in PAGES for path, _ in links_in(page) if path.startswith("website/")] == []

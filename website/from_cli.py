@@ -1,0 +1,47 @@
+"""The reference page of the command line, generated from the declarations of the commands."""
+
+from collections.abc import Iterator
+from inspect import cleandoc
+from typing import Any
+
+import typer
+
+from tfraft.cli.app import app
+from website.tables import row
+
+
+def commands() -> Iterator[str]:
+    """Each command with its usage, description, options and examples."""
+    group = typer.main.get_group(app)
+    with group.make_context("tf-raft", [], resilient_parsing=True) as context:
+        yield from subcommands(group, context)
+
+
+def subcommands(group: Any, context: Any) -> Iterator[str]:
+    """The sections of the commands in this group."""
+    for name in group.list_commands(context):
+        command = group.get_command(context, name)
+        with command.make_context(name, [], context, resilient_parsing=True) as within:
+            yield from subcommands(command, within) if hasattr(command, "get_command") else section(command, within)
+
+
+def section(command: Any, context: Any) -> Iterator[str]:
+    """The section of one command."""
+    usage = " ".join((context.command_path, *command.collect_usage_pieces(context)))
+    yield from (f"## {context.command_path}", "", f"`{usage}`", "", *paragraphs(command.help), "")
+    if context.info_name == "serve":
+        yield from ("Its options are `--config FILE` and the [settings](settings.md).", "")
+    elif records := [found for parameter in command.params if (found := parameter.get_help_record(context))]:
+        yield from (row("argument", "meaning"), "|---|---|")
+        yield from (row(f"`{name}`", " ".join(meaning.split())) for name, meaning in records)
+    yield from ("", *paragraphs(command.epilog), "")
+
+
+def paragraphs(text: str | None) -> Iterator[str]:
+    """A help text as Markdown. Its indented lines are examples or tables, and become blocks of code."""
+    was_indented = False
+    for line in cleandoc(text or "").replace("\b\n", "").splitlines():
+        if line.startswith(" ") != was_indented:
+            yield ""
+        was_indented = line.startswith(" ")
+        yield f"  {line}" if was_indented else line

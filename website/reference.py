@@ -1,0 +1,40 @@
+"""Writes the parts of the documentation that are generated from the code: `make reference`.
+
+In each of these pages, everything after the line `MARK` is generated. The text above it is written by hand.
+"""
+
+import re
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Final
+
+from website.from_cli import commands
+from website.from_openapi import http_api
+from website.from_python import public_names
+from website.tables import bugs, faults, metrics, redis_commands, settings
+
+ROOT: Final = Path(__file__).parents[1]
+MARK: Final = "<!-- `make reference` writes the rest of this page from the code. -->"
+
+GENERATED: Final[dict[str, Callable[[], Iterator[str]]]] = {
+    "docs/chaos.md": faults,
+    "docs/reference/cli.md": commands,
+    "docs/reference/commands.md": redis_commands,
+    "docs/reference/http.md": http_api,
+    "docs/reference/metrics.md": metrics,
+    "docs/reference/museum.md": bugs,
+    "docs/reference/python.md": public_names,
+    "docs/reference/settings.md": settings,
+}
+
+
+def current(page: str) -> str:
+    """The text that this page should have."""
+    by_hand = (ROOT / page).read_text(encoding="utf-8").partition(MARK)[0]
+    text = "\n".join([by_hand.rstrip(), "", MARK, "", *GENERATED[page]()])
+    return re.sub(r"\n{3,}", "\n\n", text).rstrip() + "\n"
+
+
+if __name__ == "__main__":
+    for name in GENERATED:
+        (ROOT / name).write_text(current(name), encoding="utf-8")
