@@ -35,6 +35,15 @@ async def test_a_command_that_the_old_version_lacks_is_refused(command):
 
 
 @on_both_loops
+async def test_a_new_command_is_refused_within_a_pipeline_of_writes():
+    async with lab() as one:
+        one.gateway.upgrade = UPGRADE
+        client = await one.client()
+        expected = b"+OK\r\n+OK\r\n-ERR SET %b\r\n:3\r\n" % REASON
+        await client.ask(requests("SET a 1\nSET a 2\nSET a 5 IFEQ 2\nINCR a"), expected)
+
+
+@on_both_loops
 async def test_all_other_commands_work():
     async with lab() as one:
         one.gateway.upgrade = UPGRADE

@@ -48,6 +48,15 @@ async def test_commands_before_the_login_get_the_replies_of_redis(tmp_path: Path
 
 
 @on_both_loops
+async def test_a_name_of_two_words_in_one_argument_does_not_reach_the_cluster(tmp_path: Path) -> None:
+    async with lab(guard=Guard(users=users(tmp_path))) as server:
+        client = await server.client()
+        unknown = b"-ERR unknown command 'XGROUP DESTROY', with args beginning with: 'a' 'b' 'c' \r\n"
+        await client.ask(request("XGROUP DESTROY", "a", "b", "c"), unknown)
+        assert server.gateway.asked == []
+
+
+@on_both_loops
 async def test_a_wrong_password_and_an_unknown_user_have_the_same_error(tmp_path: Path) -> None:
     async with lab(guard=Guard(users=users(tmp_path))) as server:
         client = await server.client()
@@ -203,17 +212,14 @@ def test_every_store_command_requires_permission_to_read_or_to_write() -> None:
     for command in COMMANDS.values():
         args = [word.encode() for word in command.name.split()]
         args += [b"1"] * (command.min_args + 1 - len(args))
-        rank, _ = required_rank(args)
-        expected = Rank.UNAUTHENTICATED if command.internal else Rank.WRITE if command.writes else Rank.READ
+        rank = required_rank(command, args)
+        expected = Rank.WRITE if command.writes else Rank.READ
         assert rank is expected or (rank, command.is_read is None) == (Rank.READ, False), command.name
 
 
-def test_a_command_missing_from_the_permission_table_is_not_allowed_for_any_user(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_a_command_missing_from_the_permission_table_is_not_allowed_for_any_user() -> None:
     new = ConnectionCommand("NEW", "NEW", "", "server", lambda caller, args: b"+OK\r\n")
-    monkeypatch.setitem(CONNECTION_COMMANDS, b"NEW", new)
-    assert required_rank([b"new"]) == (Rank.NODE, "NEW")
+    assert required_rank(new, [b"new"]) is Rank.NODE
 
 
 async def logged_in(client: Client, name: str) -> Client:

@@ -9,7 +9,7 @@ output.
 import asyncio
 from typing import cast
 
-from tfraft.resp.dispatch import dispatch, dispatch_guarded
+from tfraft.resp.dispatch import dispatch
 from tfraft.resp.limits import MAX_OPEN_COMMANDS, OUTPUT_HIGH_WATER_BYTES
 from tfraft.resp.protocol.framing import ForeignProtocol, ProtocolError
 from tfraft.resp.protocol.reading import RequestReader
@@ -25,7 +25,6 @@ class Connection(asyncio.Protocol):
 
     def __init__(self, server: ServerState) -> None:
         self._server = server
-        self._dispatch = dispatch if server.users is None else dispatch_guarded
         self._reader = RequestReader(server.limits)
         self._replies = ReplyQueue(server.statistics, self._send_replies)
         self._transport: asyncio.Transport | None = None
@@ -79,7 +78,7 @@ class Connection(asyncio.Protocol):
         reader = self._reader
         requests = reader.feed(data)
         slots = self._replies.slots
-        if len(requests) != 1 or client.unprocessed or slots or not self._dispatch(client, requests[0]):
+        if len(requests) != 1 or client.unprocessed or slots or not dispatch(client, requests[0]):
             client.unprocessed += requests
             self._dispatch_unprocessed(client)
         if reader.is_between_requests:
@@ -156,7 +155,7 @@ class Connection(asyncio.Protocol):
         unprocessed, queue = client.unprocessed, self._replies
         while unprocessed and queue.pending < MAX_OPEN_COMMANDS and client.blocking is None:
             args = unprocessed.popleft()
-            if not self._dispatch(client, args):
+            if not dispatch(client, args):
                 unprocessed.appendleft(args)
                 return
 

@@ -6,10 +6,10 @@ clients.
 
 from typing import Final
 
-from tfraft.resp.commands.declaration import find, resolve
-from tfraft.resp.commands.table import CONNECTION_COMMANDS
-from tfraft.resp.store_commands import check, is_write
+from tfraft.resp.commands.declaration import ConnectionCommand
+from tfraft.resp.store_commands import is_write
 from tfraft.security.rank import Rank
+from tfraft.store.command import Command
 
 _FORBIDDEN: Final = Rank.NODE
 """No client has this rank."""
@@ -45,16 +45,8 @@ _OWN: Final[dict[Rank, str]] = {
 REQUIRED_RANKS: Final = {name: rank for rank, names in _OWN.items() for name in names.split()}
 
 
-def required_rank(args: list[bytes]) -> tuple[Rank, str]:
-    """The minimum rank required for `args`, and the name of the command. Invalid commands require none: they only
-    fail."""
-    own = find(CONNECTION_COMMANDS, args)
-    if own is not None:
-        command = resolve(own, args)
-        if isinstance(command, bytes):
-            return Rank.UNAUTHENTICATED, ""
-        return REQUIRED_RANKS.get(command.name, _FORBIDDEN), command.name
-    found = check(args)
-    if isinstance(found, bytes):
-        return Rank.UNAUTHENTICATED, ""
-    return Rank.WRITE if is_write(found, args) else Rank.READ, found.name
+def required_rank(command: Command | ConnectionCommand, args: list[bytes]) -> Rank:
+    """The minimum rank required for `args`, a call of `command`."""
+    if isinstance(command, ConnectionCommand):
+        return REQUIRED_RANKS.get(command.name, _FORBIDDEN)
+    return Rank.WRITE if is_write(command, args) else Rank.READ

@@ -1,8 +1,10 @@
 """Handles consecutive writes in a pipeline together, as one run.
 
-Processing each write separately took a leader as long as everything else it does for a pipelined write. In a run, only
-the first write gets all checks, which also cover the state of the client. The others only have to be ordinary writes.
-Then all are passed to the gateway in one call, and share one slot in the reply queue.
+Processing each write separately took a leader as long as everything else it does for a pipelined write. The writes of
+a run are passed to the gateway in one call, and share one slot in the reply queue.
+
+The admission of the first write also covers the others: they are valid and short, require the same rank, and nothing
+changes the state of the client in between. Only while the servers differ in their commands is each admitted by itself.
 """
 
 import re
@@ -11,6 +13,7 @@ from itertools import islice
 from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.resp.admission import Refused, admit, version_rule
 from tfraft.resp.limits import MAX_OPEN_COMMANDS
 from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.resp.protocol.resp2 import end_of_reply
@@ -18,7 +21,6 @@ from tfraft.resp.reply_queue import ReplyQueue, ReplySlot
 from tfraft.resp.state import ClientState, ReplyMode
 from tfraft.store import codec
 from tfraft.store.commands import COMMANDS, SHORT_BYTES
-from tfraft.store.extensions import EXTENSIONS
 from tfraft.store.selection import in_database
 
 _Shape = tuple[bytes, int]
@@ -30,7 +32,7 @@ _MAX_ARGS: Final = 20
 _ORDINARY: Final[dict[_Shape, str]] = {
     (name, count + 1): command.name
     for name, command in COMMANDS.items()
-    if command.writes and not command.is_read and not command.wait
+    if command.writes and not command.is_read and not command.wait and b" " not in name
     for count in range(command.min_args, _MAX_ARGS + 1)
     if command.takes(count) and (not command.in_resp2 or count < command.in_resp2_from)
 }
@@ -46,6 +48,8 @@ def execute_run(client: ClientState, first: list[bytes]) -> bool:
     Returns False, without any effect, if there are none."""
     shape = first[0], len(first)
     if shape not in _ORDINARY or client.reply_mode is not ReplyMode.ON or client.server.subscribers.has_monitors:
+        return False
+    if sum(map(len, first)) > SHORT_BYTES:
         return False
     names, commands = _following_writes(client)
     if not names:
@@ -69,10 +73,10 @@ def _following_writes(client: ClientState) -> tuple[list[str], list[bytes]]:
     names: list[str] = []
     commands: list[bytes] = []
     left = SHORT_BYTES
-    is_upgrading = client.server.gateway.upgrade is not None
+    admits_each = version_rule(client) is not None
     for args in islice(client.unprocessed, MAX_OPEN_COMMANDS - client.replies.pending - 1):
         name = _ORDINARY.get((args[0], len(args)))
-        if name is None or (is_upgrading and (name in EXTENSIONS or name == "SET")):
+        if name is None or (admits_each and not _is_admitted_unchanged(client, args)):
             break
         command = codec.encode(args if not client.database else in_database(client.database, args))
         left -= len(command)
@@ -81,6 +85,14 @@ def _following_writes(client: ClientState) -> tuple[list[str], list[bytes]]:
         names.append(name)
         commands.append(command)
     return names, commands
+
+
+def _is_admitted_unchanged(client: ClientState, args: list[bytes]) -> bool:
+    try:
+        admitted = admit(client, args)
+    except Refused:
+        return False  # The request gets its error when it is dispatched.
+    return admitted is not None and admitted[1] is args
 
 
 class PipelineSlot(ReplySlot):

@@ -1,0 +1,128 @@
+"""Resolves a request to its command, and decides whether the client may run it now.
+
+Every request passes this step once, also within a transaction. The first rule that applies decides:
+
+1. The command exists, has a valid number of arguments, and is within the size limits.
+2. The client has logged in, as a user with a sufficient rank.
+3. No CLIENT PAUSE holds the command back.
+4. The state of the connection allows it: subscribers and transactions are restricted.
+5. All servers of the cluster have it.
+
+Whether there is enough memory and disk space is decided by the leader (see `node.RaftNode.request`).
+"""
+
+from collections.abc import Callable
+from functools import partial
+from typing import Final
+
+from tfraft.errors import TfRaftError
+from tfraft.resp.authentication import Authentication
+from tfraft.resp.commands.declaration import ConnectionCommand, Order, find
+from tfraft.resp.commands.declaration import resolve as resolve_connection_command
+from tfraft.resp.commands.hello import parse_login
+from tfraft.resp.commands.table import CONNECTION_COMMANDS
+from tfraft.resp.permissions import required_rank
+from tfraft.resp.state import ClientPause, ClientState
+from tfraft.resp.store_commands import check
+from tfraft.resp.upgrade import UpgradeInProgress
+from tfraft.security.rank import Rank
+from tfraft.store import replies
+from tfraft.store.command import Command
+from tfraft.store.commands import COMMANDS, SHORT_BYTES
+from tfraft.store.extensions import EXTENSIONS
+
+AnyCommand = Command | ConnectionCommand
+Admitted = tuple[AnyCommand, list[bytes]]
+"""The command to execute, and its arguments."""
+
+_WHILE_SUBSCRIBED = frozenset(
+    ["SUBSCRIBE", "UNSUBSCRIBE", "PSUBSCRIBE", "PUNSUBSCRIBE", "SSUBSCRIBE", "SUNSUBSCRIBE", "PING", "QUIT", "RESET"]
+)
+_GREETINGS = ("AUTH", "HELLO", "SELECT")
+_ONLY_THESE: Final = (
+    b"ERR Can't execute '%b': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
+)
+_NO_AUTH: Final = b"-NOAUTH Authentication required.\r\n"
+_NOT_IN_TRANSACTION: Final = b"-ERR Command not allowed inside a transaction\r\n"
+_BY_FIRST_WORD: Final = {name: command for name, command in COMMANDS.items() if b" " not in name}
+
+
+class Refused(TfRaftError):
+    """The request is not executed, and gets `reply`. The statistics count it for `command`, if given."""
+
+    def __init__(self, reply: bytes, command: str = "") -> None:
+        self.reply = reply
+        self.command = command
+
+
+def admit(client: ClientState, args: list[bytes]) -> Admitted | None:
+    """What to execute for the request `args`; None if it has to wait. Raises Refused if it may not run."""
+    command: AnyCommand | None = _BY_FIRST_WORD.get(args[0])
+    # Most requests are short, and have only the required arguments.
+    is_plain = command is not None and len(args) == command.min_args + 1 and sum(map(len, args)) <= SHORT_BYTES
+    if command is None or not is_plain:
+        command = _resolve(args)
+    if client.authentication is not None and not _is_authorized(client, client.authentication, command, args):
+        return None
+    pause = client.server.pause
+    if pause is not None and _is_paused(client, pause, command, args):
+        pause.blocked_ids.add(client.connection_id)
+        return None
+    if client.subscriptions.are_any and client.in_resp2 and command.name not in _WHILE_SUBSCRIBED:
+        raise Refused(replies.error(_ONLY_THESE % command.name.lower().encode()))
+    if isinstance(command, ConnectionCommand):
+        if client.transaction is not None and not command.in_transaction and command.order in (Order.READ, Order.WRITE):
+            raise Refused(_NOT_IN_TRANSACTION)
+    elif (command.name in EXTENSIONS or (not is_plain and command.name == "SET")) and (rule := version_rule(client)):
+        return rule(command, args)
+    return command, args
+
+
+def version_rule(client: ClientState) -> Callable[[Command, list[bytes]], Admitted] | None:
+    """The rule for commands that some servers may lack; None if all servers have all commands."""
+    upgrade = client.server.gateway.upgrade
+    return None if upgrade is None else partial(_during_upgrade, upgrade)
+
+
+def _during_upgrade(upgrade: UpgradeInProgress, command: Command, args: list[bytes]) -> Admitted:
+    checked = upgrade.checked(command, args)
+    if not isinstance(checked, bytes):
+        return checked
+    if checked.startswith(b"-"):
+        raise Refused(checked)
+    return ConnectionCommand(command.name, "", "", "scripting", lambda client, args: checked, in_transaction=True), args
+
+
+def _resolve(args: list[bytes]) -> AnyCommand:
+    own = find(CONNECTION_COMMANDS, args)
+    found = check(args) if own is None else resolve_connection_command(own, args)
+    if isinstance(found, bytes):
+        raise Refused(found)
+    return found
+
+
+def _is_authorized(client: ClientState, authentication: Authentication, command: AnyCommand, args: list[bytes]) -> bool:
+    """False while a password is being checked. Raises Refused if the client may not run the command."""
+    if not isinstance(command, ConnectionCommand):
+        if authentication.rank >= Rank.WRITE:  # No command of the store requires more.
+            return True
+    elif (login := parse_login(args)) is not None:
+        if client.transaction is not None:
+            raise Refused(_NOT_IN_TRANSACTION, "AUTH")
+        return authentication.is_checked(login)
+    if authentication.rank >= required_rank(command, args):
+        return True
+    if authentication.user is None:
+        raise Refused(_NO_AUTH, command.name)
+    text = f"NOPERM this user has no permissions to run the '{command.name.lower()}' command"
+    raise Refused(replies.error(text.encode()), command.name)
+
+
+def _is_paused(client: ClientState, pause: ClientPause, command: AnyCommand, args: list[bytes]) -> bool:
+    """Whether `pause` holds the command back. Those that a client needs to connect and to end the pause are exempt."""
+    if command.name in _GREETINGS or command.name.startswith("CLIENT|"):
+        return False
+    is_write = required_rank(command, args) is Rank.WRITE
+    if command.name == "EXEC" and client.transaction is not None:
+        is_write = not client.transaction.only_reads
+    return is_write or not pause.only_writes
