@@ -19,8 +19,7 @@ def commands() -> Iterator[str]:
 
 def subcommands(group: Any, context: Any) -> Iterator[str]:
     """The sections of the commands in this group."""
-    for name in group.list_commands(context):
-        command = group.get_command(context, name)
+    for name, command in group.commands.items():
         with command.make_context(name, [], context, resilient_parsing=True) as within:
             yield from subcommands(command, within) if hasattr(command, "get_command") else section(command, within)
 

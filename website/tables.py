@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from tfraft.cli.commands.museum_run import seeds_text
+from tfraft.cli.commands.museum import seeds_text
 from tfraft.clusters.server.settings import SETTINGS
 from tfraft.dashboard.metrics import METRICS, PREFIX
 from tfraft.resp.commands.declaration import ConnectionCommand

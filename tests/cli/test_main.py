@@ -12,7 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from tfraft.cli.commands.start_arguments import StartSettings
+from tfraft.cli.commands.start import StartSettings
+from tfraft.cli.commands.table import SUMMARIES
 from tfraft.cli.exit_codes import ExitCode, exit_code_of
 from tfraft.cli.main import main
 from tfraft.cli.state_files import history_file
@@ -247,6 +248,32 @@ def test_help_does_not_load_the_modules_of_the_prompt_or_grpc() -> None:
     )
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     assert done.stdout == "[]\n"
+
+
+@pytest.mark.process
+@pytest.mark.parametrize(
+    ("args", "loaded"),
+    [(["--help"], []), (["status", "--help"], []), (["cert", "--help"], ["cert"]), (["serve"], ["serve"])],
+)
+def test_command_loads_no_other_command(args, loaded):
+    program = (
+        f"import sys; from tfraft.cli.main import main; main({args})\n"
+        f"print([name for name in {list(SUMMARIES)} if 'tfraft.cli.commands.' + name in sys.modules])"
+    )
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
+    assert done.stdout.splitlines()[-1] == str(loaded)
+
+
+@pytest.mark.parametrize("name", SUMMARIES)
+def test_help_of_a_command_has_its_summary(name, capsys):
+    assert main([name, "--help"]) == 0
+    assert SUMMARIES[name] in " ".join(capsys.readouterr().out.split())
+
+
+@pytest.mark.parametrize("code", ExitCode)
+def test_help_lists_each_exit_code(code, capsys):
+    assert main(["--help"]) == 0
+    assert f" {code.value} {code.meaning}" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("command", ["status", "backup x", "transfer", "prompt"])

@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from tfraft.cli.app import run
-from tfraft.cli.commands import museum_run
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.testing.museum.registry import EXHIBITS
 from tfraft.testing.museum.script import BugScript, script
@@ -99,7 +98,7 @@ def test_museum_searches_for_all_bugs_with_one_line_each(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     few = {name: EXHIBITS[name] for name in (BUG, "everybody-is-told-twice")}
-    monkeypatch.setattr(museum_run, "EXHIBITS", few)
+    monkeypatch.setattr("tfraft.cli.commands.museum.EXHIBITS", few)
     assert museum("run", "--all", "--script", "--workers", "2") == 0
     lines = capsys.readouterr().out.splitlines()
     assert [line.split()[0] for line in lines[:2]] == list(few)

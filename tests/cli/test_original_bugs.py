@@ -6,7 +6,7 @@ Those that need processes are in tests/e2e.
 import pytest
 
 from tests.cli.transcript import Shell
-from tfraft.cli.commands.start_arguments import checked_network
+from tfraft.cli.commands.start import checked_network
 from tfraft.cli.main import main
 
 

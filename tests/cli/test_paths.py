@@ -9,8 +9,8 @@ import typer
 
 from tests.cli.test_main import restored_logging
 from tfraft.cli.app import app
-from tfraft.cli.commands.backup_run import next_steps
-from tfraft.cli.commands.check_run import drawing_of
+from tfraft.cli.commands.check import drawing_of
+from tfraft.cli.commands.restore import next_steps
 from tfraft.cli.main import main
 from tfraft.cli.prompt import banner
 from tfraft.clusters.cluster import ClusterInfo

@@ -60,7 +60,7 @@ def test_addresses_may_end_with_a_comma():
 def test_keywords_of_an_option_may_be_typed_in_any_case(line, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "h.edn").write_text("{:process 0, :type :invoke, :f :read}{:process 0, :type :ok, :f :read}")
-    monkeypatch.setattr("tfraft.cli.passwords.new_password", lambda user: b"secret")
+    monkeypatch.setattr("tfraft.cli.commands.user.new_password", lambda user: b"secret")
     assert main(line.split()) == 0
 
 

@@ -2,7 +2,7 @@
 
 import errno
 from enum import IntEnum
-from typing import Final
+from typing import Final, Self
 
 from tfraft.errors import (
     AddressUnavailable,
@@ -28,19 +28,26 @@ _TEMPORARY: Final = (
 class ExitCode(IntEnum):
     """0 is success. After a signal the code is 128 plus its number, as in every shell."""
 
-    OK = 0
-    INTERNAL = 1
-    USAGE = 2
-    NO_CLUSTER = 3
-    COMMAND_FAILED = 4
-    UNHEALTHY = 5
-    VIOLATION = 6
-    DATA_REFUSED = 7
-    TRY_AGAIN = 75
-    HANGUP = 129
-    INTERRUPTED = 130
-    PIPE_CLOSED = 141
-    TERMINATED = 143
+    meaning: str
+
+    def __new__(cls, number: int, meaning: str = "") -> Self:
+        code = int.__new__(cls, number)
+        code._value_, code.meaning = number, meaning
+        return code
+
+    OK = 0, "success"
+    INTERNAL = 1, "internal error"
+    USAGE = 2, "wrong arguments"
+    NO_CLUSTER = 3, "no server answers"
+    COMMAND_FAILED = 4, "a command failed"
+    UNHEALTHY = 5, "no leader, or not ready"
+    VIOLATION = 6, "a property was violated"
+    DATA_REFUSED = 7, "the data cannot be used"
+    TRY_AGAIN = 75, "a temporary failure: try again"
+    HANGUP = 129, "ended by SIGHUP"
+    INTERRUPTED = 130, "ended by Ctrl-C"
+    PIPE_CLOSED = 141, "the reader closed the output"
+    TERMINATED = 143, "ended by SIGTERM"
 
 
 def exit_code_of(error: Exception) -> ExitCode:

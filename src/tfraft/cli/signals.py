@@ -2,7 +2,7 @@
 
 import asyncio
 import signal
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from types import TracebackType
 from typing import Self
@@ -53,3 +53,14 @@ class Signals:
         elif self.ended_by is None and self._task is not None:
             self.ended_by = _CODES[number]
             self._task.cancel()
+
+
+async def run_until_signal(work: Callable[[Signals], Awaitable[ExitCode]]) -> ExitCode:
+    """Run `work` until it ends or a signal cancels it; returns the exit code."""
+    with Signals() as signals:
+        try:
+            return await work(signals)
+        except asyncio.CancelledError:
+            if signals.ended_by is None:
+                raise
+            return signals.ended_by

@@ -297,7 +297,9 @@ def test_invalid_settings_file_is_refused(content: bytes, why: str, tmp_path: Pa
 
 
 def test_variables_of_other_commands_are_ignored() -> None:
-    assert read_settings(NEEDED, {"TFRAFT_NODES": "3"}, other_variables=lambda: ["TFRAFT_NODES"]).id == "n1"
+    assert (
+        read_settings(NEEDED, {"TFRAFT_NODES": "3"}, is_of_other_command=lambda name: name == "TFRAFT_NODES").id == "n1"
+    )
 
 
 SERVICE = {

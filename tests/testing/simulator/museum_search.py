@@ -6,7 +6,7 @@ It takes about an hour on one core, because each bug is tried with many random s
 import os
 import sys
 
-from tfraft.cli.commands.museum_run import row, search_all
+from tfraft.cli.commands.museum import row, search_all
 from tfraft.testing.museum.registry import EXHIBITS
 from tfraft.testing.museum.search_results import MAX_SEEDS, write
 

@@ -1,18 +1,32 @@
 """The command `bench`: measures a running cluster under load, over the Redis protocol."""
 
-from typing import TYPE_CHECKING, Annotated, Any
+import asyncio
+import os
+import resource
+import sys
+from functools import partial
+from pathlib import Path
+from typing import Annotated, Final
 
 import typer
 
-from tfraft.cli.commands.start_arguments import checked_page
-from tfraft.cli.commands.verbs import AsJson
-from tfraft.cli.options import with_credential_options
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import AsJson, checked_page, command_option, with_credential_options
+from tfraft.cli.output.results import print_line, print_result
+from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters.addresses import addresses_in
+from tfraft.errors import CommandError, SettingError
+from tfraft.terminal.streams import print_to_stderr
+from tfraft.terminal.style import Style, wants_colour
+from tfraft.testing.load.html_report import page_of
+from tfraft.testing.load.plan import LoadPlan, checked, seconds_in
+from tfraft.testing.load.progress import progress_on_stderr
+from tfraft.testing.load.run import Interrupts, LoadResult, run_load
+from tfraft.testing.load.statistics import document_of
+from tfraft.testing.load.text_report import lines_of
 
-if TYPE_CHECKING:
-    from tfraft.adapters.network.access.credentials import Credentials
-
-_EPILOG = """
+EPILOG = """
 \b
 Examples:
   tf-raft bench 127.0.0.1:7379
@@ -41,16 +55,7 @@ Exit codes:
 """
 
 
-def add_bench(app: typer.Typer) -> None:
-    """Add the command to `app`."""
-    app.command(name="bench", epilog=_EPILOG)(with_credential_options(bench_command))
-
-
-def _option(name: str, metavar: str | None, help_: str) -> Any:
-    """An option that can also be set by an environment variable."""
-    variable = name.split("/")[0].strip("-").replace("-", "_").upper()
-    return typer.Option(name, metavar=metavar, envvar=f"TFRAFT_BENCH_{variable}", help=help_)
-
+_option = partial(command_option, "bench")
 
 Addresses = Annotated[
     str, typer.Argument(metavar="HOST:PORT[,HOST:PORT…]", envvar="TFRAFT_BENCH_ADDRESSES", help="Redis ports.")
@@ -68,9 +73,12 @@ Fill = Annotated[bool, _option("--fill", None, "Write every key once before the 
 Cleanup = Annotated[bool, _option("--cleanup/--keep", None, "Remove the keys afterwards, or keep them.")]
 Html = Annotated[str | None, _option("--html", "FILE", "Also write a page with charts.")]
 
+_OTHER_FILES: Final = 64
 
-def bench_command(
-    credentials: "Credentials",
+
+@with_credential_options
+def command(
+    credentials: Credentials,
     addresses: Addresses,
     clients: Clients = 50,
     pipeline: Pipeline = 1,
@@ -86,11 +94,7 @@ def bench_command(
     as_json: AsJson = False,
     html: Html = None,
 ) -> int:
-    """Measure the throughput and response times of a running cluster.
-
-    It sends requests over the Redis protocol, so it can also measure other servers with that protocol."""
-    from tfraft.testing.load.plan import LoadPlan, checked, seconds_in
-
+    """It sends requests over the Redis protocol, so it can also measure other servers with that protocol."""
     plan = LoadPlan(
         addresses=addresses_in(addresses),
         clients=clients,
@@ -107,6 +111,63 @@ def bench_command(
         credentials=credentials,
     )
     page = None if html is None else checked_page(html)
-    from tfraft.cli.commands.bench_run import bench
-
     return bench(checked(plan), page, as_json=as_json)
+
+
+def bench(plan: LoadPlan, page: Path | None, *, as_json: bool) -> ExitCode:
+    """Run the load, print the results, and write them to the file `page`. Raises Unavailable, SettingError."""
+    _allow_files(plan.clients + _OTHER_FILES)
+    results: list[LoadResult] = []
+
+    async def work(signals: Signals) -> ExitCode:
+        interrupts = Interrupts()
+        with progress_on_stderr() as progress, signals.interrupt_calls(interrupts.interrupt):
+            results.append(await run_load(plan, progress, interrupts))
+        return _code_of(results[0])
+
+    with asyncio.Runner(loop_factory=_new_loop) as runner:
+        try:
+            code = runner.run(run_until_signal(work))
+        except CommandError as refusal:
+            print_to_stderr(f"error: {refusal}")
+            return ExitCode.COMMAND_FAILED
+    for result in results:
+        _print_load_result(result, page, as_json=as_json)
+    return code
+
+
+def _print_load_result(result: LoadResult, page: Path | None, *, as_json: bool) -> None:
+    if as_json:
+        has_worked = result.counts.successes > 0
+        print_result(document_of(result), lines_of(result, Style(False)), as_json=True, ok=has_worked)
+    else:
+        for line in lines_of(result, Style(wants_colour(sys.stdout, os.environ))):
+            print_line(line)
+    if page is not None:
+        page.write_text(page_of(result), encoding="utf-8")
+
+
+def _new_loop() -> asyncio.AbstractEventLoop:
+    try:
+        from uvloop import new_event_loop
+    except ImportError:  # uvloop does not support every platform.
+        return asyncio.new_event_loop()
+    return new_event_loop()
+
+
+def _code_of(result: LoadResult) -> ExitCode:
+    if result.interrupted:
+        return ExitCode.INTERRUPTED
+    return ExitCode.OK if result.counts.successes else ExitCode.COMMAND_FAILED
+
+
+def _allow_files(count: int) -> None:
+    """Raise the limit of open files to `count`. Raises SettingError if the system does not allow it."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if resource.RLIM_INFINITY not in (soft, hard) and count > hard:
+        raise SettingError(
+            f"the system allows {hard} open files, but these clients need {count}: use fewer clients, or raise "
+            "the limit with ulimit -n"
+        )
+    if soft != resource.RLIM_INFINITY and count > soft:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (count, hard))

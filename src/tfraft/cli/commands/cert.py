@@ -1,16 +1,16 @@
 """The command `cert`: creates certificates for trying out TLS, signed by a certificate authority of its own."""
 
 from pathlib import Path
-from typing import Annotated, Final
+from typing import Annotated
 
 import typer
 
+from tfraft.cli.output.results import print_result
+from tfraft.clusters.server.certificate_files import CertificateFiles
 from tfraft.errors import SettingError
 from tfraft.user_text import items_in
 
-_CA: Final = "ca"
-
-_EPILOG = """
+EPILOG = """
 \b
 Examples:
   tf-raft cert n1 n2 n3                             for three servers on this machine
@@ -24,12 +24,7 @@ so keep it away from the servers. A repeated call for the same name renews the c
 """
 
 
-def add_cert(app: typer.Typer) -> None:
-    """Add the command to `app`."""
-    app.command(name="cert", epilog=_EPILOG)(cert_command)
-
-
-def cert_command(
+def command(
     names: Annotated[list[str], typer.Argument(metavar="NAME…", help="The ids of servers, or the names of clients.")],
     directory: Annotated[str, typer.Option("--dir", metavar="DIR", help="The directory of all files.")] = "certs",
     client: Annotated[
@@ -40,10 +35,6 @@ def cert_command(
     ] = None,
     days: Annotated[int, typer.Option("--days", metavar="N", min=1, max=3650, help="The validity in days.")] = 365,
 ) -> int:
-    """Create certificates for servers or clients."""
-    from tfraft.cli.output.results import print_result
-    from tfraft.clusters.server.certificate_files import CertificateFiles
-
     hosts = items_in(host) if host else []
     if client and hosts:
         raise SettingError("--host is only for servers, not for clients")

@@ -1,15 +1,28 @@
 """The command `check`: tests whether a history is linearizable."""
 
+from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Annotated, Any, Final
 
+import msgspec
 import typer
 
-from tfraft.cli.commands.start_arguments import checked_page
-from tfraft.cli.commands.verbs import AsJson
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import AsJson, checked_page, command_option
+from tfraft.cli.output.results import print_result
+from tfraft.clusters.user_paths import as_argument
 from tfraft.errors import SettingError
+from tfraft.testing.judge.explanation import Explanation, explain
+from tfraft.testing.judge.history import Operation
+from tfraft.testing.judge.history_files import read_history
+from tfraft.testing.judge.html_report import page_of
+from tfraft.testing.judge.jepsen import KINDS
+from tfraft.testing.judge.json_lines import line_of
+from tfraft.testing.judge.linearizability import Verdict, judge
+from tfraft.testing.judge.operation_text import command_text, reply_text
 
-_EPILOG: Final = """
+EPILOG = """
 \b
 Examples:
   tf-raft check history.jsonl                       check whether the history is linearizable
@@ -26,15 +39,7 @@ Exit codes:
 """
 
 
-def add_check(app: typer.Typer) -> None:
-    """Add the command to `app`."""
-    app.command(name="check", epilog=_EPILOG)(check_command)
-
-
-def _option(name: str, metavar: str, help_: str) -> Any:
-    """An option that can also be set by an environment variable."""
-    return typer.Option(name, metavar=metavar, envvar=f"TFRAFT_CHECK_{name.strip('-').upper()}", help=help_)
-
+_option = partial(command_option, "check")
 
 Model = Annotated[
     str | None,
@@ -43,22 +48,80 @@ Model = Annotated[
 Steps = Annotated[int, _option("--steps", "N", "Maximum number of steps; a million take about 20 s.")]
 Html = Annotated[str | None, _option("--html", "FILE", "Draw the violation to this file, if there is one.")]
 
+FEW: Final = 12
+"""The maximum number of operations that are listed, the latest ones."""
 
-def check_command(
+
+def command(
     history: Annotated[str, typer.Argument(metavar="HISTORY", help="A file with operations and their answers.")],
     model: Model = None,
     steps: Steps = 5_000_000,
     html: Html = None,
     as_json: AsJson = False,
 ) -> int:
-    """Check whether a history is linearizable.
-
-    That means: a single correct server could have given all these answers, one after the other."""
-    from tfraft.cli.commands.check_run import check
-    from tfraft.testing.judge.jepsen import KINDS
-
+    """That means: a single correct server could have given all these answers, one after the other."""
     if model is not None and model not in KINDS:
         raise SettingError(f"unknown model {model!r}. Choose one of {', '.join(KINDS)}")
     if steps <= 0:
         raise SettingError(f"--steps must be above 0, not {steps}")
     return check(Path(history), model, steps, None if html is None else checked_page(html), as_json=as_json)
+
+
+def check(path: Path, kind: str | None, steps: int, page: Path | None, *, as_json: bool) -> ExitCode:
+    """Judge the history in the file; VIOLATION if it is not linearizable, UNHEALTHY if that could not be decided."""
+    history = read_history(path, kind)
+    if not history:
+        raise SettingError(f"{path} has no operation that was or may have been executed, so there is nothing to check")
+    verdict = judge(history, steps)
+    explanation = None if verdict.impossible is None else explain(verdict.impossible)
+    if page is not None and verdict.impossible is not None and explanation is not None:
+        page.write_text(page_of(path.name, explanation, verdict.impossible.history), encoding="utf-8")
+    lines = lines_of(history, verdict, explanation)
+    if explanation is not None and page is None:
+        lines.append(f"draw: {drawing_of(path)}")
+    print_result(document_of(history, verdict, explanation), lines, as_json=as_json, ok=verdict.is_linearizable)
+    if explanation is not None:
+        return ExitCode.VIOLATION
+    return ExitCode.UNHEALTHY if verdict.undecided else ExitCode.OK
+
+
+def drawing_of(history: Path) -> str:
+    """The command that draws the violation in the history in this file."""
+    return f"tf-raft check {as_argument(history)} --html {as_argument(history.with_suffix('.html'))}"
+
+
+def lines_of(history: Sequence[Operation], verdict: Verdict, explanation: Explanation | None) -> list[str]:
+    """The verdict as text."""
+    clients = len({operation.client for operation in history})
+    size = f"{len(history):,} operations of {clients:,} clients"
+    if explanation is not None:
+        shown = explanation.counterexample[-FEW:]
+        left_out = len(explanation.counterexample) - len(shown)
+        return [
+            f"FAILS: {explanation.sentence}",
+            *([f"  {left_out:,} operations before, and"] if left_out else []),
+            *(row_of(operation, operation is explanation.operation) for operation in shown),
+        ]
+    if verdict.undecided:
+        return [f"UNKNOWN: {size}; {verdict.undecided} parts need more steps   (--steps N)"]
+    return [f"Linearizable: {size} are consistent with a sequential order."]
+
+
+def row_of(operation: Operation, is_impossible: bool) -> str:
+    """An operation on one line."""
+    end = f"{operation.returned_at:.3f} s" if operation.has_returned else "?"
+    mark = "✗" if is_impossible else " "
+    period = f"{operation.invoked_at:10.3f} to {end:>10}"
+    return f"{mark} {period}  {operation.client:8}  {command_text(operation)} → {reply_text(operation)}"
+
+
+def document_of(history: Sequence[Operation], verdict: Verdict, explanation: Explanation | None) -> dict[str, Any]:
+    """The verdict as JSON; operations have the format of history files."""
+    document: dict[str, Any] = {"operations": len(history), "undecided": verdict.undecided, "impossible": None}
+    if explanation is not None:
+        document["impossible"] = {
+            "sentence": explanation.sentence,
+            "operation": msgspec.to_builtins(line_of(explanation.operation)),
+            "enough": msgspec.to_builtins([line_of(operation) for operation in explanation.counterexample]),
+        }
+    return document

@@ -4,26 +4,24 @@ import asyncio
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import Annotated
 
 import typer
 
-from tfraft.cli.commands.verbs import AsJson, Connect
+from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.cli.options import with_credential_options
+from tfraft.cli.options import LOCAL_SERVER, AsJson, Connect, with_credential_options
 from tfraft.cli.output.results import print_result
 from tfraft.cli.prompt.verbs.doctor import describe
-from tfraft.cli.prompt.verbs.table import VERBS
 from tfraft.clusters.addresses import addresses_in
-from tfraft.clusters.server.settings import SETTINGS
+from tfraft.clusters.cluster_status import ClusterStatus
+from tfraft.doctor.facts import Facts
+from tfraft.doctor.facts_from_addresses import FactCollector
+from tfraft.doctor.facts_from_cluster import collect_settled
+from tfraft.doctor.facts_from_directories import read_stored_servers
+from tfraft.doctor.rules import examine, is_healthy
 
-if TYPE_CHECKING:
-    from tfraft.adapters.network.access.credentials import Credentials
-    from tfraft.doctor.facts import Facts
-
-_HERE: Final = str(SETTINGS["listen"].default)
-
-_EXAMPLES = """
+EPILOG = """
 \b
 Examples:
   tf-raft doctor --connect 10.0.0.1:7001                 query this server and all other members
@@ -45,19 +43,10 @@ DataDirs = Annotated[
 ]
 
 
-def add_doctor(app: typer.Typer) -> None:
-    """Add the command to `app`."""
-    app.command(name="doctor", help=VERBS["DOCTOR"].summary, epilog=_EXAMPLES)(with_credential_options(doctor_command))
-
-
-def doctor_command(
-    credentials: "Credentials", connect: Connect = "", data_dir: DataDirs = None, as_json: AsJson = False
-) -> int:
-    """Find problems, explain them, and suggest solutions."""
+@with_credential_options
+def command(credentials: Credentials, connect: Connect = "", data_dir: DataDirs = None, as_json: AsJson = False) -> int:
     directories = [Path(one) for one in data_dir or ()]
-    addresses = addresses_in(connect or _HERE) if connect or not directories else ()
-
-    from tfraft.doctor.rules import examine, is_healthy
+    addresses = addresses_in(connect or LOCAL_SERVER) if connect or not directories else ()
 
     facts = asyncio.run(_facts(addresses, directories, credentials))
     diagnoses = examine(facts)
@@ -72,14 +61,8 @@ def doctor_command(
     return ExitCode.OK if is_healthy(diagnoses) else ExitCode.UNHEALTHY
 
 
-async def _facts(addresses: Sequence[str], directories: Iterable[Path], credentials: "Credentials") -> "Facts":
+async def _facts(addresses: Sequence[str], directories: Iterable[Path], credentials: Credentials) -> Facts:
     """The reports of the servers found at these addresses, and the contents of these directories."""
-    from tfraft.clusters.cluster_status import ClusterStatus
-    from tfraft.doctor.facts import Facts
-    from tfraft.doctor.facts_from_addresses import FactCollector
-    from tfraft.doctor.facts_from_cluster import collect_settled
-    from tfraft.doctor.facts_from_directories import read_stored_servers
-
     stored = tuple(one for directory in directories for one in read_stored_servers(directory))
     if not addresses:
         return Facts(ClusterStatus({}, {}), stored=stored)

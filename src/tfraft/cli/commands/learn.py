@@ -1,15 +1,31 @@
 """The command `learn`: a course in which students write their own Raft, and a simulated cluster checks it."""
 
+import asyncio
+import json
+import os
+from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Annotated, Any
 
 import typer
 
-from tfraft.cli.commands.simulate import above_0
-from tfraft.cli.commands.verbs import AsJson
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import AsJson, above_0, command_option
+from tfraft.cli.output.results import print_result
+from tfraft.cli.prompt import banner
+from tfraft.cli.prompt.event_watcher import EventWatcher
+from tfraft.cli.prompt.session_runner import SessionSettings, run_session
+from tfraft.cli.signals import Signals, run_until_signal
+from tfraft.cli.state_files import state_dir
+from tfraft.clusters.cluster import Cluster
+from tfraft.course.check import Report, explanation, wrapped
+from tfraft.course.check_process import check_apart
+from tfraft.course.node import FILES
+from tfraft.course.steps import STEPS, CourseStep, step_named
 from tfraft.errors import SettingError
 
-_EPILOG = """
+EPILOG = """
 \b
 Examples:
   tf-raft learn                            the steps, and which ones you have finished
@@ -30,15 +46,7 @@ Exit codes:
 """
 
 
-def add_learn(app: typer.Typer) -> None:
-    """Add it to `app`."""
-    app.command(name="learn", epilog=_EPILOG)(learn_command)
-
-
-def _option(name: str, metavar: str, help_: str) -> Any:
-    """An option that can also be set by an environment variable."""
-    return typer.Option(name, metavar=metavar, envvar=f"TFRAFT_LEARN_{name.strip('-').upper()}", help=help_)
-
+_option = partial(command_option, "learn")
 
 What = Annotated[str, typer.Argument(metavar="[list|new|check|hint|answer|run]", help="What to do.")]
 StepName = Annotated[str | None, typer.Argument(metavar="STEP", help="The step of the course.")]
@@ -48,8 +56,10 @@ TraceTo = Annotated[
     str | None, _option("--trace", "FILE", "Write a trace of a failed run to this file, for tf-raft replay.")
 ]
 
+_MAX_PRINTED_LINES = 20
 
-def learn_command(
+
+def command(
     what: What = "list",
     step: StepName = None,
     file: File = None,
@@ -57,20 +67,13 @@ def learn_command(
     trace: TraceTo = None,
     as_json: AsJson = False,
 ) -> int:
-    """Write your own Raft, step by step.
-
-    Each step is a file with a few functions. A simulated cluster runs them, finds mistakes and explains them."""
-    from tfraft.cli.commands import lessons
-    from tfraft.course.steps import step_named
-
+    """Each step is a file with a few functions. A simulated cluster runs them, finds mistakes and explains them."""
     above_0("--seeds", seeds)
     if trace is not None and what != "check":
         raise SettingError("--trace is only for check   (tf-raft learn check STEP --trace FILE)")
     if what == "list" and step is None:
-        return lessons.show_all(as_json=as_json)
+        return show_all(as_json=as_json)
     if what == "run" and step is None:
-        from tfraft.cli.commands.learn_run import run
-
         return run(Path(), as_json=as_json)
     if what not in ("new", "check", "hint", "answer"):
         names = "list, new, check, hint, answer or run"
@@ -81,10 +84,192 @@ def learn_command(
     path = Path(file or f"{chosen.name}.py")
     match what:
         case "new":
-            return lessons.create(chosen, path, as_json=as_json)
+            return create(chosen, path, as_json=as_json)
         case "hint":
-            return lessons.hint(chosen, as_json=as_json)
+            return hint(chosen, as_json=as_json)
         case "answer":
-            return lessons.answer(chosen, as_json=as_json)
+            return answer(chosen, as_json=as_json)
         case _:
-            return lessons.check(chosen, path, seeds, None if trace is None else Path(trace), as_json=as_json)
+            return check(chosen, path, seeds, None if trace is None else Path(trace), as_json=as_json)
+
+
+def show_all(*, as_json: bool) -> int:
+    """List the steps, and which are finished."""
+    finished = {name for name, known in _progress().items() if known.get("finished")}
+    steps = [{"step": step.name, "summary": step.summary, "finished": step.name in finished} for step in STEPS.values()]
+    lines = ["Write your own Raft, step by step:", ""]
+    lines += [f"  {'✓' if step.name in finished else ' '} {step.name:12} {step.summary}" for step in STEPS.values()]
+    following = next((name for name in STEPS if name not in finished), None)
+    lines += [
+        "",
+        f"Next: tf-raft learn new {following}"
+        if following
+        else "You have finished all steps. Run your Raft: tf-raft learn run",
+    ]
+    print_result({"steps": steps}, lines, as_json=as_json)
+    return ExitCode.OK
+
+
+def create(step: CourseStep, path: Path, *, as_json: bool) -> int:
+    """Create the student's file. Raises SettingError if it exists."""
+    try:
+        with path.open("x", encoding="utf-8") as file:
+            file.write(step.start)
+    except FileExistsError:
+        raise SettingError(f"{path} exists already   (tf-raft learn new {step.name} OTHER.py)") from None
+    except OSError as error:
+        raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None
+    lines = [f"{path} explains the step. Fill in its functions, then: {_command('check', step, path)}"]
+    print_result({"step": step.name, "file": str(path)}, lines, as_json=as_json)
+    return ExitCode.OK
+
+
+def hint(step: CourseStep, *, as_json: bool) -> int:
+    """Show the hints so far, and one more."""
+    shown = min(_progress().get(step.name, {}).get("hints", 0) + 1, len(step.hints))
+    _remember(step, "hints", shown)
+    lines = [line for number, text in enumerate(step.hints[:shown], 1) for line in wrapped(f"{number}. ", text)]
+    are_all = shown == len(step.hints)
+    lines.append(f"That was the last hint. A solution: tf-raft learn answer {step.name}" if are_all else "")
+    print_result(
+        {"hints": step.hints[:shown], "total": len(step.hints)}, [line for line in lines if line], as_json=as_json
+    )
+    return ExitCode.OK
+
+
+def answer(step: CourseStep, *, as_json: bool) -> int:
+    """Show a solution."""
+    print_result({"step": step.name, "answer": step.answer}, step.answer.splitlines(), as_json=as_json)
+    return ExitCode.OK
+
+
+def check(step: CourseStep, path: Path, seeds: int, trace: Path | None, *, as_json: bool) -> int:
+    """Check the student's file, and explain the first mistake."""
+    if not path.is_file():
+        raise SettingError(f"{path} does not exist   ({_command('new', step, path)})")
+    report = check_apart(step, path, seeds)
+    lines = [f"{'ok    ' if scene.title in report.passed else 'FAILED'}  {scene.title}" for scene in step.scenes]
+    if report.failure is None:
+        _remember(step, "finished", True)
+        lines += [f"ok      {report.seeds} random clusters", "", _praise(step)]
+    else:
+        if not report.failed:
+            lines.append(f"FAILED  {report.failure.title}")
+        lines += ["", *explanation(report.failure, path), *_printed(report.failure.printed)]
+        if trace is not None:
+            _write(trace, report.failure.trace)
+            lines += ["", f"Step by step: tf-raft replay {trace}"]
+    print_result(_grade(step, report), lines, as_json=as_json, ok=report.failure is None)
+    return ExitCode.OK if report.failure is None else ExitCode.VIOLATION
+
+
+def _grade(step: CourseStep, report: Report) -> dict[str, Any]:
+    value: dict[str, Any] = {"step": step.name, "grade": report.grade, "passed": report.passed, "failed": report.failed}
+    value |= {"seeds_passed": report.seeds, "seeds": report.wanted_seeds, "mistake": None}
+    if report.failure is not None:
+        mistake = report.failure.mistake
+        value["mistake"] = {
+            "in": report.failure.title,
+            "rule": mistake.rule.text,
+            "section": mistake.rule.section,
+            "facts": mistake.facts,
+            "line": mistake.line,
+        }
+    return value
+
+
+def _praise(step: CourseStep) -> str:
+    names = list(STEPS)
+    following = names[names.index(step.name) + 1 :]
+    return (
+        f"Step finished. Next: tf-raft learn new {following[0]}"
+        if following
+        else "Step finished. This was the last one. Run your Raft: tf-raft learn run"
+    )
+
+
+def _printed(text: str) -> list[str]:
+    """What the student's code printed in the run that is explained."""
+    lines = text.splitlines()
+    if not lines:
+        return []
+    cut = ["  …"] if len(lines) > _MAX_PRINTED_LINES else []
+    return ["", "Your code printed:", *cut, *(f"  {line:.150}" for line in lines[-_MAX_PRINTED_LINES:])]
+
+
+def _command(what: str, step: CourseStep, path: Path) -> str:
+    file = "" if path == Path(f"{step.name}.py") else f" {path}"
+    return f"tf-raft learn {what} {step.name}{file}"
+
+
+def _write(path: Path, text: str) -> None:
+    try:
+        path.write_text(text, encoding="utf-8")
+    except OSError as error:
+        raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None
+
+
+# --- Progress, in a file that may be lost ---
+
+
+def _file() -> Path:
+    return state_dir(os.environ) / "learn.json"
+
+
+def _progress() -> dict[str, dict[str, Any]]:
+    try:
+        progress = json.loads(_file().read_text(encoding="utf-8"))
+        return {name: known for name, known in progress.items() if isinstance(known, dict)}
+    except (OSError, ValueError, AttributeError):
+        return {}
+
+
+def _remember(step: CourseStep, name: str, value: Any) -> None:
+    progress = _progress()
+    progress.setdefault(step.name, {})[name] = value
+    try:
+        _file().parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        _file().write_text(json.dumps(progress), encoding="utf-8")
+    except OSError:
+        pass  # The course works without it.
+
+
+class StudentMessages:
+    """The messages for a cluster with the student's code. `missing` are the files that do not exist."""
+
+    def __init__(self, url: str, missing: Sequence[str]) -> None:
+        self._url = url
+        self._missing = missing
+
+    def greeting(self, cluster: Cluster, watcher: EventWatcher, started_s: float) -> Sequence[str]:
+        return [*self.pipe_greeting(cluster), banner.HINT + "\n"]
+
+    def pipe_greeting(self, cluster: Cluster) -> Sequence[str]:
+        names = " ".join(member.server_id for member in cluster.members)
+        files = [f"{step}.py" for step in FILES if f"{step}.py" not in self._missing]
+        own = [f"{names} run {' '.join(files)} with the store"] if files else []
+        others = [f"missing    {' '.join(self._missing)} (the solution is used)"] if self._missing else []
+        return [*own, *others, *banner.dashboard_lines(self._url)]
+
+    def farewell(self, cluster: Cluster, running: int, took_s: float) -> str:
+        return ""
+
+
+def run(folder: Path, *, as_json: bool) -> ExitCode:
+    """Run a cluster with the student's files in `folder`, until the user ends it."""
+    files = {step: folder / f"{step}.py" for step in FILES}
+    missing = [path.name for path in files.values() if not path.is_file()]
+    files = {step: path if path.is_file() else STEPS[step].answer_file for step, path in files.items()}
+
+    async def work(signals: Signals) -> ExitCode:
+        # Imported only here: these take long to load, and the other actions do not need them.
+        from tfraft.course.cluster import StudentCluster
+        from tfraft.dashboard.page_server import Dashboard
+
+        cluster = StudentCluster(files)
+        async with Dashboard(cluster, None) as dashboard:
+            return await run_session(
+                cluster, StudentMessages(dashboard.url, missing), SessionSettings(as_json), signals
+            )
+
+    return asyncio.run(run_until_signal(work))

@@ -1,16 +1,28 @@
 """The command `museum`: shows bugs of real systems, adds them to our code, and has the simulator find them."""
 
 import os
+from collections.abc import Iterable, Iterator
+from functools import partial
 from pathlib import Path
-from typing import Annotated, Any
+from textwrap import wrap
+from typing import Annotated, Any, Final
 
 import typer
 
-from tfraft.cli.commands.simulate import above_0
-from tfraft.cli.commands.verbs import AsJson
+from tfraft.cli.commands.simulate import open_trace
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import AsJson, above_0, command_option
+from tfraft.cli.output.results import print_line, print_result
 from tfraft.errors import SettingError
+from tfraft.terminal.streams import print_to_stderr
+from tfraft.testing.museum.demonstration import ExhibitResult, story_by_script, story_by_seeds
+from tfraft.testing.museum.exhibit import Exhibit
+from tfraft.testing.museum.registry import CHAPTERS, EXHIBITS, exhibit_named
+from tfraft.testing.museum.search_results import Known, known, look_for
+from tfraft.testing.simulator.campaign import forked_workers
+from tfraft.testing.simulator.trace import Trace
 
-_EPILOG = """
+EPILOG = """
 \b
 Examples:
   tf-raft museum                                     the bugs, by chapter
@@ -30,15 +42,7 @@ Exit codes:
 """
 
 
-def add_museum(app: typer.Typer) -> None:
-    """Add the command to `app`."""
-    app.command(name="museum", epilog=_EPILOG)(museum_command)
-
-
-def _option(name: str, metavar: str | None, help_: str) -> Any:
-    """An option that can also be set by an environment variable."""
-    return typer.Option(name, metavar=metavar, envvar=f"TFRAFT_MUSEUM_{name.strip('-').upper()}", help=help_)
-
+_option = partial(command_option, "museum")
 
 What = Annotated[str, typer.Argument(metavar="[list|show|run]", help="The action.")]
 Name = Annotated[str | None, typer.Argument(metavar="NAME", help="The name of the bug.")]
@@ -48,8 +52,13 @@ Script = Annotated[bool, _option("--script", None, "Run the script that shows th
 TraceTo = Annotated[str | None, _option("--trace", "FILE", "Write a trace to this file, for tf-raft replay.")]
 Workers = Annotated[int | None, _option("--workers", "N", "Number of processes; by default one per core.")]
 
+WIDTH: Final = 100
+STORY_LINES: Final = 30
+"""The number of sentences shown of a story, from its end."""
+SHRINK_RUNS: Final = 40
 
-def museum_command(
+
+def command(
     what: What = "list",
     name: Name = None,
     everything: All = False,
@@ -59,27 +68,172 @@ def museum_command(
     workers: Workers = None,
     as_json: AsJson = False,
 ) -> int:
-    """Show bugs of real systems, and how the simulator finds them.
-
-    Each bug is added to the real code while the simulator looks for it."""
-    from tfraft.cli.commands import museum_run
-    from tfraft.testing.museum.registry import exhibit_named
-
+    """Each bug is added to the real code while the simulator looks for it."""
     above_0("--seeds", seeds)
     if trace is not None and (what != "run" or everything):
         raise SettingError("--trace is for a single bug   (tf-raft museum run NAME --trace FILE)")
     match what, name:
         case "list", None if not everything:
-            return museum_run.show_all(as_json=as_json)
+            return show_all(as_json=as_json)
         case (("list" | "run"), None) if everything:
             cores = os.cpu_count() or 1 if workers is None else above_0("--workers", workers)
-            return museum_run.run_all(0 if script else seeds, cores, as_json=as_json)
+            return run_all(0 if script else seeds, cores, as_json=as_json)
         case "show", str():
-            return museum_run.show(exhibit_named(name), as_json=as_json)
+            return show(exhibit_named(name), as_json=as_json)
         case "run", str():
             steps_to = None if trace is None else Path(trace)
-            return museum_run.run(exhibit_named(name), 0 if script else seeds, steps_to, as_json=as_json)
+            return run(exhibit_named(name), 0 if script else seeds, steps_to, as_json=as_json)
         case (("show" | "run"), None):
             raise SettingError(f"{what} needs the name of a bug   (`tf-raft museum` lists them)")
         case _:
             raise SettingError(f"expected list, show or run, not {what!r}   (tf-raft museum show NAME)")
+
+
+def show_all(*, as_json: bool) -> ExitCode:
+    """All exhibits by chapter, each with the number of seeds that it took to find."""
+    lines = []
+    for chapter in CHAPTERS:
+        lines += [chapter.title, *(f"  {name:62} {seeds_text(known().get(name))}" for name in chapter.exhibits), ""]
+    lines.append(
+        f"{len(EXHIBITS)} bugs. `tf-raft museum show NAME` describes one, `tf-raft museum run NAME` reproduces it."
+    )
+    print_result({name: document_of(exhibit) for name, exhibit in EXHIBITS.items()}, lines, as_json=as_json)
+    return ExitCode.OK
+
+
+def show(exhibit: Exhibit, *, as_json: bool) -> ExitCode:
+    """The explanation of one bug, and the system that had it."""
+    result = known().get(exhibit.name)
+    lines = [
+        exhibit.name,
+        *wrap(exhibit.lesson, WIDTH, initial_indent="  ", subsequent_indent="  "),
+        f"  Section:  {exhibit.section} of the dissertation",
+        f"  Source:   {exhibit.source}",
+        f"  Found:    {seeds_text(result)}",
+        f"  Breaks:   {result.rule if result else 'unknown'}",
+    ]
+    print_result(document_of(exhibit), lines, as_json=as_json)
+    return ExitCode.OK
+
+
+# --- One bug ---
+
+
+def run(exhibit: Exhibit, seeds: int, trace: Path | None, *, as_json: bool) -> ExitCode:
+    """Have the simulator find the bug with random seeds, or with its script if there are none or they all miss it.
+
+    Prints the shortest story that shows the bug."""
+    story = None
+    with open_trace(trace) as file:
+        steps = Trace(file, "museum", exhibit.name)
+        if seeds:
+            print_to_stderr(
+                f"{exhibit.name} is active; searching with random seeds, then for the shortest run that shows it ..."
+            )
+            story = story_by_seeds(exhibit, range(seeds), SHRINK_RUNS, steps)
+        story = story or story_by_script(exhibit, steps)
+    if story is None:
+        print_result(
+            document_of(exhibit),
+            [f"{exhibit.name} was not found: the simulator misses this bug."],
+            as_json=as_json,
+            ok=False,
+        )
+        return ExitCode.VIOLATION
+    print_result(
+        {**document_of(exhibit), **document_of_story(story)},
+        list(sentences(exhibit, story, seeds)),
+        as_json=as_json,
+        ok=story.truth is None,
+    )
+    return ExitCode.OK if story.truth is None else ExitCode.VIOLATION
+
+
+def sentences(exhibit: Exhibit, story: ExhibitResult, seeds: int) -> Iterator[str]:
+    """The story as text."""
+    yield exhibit.name
+    yield from wrap(exhibit.lesson, WIDTH, initial_indent="  ", subsequent_indent="  ")
+    yield ""
+    if story.plan is not None:
+        yield f"Found by random seed number {story.runs}. The shortest run that shows it:"
+    else:
+        yield f"Not found by {seeds} random seeds, but by its script:" if seeds else "Its script:"
+    if len(story.lines) > STORY_LINES:
+        yield f"           … {len(story.lines) - STORY_LINES} earlier lines"
+    for line in story.lines[-STORY_LINES:]:
+        yield f"{line.at_s:8.3f} s {line.text}" + (f"   {line.section}" if line.section else "")
+    yield ""
+    yield f"BROKEN: {story.violation.rule}"
+    yield from wrap(story.violation.facts, WIDTH, initial_indent="  ", subsequent_indent="  ")
+    yield ""
+    if story.truth is None:
+        yield "The same run with the correct code: no violation."
+    else:
+        yield f"The same run with the correct code FAILS, too: {story.truth}"
+
+
+# --- All bugs ---
+
+
+def run_all(seeds: int, workers: int, *, as_json: bool) -> ExitCode:
+    """Look for every bug, and print the number of seeds that each took and the property that it breaks."""
+    results: dict[str, Known] = {}
+    for name, result in search_all(EXHIBITS, seeds, workers):
+        results[name] = result
+        if not as_json:
+            print_line(row(name, result))
+    missed = [name for name, result in results.items() if not result.rule]
+    last = f"{len(results) - len(missed)} of {len(results)} bugs were found"
+    lines = [last + (f", but not these: {', '.join(missed)}" if missed else ".")]
+    print_result(
+        {name: document_of_known(result) for name, result in results.items()}, lines, as_json=as_json, ok=not missed
+    )
+    return ExitCode.VIOLATION if missed else ExitCode.OK
+
+
+def search_all(names: Iterable[str], seeds: int, workers: int) -> Iterator[tuple[str, Known]]:
+    """The result for each of these bugs, in order."""
+    names = list(names)
+    if workers == 1:
+        yield from ((name, look_for(name, seeds)) for name in names)
+        return
+    with forked_workers(workers) as executor:
+        yield from zip(names, executor.map(partial(look_for, most_seeds=seeds), names), strict=True)
+
+
+def row(name: str, result: Known) -> str:
+    """A bug, the number of seeds until it was found, and the property that it breaks."""
+    return f"{name:62} {seeds_text(result):16} {result.rule or 'NOT FOUND'}"
+
+
+def seeds_text(result: Known | None) -> str:
+    """The number of seeds until a bug was found, in words."""
+    if result is None:
+        return ""
+    return f"seed number {result.seeds}" if result.seeds else "by its script"
+
+
+# --- JSON ---
+
+
+def document_of(exhibit: Exhibit) -> dict[str, Any]:
+    """The same as `show`, as JSON."""
+    about = {"name": exhibit.name, "section": exhibit.section, "source": exhibit.source, "lesson": exhibit.lesson}
+    result = known().get(exhibit.name)
+    return {**about, "known": None if result is None else document_of_known(result)}
+
+
+def document_of_known(result: Known) -> dict[str, Any]:
+    """The same as `row`, as JSON; `seeds` is null if only the script finds the bug."""
+    return {"seeds": result.seeds or None, "rule": result.rule or None}
+
+
+def document_of_story(story: ExhibitResult) -> dict[str, Any]:
+    """The same as `sentences`, as JSON."""
+    return {
+        "seeds": story.runs or None,
+        "rule": story.violation.rule,
+        "facts": story.violation.facts,
+        "story": [{"at_s": round(line.at_s, 6), "text": line.text, "section": line.section} for line in story.lines],
+        "true_code_breaks": None if story.truth is None else str(story.truth),
+    }

@@ -1,18 +1,22 @@
 """The command `ready`: a health check for containers, which succeeds if the server is ready for clients."""
 
-from collections.abc import Callable
+import socket
+from http.client import HTTPConnection, HTTPException
 from typing import Annotated, Final
 
 import typer
 
+from tfraft.cli.commands.serve import settings_of
 from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.output.results import print_line
 from tfraft.clusters.addresses import host_of, is_everywhere, port_of
+from tfraft.clusters.server.access import Guards
 from tfraft.clusters.server.settings import ServeSettings
 from tfraft.errors import SettingError, Unavailable
 
 TIMEOUT_S: Final = 5.0
 
-_EPILOG = """
+EPILOG = """
 \b
 Example:
   HEALTHCHECK CMD ["tf-raft", "ready"]         in a Dockerfile
@@ -26,35 +30,21 @@ Exit codes:
 """
 
 
-def add_ready(app: typer.Typer, settings_in: Callable[[str | None], ServeSettings]) -> None:
-    """Add the command to `app`. `settings_in` reads the settings of the server, given the file if one is named."""
-
-    def ready_command(
-        config: Annotated[
-            str | None, typer.Option("--config", metavar="FILE", help="The settings file of the server, as for serve.")
-        ] = None,
-    ) -> int:
-        """Check whether the server on this machine is ready.
-
-        For health checks. A server without a leader, or one that has not caught up, is not ready."""
-        from tfraft.cli.output.results import print_line
-
-        is_ready, message = request_readiness(settings_in(config))
-        print_line(message)
-        return ExitCode.OK if is_ready else ExitCode.UNHEALTHY
-
-    app.command(name="ready", epilog=_EPILOG)(ready_command)
+def command(
+    context: typer.Context,
+    config: Annotated[
+        str | None, typer.Option("--config", metavar="FILE", help="The settings file of the server, as for serve.")
+    ] = None,
+) -> int:
+    """For health checks. A server without a leader, or one that has not caught up, is not ready."""
+    is_ready, message = request_readiness(settings_of(context, config, {}))
+    print_line(message)
+    return ExitCode.OK if is_ready else ExitCode.UNHEALTHY
 
 
 def request_readiness(settings: ServeSettings) -> tuple[bool, str]:
     """Whether the server with these settings is ready, and its answer. Raises `Unavailable` if it does not answer, and
     `SettingError` if it has no port for the request."""
-    # Imported only here: these take long to load, and no other command needs them.
-    import socket
-    from http.client import HTTPConnection, HTTPException
-
-    from tfraft.clusters.server.access import Guards
-
     if not settings.http or not port_of(settings.http):
         raise SettingError(
             "http_listen has no port, so the server cannot be queried   (TFRAFT_HTTP_LISTEN=127.0.0.1:7070)"

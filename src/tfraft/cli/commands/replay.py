@@ -2,15 +2,19 @@
 
 import asyncio
 from pathlib import Path
-from typing import Annotated, Final
+from typing import Annotated
 
 import typer
 
-from tfraft.cli.commands.start_arguments import checked_dashboard
 from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import checked_dashboard
+from tfraft.cli.signals import Signals, run_until_signal
+from tfraft.dashboard.page_server import TracePageServer
 from tfraft.errors import SettingError
+from tfraft.terminal.escapes import safe
+from tfraft.trace.trace_file import read_header
 
-_EPILOG: Final = """
+EPILOG = """
 \b
 Examples:
   tf-raft start --trace demo.trace                       record a cluster
@@ -19,12 +23,7 @@ Examples:
 """
 
 
-def add_replay(app: typer.Typer) -> None:
-    """Add the command to `app`."""
-    app.command(name="replay", epilog=_EPILOG)(replay_command)
-
-
-def replay_command(
+def command(
     trace: Annotated[str, typer.Argument(metavar="TRACE", help="A file written by --trace.")],
     dashboard: Annotated[
         str | None,
@@ -36,11 +35,7 @@ def replay_command(
         ),
     ] = None,
 ) -> int:
-    """Play a trace in the browser.
-
-    You can go forwards and backwards in it, and slow it down. Ctrl-C ends the command."""
-    from tfraft.trace.trace_file import read_header
-
+    """You can go forwards and backwards in it, and slow it down. Ctrl-C ends the command."""
     address = "" if dashboard is None else checked_dashboard(dashboard)
     if address is None:
         raise SettingError("replay needs a dashboard   (--dashboard 127.0.0.1:7070)")
@@ -49,11 +44,6 @@ def replay_command(
 
 
 async def _show(trace: Path, title: str, address: str | None) -> ExitCode:
-    from tfraft.cli.prompt.session_runner import run_until_signal
-    from tfraft.cli.signals import Signals
-    from tfraft.dashboard.page_server import TracePageServer
-    from tfraft.terminal.escapes import safe
-
     async def work(signals: Signals) -> ExitCode:
         async with TracePageServer(trace, address) as player:
             typer.echo(f"{safe(title) or trace.name}: {player.url}   (Ctrl-C stops it)")

@@ -1,37 +1,89 @@
-"""Runs `serve`: one node in this process, until it is stopped, removed from its cluster, or its disk fails."""
+"""The command `serve`: one node in this process, until it is stopped, removed from its cluster, or its disk fails."""
 
 import logging
 import os
 import sys
-from collections.abc import AsyncIterator, Callable, Collection, Mapping
+from collections.abc import AsyncIterator, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
-from typing import TYPE_CHECKING
+from inspect import Parameter, Signature
+from typing import TYPE_CHECKING, Annotated, cast
+
+import typer
+from typer.core import TyperGroup
 
 from tfraft.cli.exit_codes import ExitCode, exit_code_of_server
 from tfraft.clusters.server.logs import log_to
 from tfraft.clusters.server.setting_sources import read_settings
+from tfraft.clusters.server.settings import SETTINGS, ServeSettings, Setting
 from tfraft.errors import TfRaftError
 
 if TYPE_CHECKING:
     from tfraft.clusters.server.access import Guards
-    from tfraft.clusters.server.settings import ServeSettings
     from tfraft.node.node import RaftNode
 
 logger = logging.getLogger(__name__)
 
 
-def serve(
-    options: Mapping[str, object],
-    environ: Mapping[str, str],
-    *,
-    config: str | None,
-    other_variables: Callable[[], Collection[str]],
-) -> ExitCode:
-    """Run one node until it stops. Logs to standard error; the last line says why it stopped.
+EPILOG = """
+\b
+Examples:
+  tf-raft serve --id n1 --data-dir ./n1 --bootstrap
+  tf-raft serve --id n2 --data-dir ./n2 --listen 127.0.0.1:7002 --join 127.0.0.1:7001
+  tf-raft serve --config n3.toml
 
-    Raises SettingError for invalid settings, before anything has been started."""
-    settings = read_settings(options, environ, config=config, other_variables=other_variables)
+\b
+Each option is also a key in the file of --config (--data-dir is data_dir there) and a variable (TFRAFT_DATA_DIR).
+Options take precedence over variables, and variables over the file.
+
+\b
+Exit codes:
+  0 stopped by a signal, or removed from its cluster    1 the disk failed    2 wrong settings, or refused by the cluster
+  7 the data cannot be used    75 a port, an address or the disk is not available yet: start it again
+"""
+
+
+def command(context: typer.Context, config: str | None, **options: object) -> int:
+    """It logs to standard error, as text on a terminal and otherwise as JSON."""
+    return serve(settings_of(context, config, options))
+
+
+def settings_of(context: typer.Context, config: str | None, options: Mapping[str, object]) -> ServeSettings:
+    """The settings of a server, from `options`, the environment and the file `config`. Raises SettingError."""
+    commands = cast(TyperGroup, context.find_root().command).commands
+
+    def is_of_other_command(variable: str) -> bool:
+        # Stops at the first command that has it, so a server rarely loads the test tools.
+        return any(parameter.envvar == variable for one in commands.values() for parameter in one.params)
+
+    return read_settings(options, os.environ, config=config, is_of_other_command=is_of_other_command)
+
+
+def _parameter(setting: Setting) -> Parameter:
+    """The option for a setting. It accepts any text, since `read_settings` checks the values of all sources."""
+    default = f"  [default: {setting.default_text}]" if setting.default_text else ""
+    help_ = f"{setting.about.help}{default}"
+    if setting.is_switch:
+        both = f"{setting.option}/--no-{setting.option.removeprefix('--')}"
+        annotation: object = Annotated[bool | None, typer.Option(both, help=help_)]
+    else:
+        annotation = Annotated[str | None, typer.Option(setting.option, metavar=setting.about.form, help=help_)]
+    return Parameter(setting.key, Parameter.KEYWORD_ONLY, default=None, annotation=annotation)
+
+
+Config = Annotated[str | None, typer.Option("--config", metavar="FILE", help="Read settings from this TOML file.")]
+
+command.__signature__ = Signature(  # type: ignore[attr-defined]
+    [
+        Parameter("context", Parameter.KEYWORD_ONLY, annotation=typer.Context),
+        Parameter("config", Parameter.KEYWORD_ONLY, default=None, annotation=Config),
+        *map(_parameter, SETTINGS.values()),
+    ]
+)
+
+
+def serve(settings: ServeSettings) -> ExitCode:
+    """Run one node until it stops. Logs to standard error; the last line says why it stopped."""
     # Imported only here: gRPC takes long to load, and errors in settings should be reported at once.
     from tfraft.clusters.event_loop import run
     from tfraft.clusters.server.serve import serve as serve_until_end
@@ -53,9 +105,7 @@ def serve(
 
 
 @asynccontextmanager
-async def _run_dashboard_and_trace(
-    settings: "ServeSettings", node: "RaftNode", guards: "Guards"
-) -> AsyncIterator[None]:
+async def _run_dashboard_and_trace(settings: ServeSettings, node: "RaftNode", guards: "Guards") -> AsyncIterator[None]:
     """Run the dashboard and the trace of this server during the block, if they are enabled."""
     from tfraft.clusters.trace.recording import Recording
     from tfraft.clusters.trace.single_node import SingleNode

@@ -1,20 +1,38 @@
 """The command `simulate`: runs simulated clusters with every kind of fault, each determined by a seed."""
 
 import os
-from collections.abc import Iterable
+import sys
+import time
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+from dataclasses import replace
 from enum import StrEnum
+from functools import partial
+from itertools import takewhile
 from pathlib import Path
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any, Final, TypeVar
 
-import typer
-
-from tfraft.cli.commands.verbs import AsJson
+from tfraft.cli.commands.check import drawing_of
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import AsJson, above_0, command_option
+from tfraft.cli.output.results import print_line, print_result
 from tfraft.errors import SettingError
+from tfraft.record import record
+from tfraft.terminal.streams import print_to_stderr
+from tfraft.testing.judge.history_files import write_history
+from tfraft.testing.load.plan import seconds_in
+from tfraft.testing.simulator.campaign import Campaign, run_seeds
+from tfraft.testing.simulator.dask_workers import run_on_dask
+from tfraft.testing.simulator.plan import FaultKind, Plan, Workload, draw_plan, limited
+from tfraft.testing.simulator.replays import read_replay, write_replay
+from tfraft.testing.simulator.seeds import SeedResult, run_plan
+from tfraft.testing.simulator.shrink import Shrunk, shrink
+from tfraft.testing.simulator.trace import Trace
 from tfraft.user_text import items_in
 
 T = TypeVar("T", bound=StrEnum)
 
-_EPILOG = """
+EPILOG = """
 \b
 Examples:
   tf-raft simulate                              100 seeds, on all cores
@@ -36,16 +54,7 @@ Exit codes:
 """
 
 
-def add_simulate(app: typer.Typer) -> None:
-    """Add the command to `app`."""
-    app.command(name="simulate", epilog=_EPILOG)(simulate_command)
-
-
-def _option(name: str, metavar: str | None, help_: str) -> Any:
-    """An option that can also be set by an environment variable."""
-    variable = name.strip("-").replace("-", "_").upper()
-    return typer.Option(name, metavar=metavar, envvar=f"TFRAFT_SIMULATE_{variable}", help=help_)
-
+_option = partial(command_option, "simulate")
 
 Seed = Annotated[int | None, _option("--seed", "N", "Run only this seed.")]
 Seeds = Annotated[str, _option("--seeds", "A..B", "Run these seeds, including both ends.")]
@@ -66,8 +75,13 @@ Shrink = Annotated[int, _option("--shrink", "RUNS", "Maximum number of runs for 
 TraceTo = Annotated[str | None, _option("--trace", "FILE", "Write every event to this file; for a single seed.")]
 ReplayOf = Annotated[str | None, _option("--replay", "FILE", "Run only the plan in this file.")]
 
+PROGRESS_EVERY: Final = 10
+HOUR_S: Final = 3600
 
-def simulate_command(
+ReportProgress = Callable[[Campaign], None]
+
+
+def command(
     seed: Seed = None,
     seeds: Seeds = "1..100",
     nodes: Nodes = None,
@@ -84,16 +98,11 @@ def simulate_command(
     replay: ReplayOf = None,
     as_json: AsJson = False,
 ) -> int:
-    """Run simulated clusters with faults, and check every step.
-
-    This uses the real node, store, sessions and snapshots, with a simulated network, disks and clocks that fail at
+    """This uses the real node, store, sessions and snapshots, with a simulated network, disks and clocks that fail at
     random."""
-    from tfraft.cli.commands import simulate_run
-    from tfraft.testing.load.plan import seconds_in
-
     if replay is not None:
-        return simulate_run.replay(Path(replay), None if trace is None else Path(trace), as_json=as_json)
-    settings = simulate_run.CampaignSettings(
+        return run_replay(Path(replay), None if trace is None else Path(trace), as_json=as_json)
+    settings = CampaignSettings(
         seeds=seeds_in(str(seed) if seed is not None else seeds, shard),
         nodes=None if nodes is None else above_0("--nodes", nodes),
         duration_s=60 * above_0("--minutes", minutes),
@@ -109,14 +118,7 @@ def simulate_command(
         raise SettingError("--workers is for local processes; with --dask, the scheduler provides the workers")
     if trace is not None and len(settings.seeds) > 1:
         raise SettingError("--trace is for a single seed   (--seed 7 --trace FILE)")
-    return simulate_run.simulate(settings, None if trace is None else Path(trace), as_json=as_json)
-
-
-def above_0(option: str, number: Any) -> Any:
-    """`number`. Raises SettingError unless it is above 0."""
-    if number <= 0:
-        raise SettingError(f"{option} must be above 0, not {number}")
-    return number
+    return simulate(settings, None if trace is None else Path(trace), as_json=as_json)
 
 
 def seeds_in(text: str, shard: str | None) -> range:
@@ -136,19 +138,15 @@ def seeds_in(text: str, shard: str | None) -> range:
     return seeds
 
 
-def faults_in(text: str) -> Any:
+def faults_in(text: str) -> frozenset[FaultKind] | None:
     """The kinds of faults in `text`; None for all. Raises SettingError for an unknown one."""
-    from tfraft.testing.simulator.plan import FaultKind
-
     if text == "all":
         return None
     return frozenset(() if text == "none" else chosen_in(text, "fault", FaultKind, "all, or none"))
 
 
-def workloads_in(text: str) -> Any:
+def workloads_in(text: str) -> tuple[Workload, ...] | None:
     """The workloads in `text`; None if each seed chooses its own. Raises SettingError for an unknown one."""
-    from tfraft.testing.simulator.plan import Workload
-
     return None if text == "drawn" else chosen_in(text, "workload", Workload, "drawn")
 
 
@@ -160,3 +158,240 @@ def chosen_in(text: str, what: str, kinds: Iterable[T], others: str) -> tuple[T,
         if word not in names:
             raise SettingError(f"unknown {what} {word!r}. Choose from {', '.join(names)}, or {others}")
     return tuple(names[word] for word in words)
+
+
+@record
+class CampaignSettings:
+    """The seeds to run, and how. `faults` is None for all kinds, `workloads` if each seed chooses its own, and
+    `at_most_s` without a time limit.
+
+    `dask` is the address of a Dask scheduler that runs the seeds, instead of `workers` local processes."""
+
+    seeds: range
+    nodes: int | None
+    duration_s: float
+    faults: frozenset[FaultKind] | None
+    workloads: tuple[Workload, ...] | None
+    workers: int
+    dask: str | None
+    until_failure: bool
+    at_most_s: float | None
+    shrink_runs: int
+
+    def plan(self, seed: int) -> Plan:
+        """The plan of one seed."""
+        plan = draw_plan(seed, self.nodes, self.duration_s)
+        if self.workloads is not None:
+            plan = replace(plan, workloads=self.workloads)
+        return plan if self.faults is None else limited(plan, self.faults)
+
+    def run(self, seed: int) -> SeedResult:
+        """Run one seed. With Dask this is called on another machine."""
+        return run_plan(self.plan(seed), Trace())
+
+
+def simulate(settings: CampaignSettings, trace: Path | None, *, as_json: bool) -> ExitCode:
+    """Run the seeds and print the result; returns VIOLATION unless everything held."""
+    campaign = Campaign(is_limited=settings.faults is not None or settings.workloads is not None)
+    with progress(len(settings.seeds), as_json=as_json) as report_progress:
+        for report in reports(settings, trace):
+            campaign.add(report)
+            report_progress(campaign)
+            if report.violation is not None and settings.until_failure:
+                break
+    if not campaign.seeds:
+        raise SettingError("the time limit of --at-most passed before the first seed started: allow more time")
+    documents, lines = [], []
+    for report in campaign.failures:
+        print_to_stderr(f"seed {report.seed} fails; searching for the shortest run that shows it ...")
+        shrunk, path = (
+            shortest_run(settings.plan(report.seed), report, settings.shrink_runs),
+            Path(f"seed-{report.seed}.json"),
+        )
+        write_replay(path, rule_of(report), shrunk.plan)
+        keep_history(path, shrunk.report)
+        documents.append(document_of_failure(report.seed, shrunk, path))
+        lines += failure(report, shrunk, path)
+    print_result(document_of(campaign, documents), [*lines, *result(campaign)], as_json=as_json, ok=campaign.held)
+    return ExitCode.OK if campaign.held else ExitCode.VIOLATION
+
+
+def run_replay(path: Path, trace: Path | None, *, as_json: bool) -> ExitCode:
+    """Run the plan in the file, and report whether it still breaks the same property."""
+    saved = read_replay(path)
+    with open_trace(trace) as file:
+        report = run_plan(saved.plan, Trace(file))
+    shrunk = Shrunk(saved.plan, report, 1)
+    if report.violation is None:
+        lines = [f"No error: {saved.rule!r} is no longer violated."]
+    else:
+        keep_history(path, report)
+        lines = failure(report, shrunk, path)
+    print_result(
+        document_of_failure(saved.plan.seed, shrunk, path), lines, as_json=as_json, ok=report.violation is None
+    )
+    return ExitCode.OK if report.violation is None else ExitCode.VIOLATION
+
+
+def reports(settings: CampaignSettings, trace: Path | None) -> Iterator[SeedResult]:
+    """The report of each seed that is started before the time limit."""
+    if trace is not None:
+        with open_trace(trace) as file:
+            yield run_plan(settings.plan(settings.seeds[0]), Trace(file))
+        return
+    ends_at = float("inf") if settings.at_most_s is None else time.monotonic() + settings.at_most_s
+    in_time = takewhile(lambda _: time.monotonic() < ends_at, settings.seeds)
+    if settings.dask is not None:
+        yield from run_on_dask(settings.dask, in_time, settings.run)
+    else:
+        yield from run_seeds(in_time, min(settings.workers, len(settings.seeds)), settings.run)
+
+
+def open_trace(trace: Path | None) -> AbstractContextManager[Any]:
+    """The file for a trace, if the user wants one."""
+    return nullcontext() if trace is None else trace.open("w", encoding="utf-8")
+
+
+def shortest_run(plan: Plan, report: SeedResult, runs: int) -> Shrunk:
+    """The shortest run that reproduces the failure; the original one if shrinking is disabled."""
+    return shrink(plan, report, runs) if runs else Shrunk(plan, report, 0)
+
+
+# --- Progress ---
+
+
+@contextmanager
+def progress(seeds: int, *, as_json: bool) -> Iterator[ReportProgress]:
+    """A function to call after each seed: it updates a bar on a terminal, or prints lines, or nothing with JSON."""
+    if as_json or not sys.stderr.isatty() or os.environ.get("TERM") == "dumb":
+        yield (lambda campaign: None) if as_json else print_every_tenth
+        return
+    from rich.console import Console
+    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
+
+    columns = (BarColumn(), MofNCompleteColumn(), TimeRemainingColumn(), TextColumn("{task.description}"))
+    with Progress(*columns, console=Console(stderr=True), transient=True) as bar:
+        task = bar.add_task("", total=seeds)
+        yield lambda campaign: bar.update(task, completed=campaign.seeds, description=progress_text(campaign))
+
+
+def print_every_tenth(campaign: Campaign) -> None:
+    """Print a line after every tenth seed."""
+    if campaign.seeds % PROGRESS_EVERY == 0:
+        print_line(summary(campaign))
+
+
+def progress_text(campaign: Campaign) -> str:
+    """The text next to the progress bar."""
+    return (
+        f"{campaign.simulated_s / HOUR_S:.2f} simulated hours, {campaign.faults:,} faults, "
+        f"{campaign.reached} of {len(campaign.coverage)} rare states, {len(campaign.failures)} failures"
+    )
+
+
+# --- Results ---
+
+
+def summary(campaign: Campaign) -> str:
+    """One line with the amount of work and the number of failures."""
+    return (
+        f"{campaign.seeds} seeds, {campaign.simulated_s / HOUR_S:.2f} simulated hours, {campaign.events:,} events, "
+        f"{campaign.operations:,} operations, {campaign.faults:,} faults, {len(campaign.failures)} failures"
+    )
+
+
+def result(campaign: Campaign) -> list[str]:
+    """The final report: how often each rare state was reached, and the verdict."""
+    lines = [f"{count:8,}  {rare}" for rare, count in campaign.coverage.items()]
+    lines.append(summary(campaign))
+    lines += [f"FAILS: never reached: {rare}" for rare in campaign.missed]
+    if campaign.failures:
+        lines.append("FAILS: seeds " + ", ".join(str(report.seed) for report in campaign.failures))
+    return [*lines, "No errors."] if campaign.held else lines
+
+
+def failure(report: SeedResult, shrunk: Shrunk, path: Path) -> list[str]:
+    """A failure: the broken property, the seed, the shortest run, and the command that repeats it."""
+    plan, violation = shrunk.plan, shrunk.report.violation
+    assert violation is not None
+    faults = shrunk.report.injected
+    return [
+        f"seed {report.seed} FAILS at {report.at_s:.3f} s: {violation.rule}",
+        f"  {violation.facts}",
+        f"  shortest of {shrunk.runs} runs: {shrunk.report.at_s:.3f} s, {plan.servers} servers, {plan.clients} "
+        "clients, "
+        f"{len(faults)} faults{''.join(', ' + name for name in features(plan))}",
+        *(
+            f"  {at_s:10.3f} s  {fault.kind} {','.join(fault.targets)} for {fault.duration_s:.3f} s"
+            for at_s, fault in faults
+        ),
+        f"  replay: tf-raft simulate --replay {path}",
+        *([f"  draw: {drawing_of(history_of(path))}"] if shrunk.report.history else []),
+    ]
+
+
+def history_of(path: Path) -> Path:
+    """The file of the client history that belongs to the replay file `path`."""
+    return path.with_suffix(".jsonl")
+
+
+def keep_history(path: Path, report: SeedResult) -> None:
+    """Write the client history next to the replay file, if it is what violates a property."""
+    if report.history:
+        write_history(history_of(path), report.history, "simulator", f"seed {report.seed}")
+
+
+def features(plan: Plan) -> list[str]:
+    """The other kinds of faults and workloads in `plan`."""
+    held = {
+        "lost messages": plan.loss,
+        "duplicated messages": plan.duplication,
+        "delayed duplicates": plan.zombies,
+        "damaged snapshots": plan.damaged_snapshots,
+        "membership changes": plan.change_every_s,
+        "transfers": plan.transfer_every_s,
+        "backups": plan.backup_every_s,
+        "Redis clients": plan.redis_clients,
+        "clock drift": plan.clock_rates != (1.0, 1.0),
+        "sessions": plan.sessions,
+    }
+    others = (workload for workload in plan.workloads if workload is not Workload.REGISTER)
+    return [*(name for name, is_held in held.items() if is_held), *others]
+
+
+def rule_of(report: SeedResult) -> str:
+    """The property that a failed run has violated."""
+    assert report.violation is not None
+    return report.violation.rule
+
+
+def document_of_failure(seed: int, shrunk: Shrunk, path: Path) -> dict[str, object]:
+    """The same as `failure`, as JSON."""
+    violation = shrunk.report.violation
+    return {
+        "seed": seed,
+        "rule": None if violation is None else violation.rule,
+        "facts": None if violation is None else violation.facts,
+        "at_s": round(shrunk.report.at_s, 6),
+        "servers": shrunk.plan.servers,
+        "clients": shrunk.plan.clients,
+        "faults": [
+            {"at_s": round(at_s, 6), "kind": fault.kind, "targets": fault.targets, "duration_s": fault.duration_s}
+            for at_s, fault in shrunk.report.injected
+        ],
+        "replay": str(path),
+    }
+
+
+def document_of(campaign: Campaign, failures: list[dict[str, object]]) -> dict[str, object]:
+    """The same as `result`, as JSON."""
+    return {
+        "seeds": campaign.seeds,
+        "simulated_s": round(campaign.simulated_s, 3),
+        "events": campaign.events,
+        "operations": campaign.operations,
+        "faults": campaign.faults,
+        "rare": {str(rare): count for rare, count in campaign.coverage.items()},
+        "missed": [str(rare) for rare in campaign.missed],
+        "failures": failures,
+    }

@@ -1,16 +1,193 @@
-"""Runs `start`: a cluster with a prompt, or with commands from a pipe, until the user ends it."""
+"""The command `start`: a local cluster with a prompt, or with commands from a pipe, until the user ends it."""
 
+import asyncio
 from collections.abc import Sequence
 from contextlib import AsyncExitStack
+from pathlib import Path
+from typing import Annotated
 
-from tfraft.cli.commands.start_arguments import StartSettings
+import typer
+
 from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import AsJson, Timeout, Yes, checked_dashboard, checked_timeout
 from tfraft.cli.prompt import banner
 from tfraft.cli.prompt.event_watcher import EventWatcher
-from tfraft.cli.prompt.session_runner import SessionSettings, run_session, run_until_signal
-from tfraft.cli.signals import Signals
+from tfraft.cli.prompt.session_runner import SessionSettings, run_session
+from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters.cluster import Cluster
+from tfraft.clusters.local.redis_ports import ANY_REDIS_PORT
+from tfraft.errors import SettingError
+from tfraft.record import record
+from tfraft.terminal.escapes import safe
 from tfraft.terminal.streams import print_to_stderr
+
+NETWORKS = ("memory", "tcp", "rpc")
+STATES = ("memory", "json", "wal")
+LEAST_NODES = 3
+MAX_NODES = 15
+LAST_FIRST_PORT = 65535 - 100
+"""Leaves enough higher ports for the other nodes, including nodes that are added later."""
+
+
+EPILOG = """
+\b
+Examples:
+  tf-raft start                                  three nodes in this process, without storing data
+  tf-raft start TCP 5                            five processes on 127.0.0.1
+  tf-raft start RPC 5                            five processes that communicate with gRPC
+  tf-raft start memory 3 --data ./demo           stores data in ./demo; the same command continues with it
+  printf 'SET a 1\\nGET a\\n' | tf-raft start      prints OK and 1
+  printf 'GET b\\n' | tf-raft start               prints (nil), since b does not exist; an empty value is an empty line
+  printf 'GET a\\n' | tf-raft start --json        prints {"ok": true, "value": null}
+
+\b
+Exit codes:
+  0 success    2 wrong arguments    4 a command of a script failed    7 the data cannot be used
+"""
+
+
+Network = Annotated[
+    str | None,
+    typer.Argument(
+        metavar="memory|TCP|RPC",
+        envvar="TFRAFT_NETWORK",
+        help="memory: all nodes in this process; otherwise one process per node.",
+        autocompletion=lambda: ["memory", "TCP", "RPC"],
+    ),
+]
+Nodes = Annotated[str | None, typer.Argument(metavar="N", envvar="TFRAFT_NODES", help="Number of nodes, from 3 to 15.")]
+Data = Annotated[
+    str | None, typer.Option("--data", metavar="DIR", envvar="TFRAFT_DATA", help="Store the data in this directory.")
+]
+State = Annotated[
+    str | None,
+    typer.Option("--state", metavar="memory|json|wal", envvar="TFRAFT_STATE", help="How nodes store their state."),
+]
+Fresh = Annotated[
+    bool,
+    typer.Option("--fresh", envvar="TFRAFT_FRESH", help="First remove the existing cluster from the data directory."),
+]
+AllowSmall = Annotated[bool, typer.Option("--allow-small", envvar="TFRAFT_ALLOW_SMALL", help="Allow 1 or 2 nodes.")]
+RespPort = Annotated[
+    str | None,
+    typer.Option(
+        "--resp-port",
+        metavar="PORT|off",
+        envvar="TFRAFT_RESP_PORT",
+        help="Port for Redis clients of n1; n2 has the next one.  [default: free ports from 7379 on]",
+    ),
+]
+DashboardAt = Annotated[
+    str | None,
+    typer.Option(
+        "--dashboard",
+        metavar="HOST:PORT|off",
+        envvar="TFRAFT_DASHBOARD",
+        help="The address of the dashboard.  [default: the first free port from 7070 on]",
+    ),
+]
+TraceTo = Annotated[
+    str | None,
+    typer.Option(
+        "--trace", metavar="FILE", envvar="TFRAFT_TRACE", help="Write a trace to this file, for tf-raft replay."
+    ),
+]
+
+
+def command(
+    network: Network = None,
+    nodes: Nodes = None,
+    data: Data = None,
+    state: State = None,
+    fresh: Fresh = False,
+    allow_small: AllowSmall = False,
+    as_json: AsJson = False,
+    timeout_s: Timeout = 10.0,
+    resp_port: RespPort = None,
+    dashboard: DashboardAt = None,
+    trace: TraceTo = None,
+    yes: Yes = False,
+) -> int:
+    """Without a terminal it answers the lines of standard input, one by one. The default is three nodes in this
+    process. Type HELP at the prompt for a list of commands."""
+    if data == "":
+        raise SettingError("--data needs a directory   (--data ./demo)")
+    settings = StartSettings(
+        network=None if network is None else checked_network(network, nodes),
+        nodes=None if nodes is None else checked_nodes(nodes, allow_small=allow_small),
+        data=None if data is None else Path(data),
+        state=None if state is None else checked_state(state),
+        fresh=fresh,
+        as_json=as_json,
+        yes=yes,
+        timeout_s=checked_timeout(timeout_s),
+        redis_port=ANY_REDIS_PORT if resp_port is None else checked_redis_port(resp_port),
+        trace=None if trace is None else Path(trace),
+        dashboard="" if dashboard is None else checked_dashboard(dashboard),
+    )
+    return asyncio.run(start(settings))
+
+
+@record
+class StartSettings:
+    """The settings of `start`. None means: as recorded in the data directory, or else the default."""
+
+    network: str | None
+    nodes: int | None
+    data: Path | None = None
+    state: str | None = None
+    fresh: bool = False
+    as_json: bool = False
+    yes: bool = False
+    timeout_s: float = 10.0
+    redis_port: int | None = ANY_REDIS_PORT
+    trace: Path | None = None
+    dashboard: str | None = ""
+    """The address of the dashboard; empty for the first free port, None for no dashboard."""
+
+
+def checked_network(text: str, nodes: str | None) -> str:
+    """The network named by `text`, in any case; `nodes` is used only for advice."""
+    if text.lower() in NETWORKS:
+        return text.lower()
+    count = next((number for number in (text, nodes) if number and number.isdigit()), LEAST_NODES)
+    raise SettingError(f'"{safe(text)}" is not a network. Choose memory, tcp or rpc.   (tf-raft start memory {count})')
+
+
+def checked_nodes(text: str, *, allow_small: bool) -> int:
+    """The number of nodes in `text`, from 3 to 15; with `allow_small` from 1."""
+    least = 1 if allow_small else LEAST_NODES
+    if not (text.isascii() and text.isdigit()):
+        raise SettingError(
+            f'"{safe(text)}" is not a number of nodes. Use {least} to {MAX_NODES}.   (tf-raft start memory 3)'
+        )
+    nodes = int(text)
+    if nodes > MAX_NODES:
+        raise SettingError(f"{nodes} nodes are too many. Use {least} to {MAX_NODES}.")
+    if nodes < 1:
+        raise SettingError(f"a cluster needs at least one node, not {nodes}. Use {LEAST_NODES} or more.")
+    if nodes < least:
+        many = "1 node tolerates no failure" if nodes == 1 else f"{nodes} nodes tolerate no failure"
+        raise SettingError(f"{many}. Use {LEAST_NODES} or more, or --allow-small to start it anyway.")
+    return nodes
+
+
+def checked_state(text: str) -> str:
+    """The storage adapter named by `text`, in any case."""
+    if text.lower() not in STATES:
+        raise SettingError(f'"{safe(text)}" is not a state adapter. Choose memory, json or wal.   (--state json)')
+    return text.lower()
+
+
+def checked_redis_port(text: str) -> int | None:
+    """The first port for Redis clients in `text`; None if that is `off`."""
+    if text.lower() == "off":
+        return None
+    if not (text.isascii() and text.isdigit() and 1 <= int(text[:6]) <= LAST_FIRST_PORT):
+        raise SettingError(
+            f'"{safe(text)}" is not a port for Redis clients. Use 1 to {LAST_FIRST_PORT}, or off.   (--resp-port 7379)'
+        )
+    return int(text)
 
 
 class StartMessages:
@@ -42,6 +219,7 @@ async def start(settings: StartSettings) -> ExitCode:
     """Run a cluster with these settings; afterwards all nodes have stopped. Raises TfRaftError if it cannot start."""
 
     async def work(signals: Signals) -> ExitCode:
+        # Imported only here: these take long to load, and errors in the arguments should be reported at once.
         from tfraft.clusters.local.data_directory import DataDirectory
         from tfraft.clusters.local.open import open_cluster
         from tfraft.clusters.trace.recording import Recording

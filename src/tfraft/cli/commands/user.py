@@ -5,15 +5,21 @@ from typing import Annotated, Final
 
 import typer
 
-from tfraft.cli.commands.verbs import AsJson
+from tfraft.cli.options import AsJson
+from tfraft.cli.output.results import print_line, print_result
+from tfraft.cli.passwords import new_password
+from tfraft.clusters.server.user_file import edit_users
 from tfraft.errors import SettingError
+from tfraft.security.passwords import hash_password
+from tfraft.security.rank import ROLES
+from tfraft.security.users import User, checked_name, read_users
 
 _USERS: Final = "users.toml"
 
 File = Annotated[str, typer.Option("--users", metavar="FILE", envvar="TFRAFT_USERS", help="The file of users.")]
 Name = Annotated[str, typer.Argument(metavar="NAME")]
 
-_EPILOG = """
+_ADD_EPILOG = """
 \b
 Examples:
   tf-raft user add ada --role admin                 asks for the password
@@ -25,15 +31,10 @@ Running servers reload the file when it changes. Each server needs its own copy:
 """
 
 
-def add_users(app: typer.Typer) -> None:
-    """Add the command and its subcommands to `app`."""
-    group = typer.Typer(rich_markup_mode=None, no_args_is_help=True, help="Manage the users who may log in.")
-    group.command(name="add", epilog=_EPILOG)(add_command)
-    group.command(name="remove")(remove_command)
-    group.command(name="list")(list_command)
-    app.add_typer(group, name="user")
+command = typer.Typer(rich_markup_mode=None, no_args_is_help=True, add_completion=False)
 
 
+@command.command(name="add", epilog=_ADD_EPILOG)
 def add_command(
     name: Name,
     role: Annotated[
@@ -47,42 +48,28 @@ def add_command(
     users: File = _USERS,
 ) -> int:
     """Add a user, or change the role and password of one."""
-    from tfraft.cli.passwords import new_password
-    from tfraft.clusters.server.user_file import edit_users
-    from tfraft.security.passwords import hash_password
-    from tfraft.security.rank import ROLES
-    from tfraft.security.users import User, checked_name
-
     checked_name(name)
     if role not in ROLES:
         raise SettingError(f"{role!r} is not a role. Choose {', '.join(ROLES)}")
     with edit_users(Path(users)) as all_users:
         all_users[name] = User(name, ROLES[role], hash_password(new_password(name)))
-    return _print(f"{name} may {role}: {users}")
-
-
-def remove_command(name: Name, users: File = _USERS) -> int:
-    """Remove a user; existing logins end within seconds."""
-    from tfraft.clusters.server.user_file import edit_users
-
-    with edit_users(Path(users)) as all_users:
-        if all_users.pop(name, None) is None:
-            raise SettingError(f"there is no user {name!r} in {users}")
-    return _print(f"{name} was removed from {users}")
-
-
-def list_command(users: File = _USERS, as_json: AsJson = False) -> int:
-    """List all users with their roles."""
-    from tfraft.cli.output.results import print_result
-    from tfraft.security.users import read_users
-
-    roles = {name: user.rank.name.lower() for name, user in sorted(read_users(Path(users)).items())}
-    print_result(roles, [f"{name:<20} {role}" for name, role in roles.items()], as_json=as_json)
+    print_line(f"{name} may {role}: {users}")
     return 0
 
 
-def _print(line: str) -> int:
-    from tfraft.cli.output.results import print_line
+@command.command(name="remove")
+def remove_command(name: Name, users: File = _USERS) -> int:
+    """Remove a user; existing logins end within seconds."""
+    with edit_users(Path(users)) as all_users:
+        if all_users.pop(name, None) is None:
+            raise SettingError(f"there is no user {name!r} in {users}")
+    print_line(f"{name} was removed from {users}")
+    return 0
 
-    print_line(line)
+
+@command.command(name="list")
+def list_command(users: File = _USERS, as_json: AsJson = False) -> int:
+    """List all users with their roles."""
+    roles = {name: user.rank.name.lower() for name, user in sorted(read_users(Path(users)).items())}
+    print_result(roles, [f"{name:<20} {role}" for name, role in roles.items()], as_json=as_json)
     return 0

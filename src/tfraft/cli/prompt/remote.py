@@ -1,4 +1,4 @@
-"""Runs `prompt --connect`, and verbs as commands, on a remote cluster."""
+"""Runs a single verb on a remote cluster, for commands such as `tf-raft status`."""
 
 import os
 import sys
@@ -11,48 +11,18 @@ from tfraft.cli.output.answers import Failure, Output
 from tfraft.cli.output.json_lines import JsonOutput
 from tfraft.cli.output.plain import PlainOutput
 from tfraft.cli.output.terminal import TerminalOutput
-from tfraft.cli.prompt import banner
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.cli.prompt.session import Result, UserSession
-from tfraft.cli.prompt.session_runner import SessionSettings, run_session, run_until_signal
+from tfraft.cli.prompt.session_runner import SessionSettings
 from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs.table import VERBS
-from tfraft.cli.signals import Signals
+from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters import health
-from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.errors import CommandError
 from tfraft.terminal.escapes import as_word, safe
 from tfraft.terminal.streams import print_to_stderr
 from tfraft.terminal.style import Style, wants_colour
-from tfraft.version import __version__
-
-
-class RemoteMessages:
-    """The messages for a cluster that runs independently of this program."""
-
-    def greeting(self, cluster: Cluster, watcher: EventWatcher, started_s: float) -> Sequence[str]:
-        members = " · ".join(f"{member.server_id} {safe(member.address)}" for member in cluster.members)
-        leader = cluster.leader
-        leader_line = (
-            f"{leader[0]} leads term {leader[1]}" if leader else "no leader now: STATUS shows the state of each node"
-        )
-        return [f"tf-raft {__version__} — {members}", leader_line, banner.HINT + "\n"]
-
-    def pipe_greeting(self, cluster: Cluster) -> Sequence[str]:
-        return []
-
-    def farewell(self, cluster: Cluster, running: int, took_s: float) -> str:
-        return ""
-
-
-async def run_prompt(addresses: Sequence[str], settings: SessionSettings, credentials: Credentials) -> ExitCode:
-    """Answer lines from a terminal or a pipe at the cluster at `addresses`, until the user ends the session."""
-
-    async def work(signals: Signals) -> ExitCode:
-        return await run_session(RemoteCluster(addresses, credentials), RemoteMessages(), settings, signals)
-
-    return await run_until_signal(work)
 
 
 async def run_verb(

@@ -1,9 +1,8 @@
 """Connects the user to a cluster, with a prompt on a terminal or with answers to the lines of a pipe."""
 
-import asyncio
 import os
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from time import perf_counter, time
 from typing import Protocol
@@ -48,17 +47,6 @@ class SessionMessages(Protocol):
 
     def farewell(self, cluster: Cluster, running: int, took_s: float) -> str:
         """The last line, given the number of nodes that were running; empty for none."""
-
-
-async def run_until_signal(work: Callable[[Signals], Awaitable[ExitCode]]) -> ExitCode:
-    """Run `work` until it ends or a signal cancels it; returns the exit code."""
-    with Signals() as signals:
-        try:
-            return await work(signals)
-        except asyncio.CancelledError:
-            if signals.ended_by is None:
-                raise
-            return signals.ended_by
 
 
 async def run_session(

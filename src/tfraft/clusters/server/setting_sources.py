@@ -3,7 +3,7 @@
 import re
 import tomllib
 import unicodedata
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from difflib import get_close_matches
 from enum import StrEnum
 from pathlib import Path
@@ -35,18 +35,18 @@ def read_settings(
     environ: Mapping[str, str],
     *,
     config: str | None = None,
-    other_variables: Callable[[], Collection[str]] = tuple,
+    is_of_other_command: Callable[[str], bool] = lambda name: False,
 ) -> ServeSettings:
     """The settings from all sources. `options` maps keys to values from the command line; None if not given.
 
-    `config` is the settings file, by default the one in TFRAFT_CONFIG, if any. `other_variables` returns the variables
-    of other commands, and is called only if needed. Raises SettingError, which names the source, for an unknown
-    setting, an invalid value, or a missing required setting."""
+    `config` is the settings file, by default the one in TFRAFT_CONFIG, if any. Variables for which
+    `is_of_other_command` is true are ignored. Raises SettingError, which names the source, for an unknown setting, an
+    invalid value, or a missing required setting."""
     config = config or environ.get(CONFIG_VARIABLE)
     values: Values = {}
     if config:
         values |= from_file(Path(with_home(config)))
-    values |= from_environment(environ, other_variables)
+    values |= from_environment(environ, is_of_other_command)
     values |= from_options(options)
     for setting in SETTINGS.values():
         if setting.is_required and setting.key not in values:
@@ -82,7 +82,9 @@ def from_file(path: Path) -> Values:
     return values
 
 
-def from_environment(environ: Mapping[str, str], other_variables: Callable[[], Collection[str]] = tuple) -> Values:
+def from_environment(
+    environ: Mapping[str, str], is_of_other_command: Callable[[str], bool] = lambda name: False
+) -> Values:
     """The settings in variables that begin with TFRAFT_. Empty variables count as not set."""
     known = {setting.variable: setting for setting in SETTINGS.values()}
     values: Values = {}
@@ -92,7 +94,7 @@ def from_environment(environ: Mapping[str, str], other_variables: Callable[[], C
         if name in known:
             if text:
                 values[known[name].key] = _convert(known[name], text, name, is_text=True)
-        elif not _is_set_by_kubernetes(name, text) and name not in other_variables():
+        elif not _is_set_by_kubernetes(name, text) and not is_of_other_command(name):
             raise SettingError(f"the environment: {_unknown(name, [*known, CONFIG_VARIABLE])}")
     return values
 

@@ -1,16 +1,53 @@
-"""Runs `recover --force-new-cluster`: explains the consequences, asks for confirmation, and creates the cluster."""
+"""The command `recover`: explains the consequences, asks for confirmation, and creates the cluster."""
 
 import sys
 from pathlib import Path
+from typing import Annotated
 
-from tfraft.cli.commands.backup_run import next_steps
+import typer
+
+from tfraft.cli.commands.restore import Advertise, DataDir, Id, checked_setting, directory_and_id, next_steps
 from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import AsJson
 from tfraft.cli.output.results import print_result
 from tfraft.clusters.data.recover import Recovered, Recovery, Remains
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
 from tfraft.terminal.escapes import safe
 from tfraft.terminal.streams import print_to_stderr
+
+EPILOG = """
+\b
+Example:
+  tf-raft recover --force-new-cluster --id n1 --data-dir ./n1
+
+\b
+Exit codes:
+  0 success, or cancelled    1 the data cannot be written    2 wrong arguments    7 the data cannot be used
+"""
+
+
+def command(
+    force_new_cluster: Annotated[
+        bool, typer.Option("--force-new-cluster", help="Confirm that the majority of the servers is permanently lost.")
+    ] = False,
+    data_dir: DataDir = None,
+    server_id: Id = None,
+    advertise: Advertise = None,
+    yes: Annotated[bool, typer.Option("-y", "--yes", envvar="TFRAFT_YES", help="Do not ask for confirmation.")] = False,
+    as_json: AsJson = False,
+) -> int:
+    """This is the last resort when a majority of the servers is permanently lost. Committed entries that this server
+    has not received are lost, so choose the server with the longest log (see tf-raft log verify), and copy its
+    directory first. The server must not be running."""
+    path, name = directory_and_id(data_dir, server_id, "tf-raft recover --force-new-cluster --id n1 --data-dir ./n1")
+    address = checked_setting("advertise", advertise)
+    if not force_new_cluster:
+        raise SettingError(
+            "recover creates a new cluster from one server, and can lose entries that the others have committed. To "
+            "confirm, add --force-new-cluster"
+        )
+    return recover(path, name, address, yes=yes, as_json=as_json)
 
 
 def recover(data_dir: Path, server_id: ServerId, advertise: str | None, *, yes: bool, as_json: bool) -> ExitCode:

@@ -1,15 +1,60 @@
-"""Runs `log verify` and `log show` on the logs in a data directory that no server uses."""
+"""The command `log`: shows the log of a running node, or verifies and shows the files of a stopped one."""
 
 import json
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any, Final
 
+import typer
+
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.cli.commands.verbs import VERB_EXITS, run_remotely
 from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import LOCAL_SERVER, AsJson, Connect, Timeout, with_credential_options
 from tfraft.cli.output.results import print_line, print_result
 from tfraft.clusters.data.offline_logs import LogFinding, ReadableEntry, StoredLog, entries_of, logs_in, verify
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
 from tfraft.terminal.escapes import as_word, safe
+
+_OFFLINE: Final = ("verify", "show")
+
+EPILOG = f"""
+\b
+Examples:
+  tf-raft log n1 5..                                     of a node in a running cluster
+  tf-raft log verify --data-dir ./n1                     check the files of a stopped server
+  tf-raft log show --data-dir ./n1 --first 5 --last 9
+{VERB_EXITS.rstrip()}    7 (verify, show) the log is damaged, or in use
+"""
+
+
+@with_credential_options
+def command(
+    credentials: Credentials,
+    words: Annotated[list[str] | None, typer.Argument(metavar="[node] [first..last] | verify | show")] = None,
+    connect: Connect = LOCAL_SERVER,
+    as_json: AsJson = False,
+    timeout_s: Timeout = 10.0,
+    data_dir: Annotated[
+        str | None,
+        typer.Option("--data-dir", metavar="DIR", help="Read this data directory, which no server may be using."),
+    ] = None,
+    server_id: Annotated[
+        str | None, typer.Option("--id", metavar="ID", help="The server, if the directory has several.")
+    ] = None,
+    first: Annotated[int, typer.Option("--first", metavar="N", min=1, help="The first index to show.")] = 1,
+    last: Annotated[int | None, typer.Option("--last", metavar="N", min=1, help="The last index to show.")] = None,
+) -> int:
+    given = [word.lower() if word.lower() in _OFFLINE else word for word in words or []]
+    if data_dir is None:
+        if given and given[0] in _OFFLINE:
+            raise SettingError(f"log {given[0]} needs a data directory   (--data-dir ./n1)")
+        return run_remotely("LOG", given, connect, timeout_s, credentials, as_json=as_json)
+    if len(given) != 1 or given[0] not in _OFFLINE:
+        raise SettingError(f'--data-dir needs log verify or log show, not log "{safe(" ".join(given))}"')
+    if given[0] == "verify":
+        return verify_logs(Path(data_dir), server_id, as_json=as_json)
+    return show_log(Path(data_dir), server_id, first, last, as_json=as_json)
 
 
 def verify_logs(data_dir: Path, server_id: ServerId | None, *, as_json: bool) -> ExitCode:

@@ -1,0 +1,93 @@
+"""The command `backup`: saves the state of a running cluster to a file or a URL."""
+
+import asyncio
+from collections.abc import Sequence
+from typing import Annotated, Any
+
+import typer
+
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.adapters.state.backup_file import Backup
+from tfraft.adapters.state.backup_places import BackupPlace, LocalFile, place_of
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import LOCAL_SERVER, AsJson, Connect, Timeout, checked_timeout, with_credential_options
+from tfraft.cli.output.results import print_result
+from tfraft.cli.signals import Signals, run_until_signal
+from tfraft.clusters.addresses import addresses_in
+from tfraft.clusters.data.backup import take_backup
+from tfraft.clusters.data.offline_logs import as_time
+from tfraft.terminal.streams import print_to_stderr
+
+Place = Annotated[str, typer.Argument(metavar="FILE|URL", help="A file, or an fsspec URL such as s3://bucket/name.")]
+EPILOG = """
+\b
+Examples:
+  tf-raft backup ./monday.backup
+  tf-raft backup s3://bucket/monday.backup --connect 10.0.0.1:7001,10.0.0.2:7001
+  tf-raft restore --check ./monday.backup
+
+\b
+Exit codes:
+  0 success    1 the backup cannot be written    2 wrong arguments    3 no server can provide one
+"""
+
+
+@with_credential_options
+def command(
+    credentials: Credentials,
+    place: Place,
+    connect: Connect = LOCAL_SERVER,
+    timeout_s: Timeout = 60.0,
+    as_json: AsJson = False,
+) -> int:
+    """The backup is consistent and has every write acknowledged before it began. The file appears when it is complete,
+    and only its owner can read it. --timeout applies to each part; the first one comes after a server has taken a
+    snapshot."""
+    addresses = addresses_in(connect)
+    timeout_s = checked_timeout(timeout_s)
+    where = place_of(place)
+    return asyncio.run(backup(addresses, where, timeout_s, credentials, as_json=as_json))
+
+
+async def backup(
+    addresses: Sequence[str], place: BackupPlace, timeout_s: float, credentials: Credentials, *, as_json: bool
+) -> ExitCode:
+    """Back up the cluster at `addresses`. A signal cancels the backup, and no file remains."""
+
+    async def work(signals: Signals) -> ExitCode:
+        created = await take_backup(addresses, place, timeout_s, credentials)
+        if isinstance(place, LocalFile) and place.is_standard_output:
+            print_to_stderr(f"{place.name}: {description_of(created)}")
+        else:
+            print_result(
+                {"place": place.name, **facts_of(created)},
+                [f"{place.name}: {description_of(created)}"],
+                as_json=as_json,
+            )
+        return ExitCode.OK
+
+    return await run_until_signal(work)
+
+
+def facts_of(backup: Backup) -> dict[str, Any]:
+    """The description of a backup as JSON."""
+    base = backup.snapshot.base
+    return {
+        "cluster_id": backup.cluster_id,
+        "server_id": backup.server_id,
+        "created": as_time(backup.created_ms),
+        "version": backup.version,
+        "index": base.index,
+        "term": base.term,
+        "voters": dict(base.configuration.voters),
+        "size_bytes": backup.snapshot.size_bytes,
+    }
+
+
+def description_of(backup: Backup) -> str:
+    """The description of a backup in words."""
+    base = backup.snapshot.base
+    return (
+        f"the state through entry {base.index} of term {base.term} ({backup.snapshot.size_bytes:,} bytes), taken from "
+        f"{backup.server_id} of cluster {backup.cluster_id} at {as_time(backup.created_ms)}"
+    )

@@ -1,0 +1,64 @@
+"""The command `prompt`: answers lines from a terminal or a pipe at a remote cluster."""
+
+import asyncio
+from collections.abc import Sequence
+
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import LOCAL_SERVER, AsJson, Connect, Timeout, Yes, checked_timeout, with_credential_options
+from tfraft.cli.prompt import banner
+from tfraft.cli.prompt.event_watcher import EventWatcher
+from tfraft.cli.prompt.session_runner import SessionSettings, run_session
+from tfraft.cli.signals import Signals, run_until_signal
+from tfraft.clusters.addresses import addresses_in
+from tfraft.clusters.cluster import Cluster
+from tfraft.clusters.remote.cluster import RemoteCluster
+from tfraft.terminal.escapes import safe
+from tfraft.version import __version__
+
+EPILOG = """
+\b
+Examples:
+  tf-raft prompt --connect 10.0.0.1:7001,10.0.0.2:7001
+  printf 'SET a 1\\nGET a\\n' | tf-raft prompt            prints OK and 1
+
+\b
+Exit codes:
+  0 success    2 wrong arguments    3 no server answers    4 a command of a script failed
+"""
+
+
+@with_credential_options
+def command(
+    credentials: Credentials,
+    connect: Connect = LOCAL_SERVER,
+    as_json: AsJson = False,
+    timeout_s: Timeout = 10.0,
+    yes: Yes = False,
+) -> int:
+    """Without a terminal, it executes the lines of standard input."""
+    addresses = addresses_in(connect)
+    settings = SessionSettings(as_json, yes, checked_timeout(timeout_s))
+
+    async def work(signals: Signals) -> ExitCode:
+        return await run_session(RemoteCluster(addresses, credentials), RemoteMessages(), settings, signals)
+
+    return asyncio.run(run_until_signal(work))
+
+
+class RemoteMessages:
+    """The messages for a cluster that runs independently of this program."""
+
+    def greeting(self, cluster: Cluster, watcher: EventWatcher, started_s: float) -> Sequence[str]:
+        members = " · ".join(f"{member.server_id} {safe(member.address)}" for member in cluster.members)
+        leader = cluster.leader
+        leader_line = (
+            f"{leader[0]} leads term {leader[1]}" if leader else "no leader now: STATUS shows the state of each node"
+        )
+        return [f"tf-raft {__version__} — {members}", leader_line, banner.HINT + "\n"]
+
+    def pipe_greeting(self, cluster: Cluster) -> Sequence[str]:
+        return []
+
+    def farewell(self, cluster: Cluster, running: int, took_s: float) -> str:
+        return ""

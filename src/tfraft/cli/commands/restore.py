@@ -1,0 +1,127 @@
+"""The command `restore`: checks a backup, or creates the first server of a new cluster from it."""
+
+import asyncio
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from tfraft.adapters.state.backup_places import BackupPlace, place_of
+from tfraft.cli.commands.backup import Place, description_of, facts_of
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import LOCAL_SERVER, AsJson
+from tfraft.cli.output.results import print_result
+from tfraft.cli.signals import Signals, run_until_signal
+from tfraft.clusters.data.restore import check, restore
+from tfraft.clusters.server.setting_sources import from_options
+from tfraft.clusters.user_paths import as_argument
+from tfraft.core.configuration import ServerId
+from tfraft.errors import SettingError
+
+DataDir = Annotated[
+    str | None,
+    typer.Option("--data-dir", metavar="DIR", envvar="TFRAFT_DATA_DIR", help="The data directory of the server."),
+]
+Id = Annotated[str | None, typer.Option("--id", metavar="ID", envvar="TFRAFT_ID", help="The id of the server.")]
+Advertise = Annotated[
+    str | None,
+    typer.Option(
+        "--advertise",
+        metavar="HOST:PORT",
+        envvar="TFRAFT_ADVERTISE",
+        help="The address at which others reach the server.",
+    ),
+]
+
+EPILOG = """
+\b
+Examples:
+  tf-raft restore ./monday.backup --id n1 --data-dir ./n1 --advertise 10.0.0.1:7001
+  tf-raft restore ./monday.backup --check
+
+\b
+Exit codes:
+  0 success    1 DIR cannot be written    2 wrong arguments    7 the backup is damaged, or DIR is not empty
+"""
+
+
+def command(
+    place: Place,
+    data_dir: DataDir = None,
+    server_id: Id = None,
+    advertise: Advertise = None,
+    check_only: Annotated[bool, typer.Option("--check", help="Only check the backup, and describe it.")] = False,
+    as_json: AsJson = False,
+) -> int:
+    """Its directory must be empty. Other servers can then join it. The new cluster has a new id, so servers of the old
+    one cannot connect to it."""
+    where = place_of(place)
+    if check_only:
+        return check_backup(where, as_json=as_json)
+    path, name = directory_and_id(data_dir, server_id, "tf-raft restore FILE --id n1 --data-dir ./n1")
+    address = checked_setting("advertise", advertise) or LOCAL_SERVER
+    return asyncio.run(restore_backup(where, path, name, address, as_json=as_json))
+
+
+def directory_and_id(data_dir: str | None, server_id: str | None, example: str) -> tuple[Path, str]:
+    """The data directory and the id, which are required and must be valid."""
+    path, name = checked_setting("data_dir", data_dir), checked_setting("id", server_id)
+    if path is None or name is None:
+        raise SettingError(f"{'--data-dir' if path is None else '--id'} is missing   ({example})")
+    return Path(path), name
+
+
+def checked_setting(key: str, text: str | None) -> str | None:
+    """The value of a setting, checked by the rules of `serve`. Raises SettingError."""
+    value = from_options({key: text}).get(key)
+    assert value is None or isinstance(value, str), "the setting must be a string"
+    return value
+
+
+def check_backup(place: BackupPlace, *, as_json: bool) -> ExitCode:
+    """Read and check a whole backup, and print its description."""
+    details = check(place)
+    print_result(
+        {"place": place.name, **facts_of(details)},
+        [f"{place.name} is complete: {description_of(details)}"],
+        as_json=as_json,
+    )
+    return ExitCode.OK
+
+
+async def restore_backup(
+    place: BackupPlace, data_dir: Path, server_id: ServerId, address: str, *, as_json: bool
+) -> ExitCode:
+    """Create the first server of a new cluster from a backup. A signal cancels it, and the directory stays empty."""
+
+    async def work(signals: Signals) -> ExitCode:
+        restored = await restore(place, data_dir, server_id, address)
+        value = {
+            "cluster_id": restored.cluster_id,
+            "server_id": server_id,
+            "address": address,
+            "data_dir": str(data_dir),
+            "backup": facts_of(restored.backup),
+        }
+        print_result(
+            value,
+            [
+                f"{place.name}: {description_of(restored.backup)}",
+                f"{data_dir} is now the data directory of {server_id} at {address}, the first server of the new "
+                "cluster "
+                f"{restored.cluster_id}. Servers of the old cluster cannot connect to it",
+                *next_steps(server_id, data_dir, address),
+            ],
+            as_json=as_json,
+        )
+        return ExitCode.OK
+
+    return await run_until_signal(work)
+
+
+def next_steps(server_id: ServerId, data_dir: Path, address: str) -> list[str]:
+    """The commands for continuing with the first server of a new cluster."""
+    return [
+        f"to start it:     tf-raft serve --id {server_id} --data-dir {as_argument(data_dir)} --listen {address}",
+        f"to add another:  tf-raft serve --id ID --data-dir DIR --listen HOST:PORT --join {address}",
+    ]

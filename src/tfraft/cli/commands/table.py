@@ -1,0 +1,95 @@
+"""The table of commands. Each is loaded when it is used, so that no command waits for the imports of another.
+
+To add a command, write its summary here, and a module of its name with:
+
+    command     the function that Typer calls, whose docstring follows the summary in the help; or a group of them
+    EPILOG      the end of the help, with examples and exit codes; a group has none
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+from functools import cache
+from importlib import import_module
+from inspect import getdoc
+from typing import Any, Final
+
+import typer
+from typer.core import TyperCommand, TyperGroup
+
+from tfraft.cli.commands.verbs import command_of, epilog_of, remote_verbs
+from tfraft.cli.plain_arguments import with_plain_arguments
+from tfraft.cli.prompt.verbs.table import VERBS
+
+_VERBS: Final = {verb.name.lower(): verb for verb in remote_verbs() if verb.name not in ("LOG", "DOCTOR")}
+"""The commands that only run a verb, and need no module. `log` and `doctor` have one, since they also read files."""
+
+SUMMARIES: Final = {
+    "start": "Start a local cluster with a prompt.",
+    "serve": "Run a single server, which creates or joins a cluster.",
+    "ready": "Check whether the server on this machine is ready.",
+    "prompt": "Open a prompt on a running cluster.",
+    **{name: verb.summary for name, verb in _VERBS.items()},
+    "backup": "Back up a running cluster, without interrupting it.",
+    "restore": "Create the first server of a new cluster from a backup.",
+    "recover": "Turn a surviving server into a new cluster.",
+    "log": VERBS["LOG"].summary,
+    "doctor": VERBS["DOCTOR"].summary,
+    "cert": "Create certificates for servers or clients.",
+    "bench": "Measure the throughput and response times of a running cluster.",
+    "simulate": "Run simulated clusters with faults, and check every step.",
+    "chaos": "Inject faults into real servers, and check their answers.",
+    "check": "Check whether a history is linearizable.",
+    "replay": "Play a trace in the browser.",
+    "museum": "Show bugs of real systems, and how the simulator finds them.",
+    "learn": "Write your own Raft, step by step.",
+    "user": "Manage the users who may log in.",
+}
+"""All commands, in the order of the help."""
+
+
+@cache
+def load(name: str) -> Any:
+    """The command `name`, ready to parse its arguments. Raises KeyError if there is none."""
+    summary = SUMMARIES[name]
+    app = typer.Typer(rich_markup_mode=None, add_completion=False)
+    if name in _VERBS:
+        app.command(name, help=summary, epilog=epilog_of(_VERBS[name]))(command_of(_VERBS[name]))
+    else:
+        module = import_module(f"{__package__}.{name}")
+        if isinstance(module.command, typer.Typer):
+            app.add_typer(module.command, name=name, help=summary)
+        else:
+            app.command(name, help=f"{summary}\n\n{getdoc(module.command) or ''}", epilog=module.EPILOG)(module.command)
+    return with_plain_arguments(typer.main.get_group(app).commands[name])
+
+
+class _Commands(Mapping[str, Any]):
+    def __getitem__(self, name: str) -> Any:
+        return load(name)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(SUMMARIES)
+
+    def __len__(self) -> int:
+        return len(SUMMARIES)
+
+
+class CommandGroup(TyperGroup):
+    """The commands of `tf-raft`. Looking one up in `commands` or running it loads it; listing them does not."""
+
+    def __init__(self, **settings: Any) -> None:
+        super().__init__(**settings)
+        self.commands = _Commands()  # type: ignore[assignment]  # Typer only reads it.
+
+    def list_commands(self, ctx: Any) -> list[str]:
+        return list(SUMMARIES)
+
+    def get_command(self, ctx: Any, cmd_name: str) -> TyperCommand | None:
+        """A placeholder with the first clause of the summary, for the lists of the help and of TAB completion."""
+        if cmd_name not in SUMMARIES:
+            return None
+        return TyperCommand(cmd_name, short_help=f"{re.split('[;.] ', SUMMARIES[cmd_name].rstrip('.'))[0]}.")
+
+    def resolve_command(self, ctx: Any, args: list[str]) -> tuple[str | None, Any, list[str]]:
+        name, _, arguments = super().resolve_command(ctx, args)
+        return name, name and load(name), arguments
