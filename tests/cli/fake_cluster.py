@@ -39,9 +39,7 @@ class FakeCluster:
         self.term = 0
         self.leader: tuple[ServerId, int] | None = None
         self.groups: list[set[ServerId]] = []
-        self.delays: dict[ServerId, float] = {}
-        self.losses: dict[ServerId, float] = {}
-        self.disk_delays: dict[ServerId, float] = {}
+        self.injected: dict[tuple[str, ...], float] = {}
         self.entries: list[LogEntry] = []
         self.executed: list[list[bytes]] = []
         self.allowed: list[tuple[Consistency, float]] = []
@@ -199,20 +197,11 @@ class FakeCluster:
         raise NotImplementedError
 
     async def heal(self) -> None:
-        self.groups, self.delays, self.losses, self.disk_delays = [], {}, {}, {}
+        self.groups, self.injected = [], {}
         self._elect()
 
-    async def slow(self, server_id: ServerId, delay_s: float) -> None:
-        self.delays[server_id] = delay_s
-
-    async def lose(self, server_id: ServerId, share: float) -> None:
-        self.losses[server_id] = share
-
-    async def slow_link(self, one: ServerId, other: ServerId, delay_s: float) -> None:
-        self.delays[f"{one} {other}"] = delay_s
-
-    async def slow_disk(self, server_id: ServerId, delay_s: float) -> None:
-        self.disk_delays[server_id] = delay_s
+    async def inject(self, name: str, *nodes: ServerId, amount: float = 1.0) -> None:
+        self.injected[name, *nodes] = amount
 
     def observe(self, on_event: Callable[[Event], None]) -> None:
         """Emits the election of the first leader, like a cluster that is observed before it starts."""

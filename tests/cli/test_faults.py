@@ -143,25 +143,25 @@ def test_a_partition_without_a_quorum_shows_that_writes_wait(shell: Shell) -> No
 
 def test_slow_delays_a_node_in_milliseconds(shell: Shell) -> None:
     assert "each message to and from n2 is now delayed by 150 ms" in shell.type("SLOW n2 150")
-    assert shell.cluster.delays == {"n2": 0.15}
+    assert shell.cluster.injected == {("slow", "n2"): 0.15}
     assert shell.type("SLOW n2 0") == "messages to and from n2 are no longer delayed."
 
 
 def test_slow_delays_a_link_if_two_nodes_are_named(shell: Shell) -> None:
     told = "each message between n1 and n2 is now delayed by 150 ms. HEAL ends it."
     assert shell.type("SLOW n1 n2 150") == told
-    assert shell.cluster.delays == {"n1 n2": 0.15}
+    assert shell.cluster.injected == {("slow-link", "n1", "n2"): 0.15}
     assert shell.type("SLOW n1 n2 0") == "messages between n1 and n2 are no longer delayed."
 
 
 @pytest.mark.parametrize("percent", ["20", "20%"])
 def test_lose_takes_the_percentage_of_the_messages_that_are_lost(shell: Shell, percent: str) -> None:
     assert "20 % of the messages to and from n2 are now lost" in shell.type(f"LOSE n2 {percent}")
-    assert shell.cluster.losses == {"n2": 0.2}
+    assert shell.cluster.injected == {("lose", "n2"): 0.2}
     assert shell.type("LOSE n2 0") == "messages to and from n2 are no longer lost."
 
 
 def test_slowdisk_delays_the_saves_of_a_node_in_milliseconds(shell: Shell) -> None:
     assert "each save of n1 is now delayed by 300 ms" in shell.type("SLOWDISK n1 300")
-    assert shell.cluster.disk_delays == {"n1": 0.3}
+    assert shell.cluster.injected == {("slow-disk", "n1"): 0.3}
     assert shell.type("SLOWDISK n1 0") == "the disk of n1 is no longer delayed."

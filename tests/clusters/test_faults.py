@@ -1,7 +1,7 @@
 """Faults that last until they are healed: their effect on a node, and how they are reported."""
 
 from tests.support.cluster_lab import BOTH_KINDS, caught_up, leader_after, leader_of, make, others, run
-from tfraft.trace.step import Network, Step
+from tfraft.trace.step import InjectedFault, Network, Step
 
 
 @BOTH_KINDS
@@ -67,12 +67,13 @@ def test_trace_reports_the_start_and_end_of_faults() -> None:
             await cluster.slow_disk("n3", 0.005)
             await cluster.heal()
         told = [(step.action, step.text, step.network) for step in steps if step.network is not None]
+        loss, slow_disk = InjectedFault("lose", ("n2",), 0.2), InjectedFault("slow-disk", ("n3",), 0.005)
         assert told == [
-            ("Fault", "20 % of the messages to and from n2 are lost", Network(losses={"n2": 0.2})),
+            ("Fault", "20 % of the messages to and from n2 are lost", Network(losses={"n2": 0.2}, injected=[loss])),
             (
                 "Fault",
                 "each save of n3 is delayed by 5 ms",
-                Network(losses={"n2": 0.2}, disk_delays_ms={"n3": 5.0}),
+                Network(losses={"n2": 0.2}, disk_delays_ms={"n3": 5.0}, injected=[loss, slow_disk]),
             ),
             ("Heal", "all faults removed: no partitions, delays, lost messages or slow disks", Network()),
         ]

@@ -101,6 +101,11 @@ def test_nodes_can_be_killed_and_started_and_the_network_partitioned_and_healed(
             "losses": {"n1": 0.2},
             "disk_delays_ms": {"n3": 5.0},
             "slow_links": [["n2", "n3", 5.0]],
+            "injected": [
+                {"name": "lose", "nodes": ["n1"], "amount": 0.2},
+                {"name": "slow-disk", "nodes": ["n3"], "amount": 0.005},
+                {"name": "slow-link", "nodes": ["n2", "n3"], "amount": 0.005},
+            ],
         }
         assert document["quorum"]["have"] == 1
         assert (await browser.post("/v1/network:heal")).status == 200

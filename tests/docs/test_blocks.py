@@ -46,7 +46,7 @@ def test_no_block_is_of_a_kind_that_nobody_tries() -> None:
     """A new one fails here until a test tries it. Those of the tutorial are all played."""
     # What stands in `{only} tab` is no example, but a paragraph of the site that has the page without a server.
     languages = {block.language for block in BLOCKS} - {"{only} tab"}
-    assert languages == {"console", "json", "python", "sh", "text", "toml"}
+    assert languages == {"console", "diff", "json", "python", "sh", "text", "toml"}
     assert 2 * len(BLOCKS) == sum(text.count("```") for text in PAGES.values())
     shown = [
         block for block in BLOCKS if block.language == "text" or (block.language == "console" and block.typed().seen)

@@ -11,6 +11,7 @@ import pytest
 from tests.docs.blocks import the_block
 from tests.support.project import ROOT
 from tfraft.cli.prompt.verbs.table import VERBS
+from tfraft.clusters.faults import FAULTS, LastingFault
 from tfraft.store.commands import COMMANDS
 from website.tables import commands_by_type, connection_commands, redis_commands
 
@@ -32,7 +33,9 @@ def test_the_website_has_the_syntax_and_description_of_every_command():
 
 
 def test_the_prompt_page_lists_every_verb() -> None:
-    assert [name for name in VERBS if not re.search(rf"\b{name}\b", PROMPT)] == []
+    """For lasting faults it refers to HELP, so that a new one needs no change here."""
+    lasting = {fault.verb for fault in FAULTS.values() if isinstance(fault, LastingFault)}
+    assert [name for name in VERBS.keys() - lasting if not re.search(rf"\b{name}\b", PROMPT)] == []
 
 
 @pytest.mark.process

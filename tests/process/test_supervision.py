@@ -12,7 +12,6 @@ import pytest
 from tests.process.lab import children_of, is_alive
 from tests.support.cluster_lab import caught_up, leader_of, make_saves_fail, others, run, until
 from tests.support.recorder import DEADLINE_S
-from tfraft.adapters.network.links import LinkFaults
 from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.cluster_file import StateKind
 from tfraft.clusters.local import node_process as supervisor
@@ -24,6 +23,7 @@ from tfraft.core.requests import AnswerStatus
 from tfraft.errors import CorruptState, SettingError, Unavailable
 from tfraft.node.settings import NodeSettings
 from tfraft.node.status import Event, EventKind
+from tfraft.trace.step import Network
 
 pytestmark = pytest.mark.process
 
@@ -258,7 +258,7 @@ def test_node_ends_when_its_control_pipe_is_closed(tmp_path: Path) -> None:
         settings=NodeSettings(),
         founders={"n1": ""},
         book={},
-        faults=LinkFaults(),
+        faults=Network(),
     )
     command = [sys.executable, "-m", "tfraft.clusters.local.process", spec.encode()]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as node:

@@ -20,12 +20,11 @@ for type_ in types:
         print(type_)
 
 from tfraft.adapters.network.wire.identity import Claim
-from tfraft.adapters.network.links import LinkFaults
 from tfraft.clusters.local.node_process import StartupResult, NodeSpec
 from tfraft.node.status import Event, LogEntry, NodeStatus
 from tfraft.security.login import Login
 
-for type_ in (Claim, Event, StartupResult, LinkFaults, LogEntry, Login, NodeSpec, NodeStatus):
+for type_ in (Claim, Event, StartupResult, LogEntry, Login, NodeSpec, NodeStatus):
     if not hasattr(type_, "__msgspec_cache__"):
         print(type_)
 """

@@ -161,17 +161,25 @@ class Cluster(Protocol):
     async def heal(self) -> None:
         """Remove all partitions, delays and message loss, and the delays of disks."""
 
+    async def inject(self, name: str, *nodes: ServerId, amount: float = 1.0) -> None:
+        """Inject a lasting fault of `clusters/faults.py` at these nodes. `amount` is in seconds or a share from 0 to 1,
+        depending on the fault; 0 ends it."""
+
     async def slow(self, server_id: ServerId, delay_s: float) -> None:
         """Delay each message to and from a node by `delay_s`; 0 removes the delay."""
+        await self.inject("slow", server_id, amount=delay_s)
 
     async def slow_link(self, one: ServerId, other: ServerId, delay_s: float) -> None:
         """Delay each message between two nodes by `delay_s`; 0 removes the delay."""
+        await self.inject("slow-link", one, other, amount=delay_s)
 
     async def lose(self, server_id: ServerId, share: float) -> None:
         """Drop this share of the messages to and from a node, at random; 0 ends the loss."""
+        await self.inject("lose", server_id, amount=share)
 
     async def slow_disk(self, server_id: ServerId, delay_s: float) -> None:
         """Make each save of a node take `delay_s` longer; 0 removes the delay."""
+        await self.inject("slow-disk", server_id, amount=delay_s)
 
     @property
     def network(self) -> Network:

@@ -101,10 +101,7 @@ def quorum_in(health: ClusterHealth) -> Quorum:
 
 def are_connected(network: Network, one: ServerId, other: ServerId) -> bool:
     """Whether messages between two nodes get through in both directions."""
-    sides = [
-        next((side for side, group in enumerate(network.groups) if server in group), -1) for server in (one, other)
-    ]
-    return sides[0] == sides[1] and not {(one, other), (other, one)}.intersection(network.cuts)
+    return network.reaches(one, other) and network.reaches(other, one)
 
 
 def is_healthy(health: ClusterHealth, quorum: Quorum) -> bool:

@@ -14,6 +14,7 @@ from random import Random
 from types import TracebackType
 from typing import Any, Final, Self
 
+from tfraft.adapters.network.links import link_faults
 from tfraft.clusters.cluster import Cluster, ClusterInfo, Member, NodeState
 from tfraft.clusters.local.faults import FaultInjection, NetworkFaults
 from tfraft.clusters.local.roster import Roster
@@ -142,10 +143,10 @@ class StudentCluster(FaultInjection, Cluster):
         sent = Sent(self._messages, source.server_id, target, message)
         kind = type(message).__name__
         self._on_action("Reply" if "Reply" in kind else kind, self._nodes[source.server_id].view, "", "", sent)
-        faults = self._faults.links_of(source.server_id, self._roster.addresses)
-        is_lost = self._rng.random() < faults.losses.get(target, faults.default_loss)
-        if target not in faults.blocked and not is_lost:
-            delay_s = TRAVEL_S + faults.delays_s.get(target, faults.default_delay_s) + faults.disk_delay_s
+        network = self.network
+        faults = link_faults(network, source.server_id, target)
+        delay_s = TRAVEL_S + faults.delay_s + network.amount("slow-disk", source.server_id)
+        for _ in range(faults.copies(self._rng)):
             heappush(self._in_flight, (self._now_s + delay_s, sent.number, sent))
 
     # --- Commands ---

@@ -78,7 +78,7 @@ def endpoint_of(operation: ApiOperation, view: ClusterView) -> Callable[[Request
     async def endpoint(request: Request) -> Response:
         try:
             cluster, feed = await view.cluster()
-            if operation.is_fault and not cluster.info.is_ours:
+            if operation.fault and not cluster.info.is_ours:
                 hint = "stop its processes on their machines"
                 raise RequestRefused(
                     403, "this cluster runs by itself", "only clusters of tf-raft start can be changed like this", hint

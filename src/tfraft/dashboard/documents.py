@@ -4,14 +4,12 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
+from tfraft.clusters.faults import LastingFault, NodeName
 from tfraft.core.configuration import MAX_NAME_BYTES, ServerId
 from tfraft.doctor.diagnosis import Diagnosis
 from tfraft.node.status import NodeStatus
 from tfraft.record import inspected, record
 from tfraft.trace.step import Network
-
-Name = Annotated[str, msgspec.Meta(min_length=1, max_length=63)]
-Milliseconds = Annotated[float, msgspec.Meta(ge=0, le=60_000)]
 
 # --- Responses ---
 
@@ -140,7 +138,7 @@ class Nothing(msgspec.Struct, forbid_unknown_fields=True):
 class NewNode(msgspec.Struct, forbid_unknown_fields=True):
     """A node to add; without an id, the next free one is used. A learner has no vote."""
 
-    id: Name | None = None
+    id: NodeName | None = None
     learner: bool = False
 
 
@@ -155,62 +153,14 @@ class Address(msgspec.Struct, forbid_unknown_fields=True):
 class Voters(msgspec.Struct, forbid_unknown_fields=True):
     """The complete new set of voters."""
 
-    voters: Annotated[list[Name], msgspec.Meta(min_length=1, max_length=15)]
+    voters: Annotated[list[NodeName], msgspec.Meta(min_length=1, max_length=15)]
 
 
 @inspected
 class Successor(msgspec.Struct, forbid_unknown_fields=True):
     """The next leader; by default the most up-to-date node."""
 
-    to: Name | None = None
-
-
-@inspected
-class Groups(msgspec.Struct, forbid_unknown_fields=True):
-    """Groups that cannot reach each other; nodes that are not listed form another group."""
-
-    groups: Annotated[list[list[Name]], msgspec.Meta(min_length=1, max_length=15)]
-
-
-@inspected
-class Cut(msgspec.Struct, forbid_unknown_fields=True):
-    """Blocks messages from one node to another, and with `both` also in the other direction."""
-
-    from_: Name = msgspec.field(name="from")
-    to: Name
-    both: bool = False
-
-
-@inspected
-class Slow(msgspec.Struct, forbid_unknown_fields=True):
-    """An additional delay for each message to and from a node, or for each save on its disk; 0 removes it."""
-
-    node: Name
-    ms: Milliseconds
-
-
-@inspected
-class SlowLink(msgspec.Struct, forbid_unknown_fields=True):
-    """An additional delay for each message between two nodes; 0 removes it."""
-
-    from_: Name = msgspec.field(name="from")
-    to: Name
-    ms: Milliseconds
-
-
-@inspected
-class Lose(msgspec.Struct, forbid_unknown_fields=True):
-    """The share of messages to and from a node that are lost at random, from 0 to 1; 0 ends the loss."""
-
-    node: Name
-    share: Annotated[float, msgspec.Meta(ge=0, le=1)]
-
-
-@inspected
-class Pace(msgspec.Struct, forbid_unknown_fields=True):
-    """The speed of time for the nodes; 1 is normal."""
-
-    rate: Annotated[float, msgspec.Meta(gt=0, le=1)]
+    to: NodeName | None = None
 
 
 @inspected
@@ -228,3 +178,17 @@ class CommandWords(msgspec.Struct, forbid_unknown_fields=True):
     command: Annotated[list[str], msgspec.Meta(min_length=1, max_length=1024)]
     consistency: Literal["linearizable", "lease", "follower", "stale"] = "linearizable"
     max_staleness_s: Annotated[float, msgspec.Meta(ge=0, le=1e9)] | None = None
+
+
+def request_type(fault: LastingFault) -> type:
+    """The body of the request for this fault: its nodes, then its amount if it has a unit."""
+    fields: list[tuple[str, Any]] = [(name, NodeName) for name in node_fields(fault)]
+    if unit := fault.unit:
+        fields.append((unit.field, Annotated[float, msgspec.Meta(ge=0, le=unit.maximum * unit.field_scale)]))
+    name, about = fault.name.title().replace("-", ""), f"{fault.summary}{'; 0 ends it' if unit else ''}."
+    return inspected(msgspec.defstruct(name, fields, namespace={"__doc__": about}, forbid_unknown_fields=True))
+
+
+def node_fields(fault: LastingFault) -> tuple[str, ...]:
+    """The fields for the nodes in the request for this fault."""
+    return ("node",) if fault.node_count == 1 else ("from", "to")

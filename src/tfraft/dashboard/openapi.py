@@ -1,11 +1,13 @@
 """The OpenAPI 3.1 description of the API, generated from operations, resources and document types."""
 
 import re
+from dataclasses import replace
 from typing import Any, Final
 
 import msgspec
 
-from tfraft.dashboard.documents import Problem
+from tfraft.clusters.faults import Button, Fault, LastingFault
+from tfraft.dashboard.documents import Problem, node_fields
 from tfraft.dashboard.guard import TOKEN_HEADER, minimum_rank
 from tfraft.dashboard.operations import OPERATIONS, PAGE, PREFIX, RESOURCES, ApiOperation, Resource
 from tfraft.dashboard.problems import MEDIA_TYPE
@@ -76,7 +78,21 @@ def _describe_operation(operation: ApiOperation, schemas: dict[type, dict[str, A
     }
     if operation.body_type is not None:
         described["requestBody"] = {"content": {_JSON: {"schema": schemas[operation.body_type]}}}
+    if operation.fault and operation.fault.button:
+        described["x-button"] = _describe_button(operation.fault, operation.fault.button)
     return described
+
+
+def _describe_button(fault: Fault, button: Button) -> dict[str, Any]:
+    """The button that the page shows for this fault: see `server/actions.js`."""
+    if isinstance(fault, LastingFault):
+        nodes = ("{node}", "{other}")[: fault.node_count]
+        body: dict[str, Any] = dict(zip(node_fields(fault), nodes, strict=True))
+        if fault.unit:
+            body[fault.unit.field] = button.amount * fault.unit.field_scale
+        text = "; ".join(filter(None, [fault.describe(nodes, button.amount), fault.why]))
+        button = replace(button, body=body, tooltip=button.tooltip or f"{text[0].upper()}{text[1:]}.")
+    return {"name": fault.name} | {key: value for key, value in msgspec.to_builtins(button).items() if key != "amount"}
 
 
 def _describe_resource(resource: Resource) -> dict[str, Any]:

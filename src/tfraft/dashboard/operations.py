@@ -3,12 +3,15 @@
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, assert_never
+
+from msgspec.structs import astuple
 
 from tfraft.adapters.state.backup_file import file_bytes
 from tfraft.clusters.answer_check import raise_unless_ok
-from tfraft.clusters.cluster import Cluster, NodeState
+from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.data.backup_stream import stream_backup
+from tfraft.clusters.faults import FAULTS, ClusterFault, Fault, LastingFault, NodeFault
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Consistency, TransferLeadership, UpdateServer
 from tfraft.dashboard import documents as doc
@@ -39,7 +42,7 @@ class OperationCall:
 
 @record
 class ApiOperation:
-    """One operation. Those that change something have a body; those with `is_fault` need nodes managed by this
+    """One operation. Those that change something have a body; those with a `fault` need nodes managed by this
     process."""
 
     method: str
@@ -50,7 +53,7 @@ class ApiOperation:
     body_type: type | None = None
     query: tuple[tuple[str, int], ...] = ()
     """Positive integers, with their defaults."""
-    is_fault: bool = False
+    fault: Fault | None = None
 
 
 # --- Reading the state of the cluster ---
@@ -157,88 +160,35 @@ async def _fork(call: OperationCall) -> doc.ForkDocument:
 # --- Faults ---
 
 
-async def _start(call: OperationCall) -> doc.Done:
+def _fault_operation(fault: Fault) -> ApiOperation:
+    operation = partial(ApiOperation, "POST", summary=fault.summary, response_type=doc.Done, fault=fault)
+    match fault:
+        case NodeFault():
+            return operation(f"/nodes/{{id}}:{fault.name}", run=partial(_node_fault, fault), body_type=doc.Nothing)
+        case ClusterFault():
+            return operation(fault.route, run=partial(_cluster_fault, fault), body_type=fault.body or doc.Nothing)
+        case LastingFault():
+            return operation(fault.route, run=partial(_lasting_fault, fault), body_type=doc.request_type(fault))
+        case _:
+            assert_never(fault)
+
+
+async def _node_fault(fault: NodeFault, call: OperationCall) -> doc.Done:
     reports.find_member(call.cluster, call.server_id)
-    await call.cluster.start_node(call.server_id)
-    return doc.Done(f"{call.server_id} started from its saved state")
+    await fault.run(call.cluster, call.server_id)
+    return doc.Done(f"{call.server_id} {fault.done}")
 
 
-async def _stop(call: OperationCall) -> doc.Done:
-    reports.find_member(call.cluster, call.server_id)
-    await call.cluster.stop_node(call.server_id)
-    return doc.Done(f"{call.server_id} stopped")
+async def _cluster_fault(fault: ClusterFault, call: OperationCall) -> doc.Done:
+    return doc.Done(await fault.run(call.cluster, call.body))
 
 
-async def _kill(call: OperationCall) -> doc.Done:
-    reports.find_member(call.cluster, call.server_id)
-    await call.cluster.kill_node(call.server_id)
-    return doc.Done(f"{call.server_id} killed")
+async def _lasting_fault(fault: LastingFault, call: OperationCall) -> doc.Done:
+    values = astuple(call.body)
+    nodes, amount = values[: fault.node_count], values[-1] / fault.unit.field_scale if fault.unit else 1.0
+    await call.cluster.inject(fault.name, *nodes, amount=amount)
+    return doc.Done(fault.describe(nodes, amount))
 
-
-async def _restart(call: OperationCall) -> doc.Done:
-    if reports.find_member(call.cluster, call.server_id).state is NodeState.RUNNING:
-        await call.cluster.stop_node(call.server_id)
-    await call.cluster.start_node(call.server_id)
-    return doc.Done(f"{call.server_id} restarted from its saved state")
-
-
-async def _pause(call: OperationCall) -> doc.Done:
-    reports.find_member(call.cluster, call.server_id)
-    await call.cluster.pause_node(call.server_id)
-    return doc.Done(f"{call.server_id} paused")
-
-
-async def _resume(call: OperationCall) -> doc.Done:
-    reports.find_member(call.cluster, call.server_id)
-    await call.cluster.resume_node(call.server_id)
-    return doc.Done(f"{call.server_id} resumed")
-
-
-async def _pace(call: OperationCall) -> doc.Done:
-    await call.cluster.set_pace(call.body.rate)
-    return doc.Done(f"time runs {call.body.rate:g} times as fast as usual")
-
-
-async def _partition(call: OperationCall) -> doc.Done:
-    await call.cluster.partition(call.body.groups)
-    return doc.Done(f"{' and '.join(','.join(group) for group in call.body.groups)} can no longer reach each other")
-
-
-async def _cut(call: OperationCall) -> doc.Done:
-    source, target = call.body.from_, call.body.to
-    await call.cluster.cut(source, target)
-    if call.body.both:
-        await call.cluster.cut(target, source)
-    return doc.Done(f"messages from {source} to {target}{' and back' * call.body.both} are lost")
-
-
-async def _heal(call: OperationCall) -> doc.Done:
-    await call.cluster.heal()
-    return doc.Done("no partitions, delays, lost messages or slow disks")
-
-
-async def _slow(call: OperationCall) -> doc.Done:
-    await call.cluster.slow(call.body.node, call.body.ms / 1000)
-    return doc.Done(f"each message to and from {call.body.node} is delayed by {call.body.ms:g} ms")
-
-
-async def _slow_link(call: OperationCall) -> doc.Done:
-    one, other, ms = call.body.from_, call.body.to, call.body.ms
-    await call.cluster.slow_link(one, other, ms / 1000)
-    return doc.Done(f"each message between {one} and {other} is delayed by {ms:g} ms")
-
-
-async def _lose(call: OperationCall) -> doc.Done:
-    await call.cluster.lose(call.body.node, call.body.share)
-    return doc.Done(f"{call.body.share * 100:g} % of the messages to and from {call.body.node} are lost")
-
-
-async def _slow_disk(call: OperationCall) -> doc.Done:
-    await call.cluster.slow_disk(call.body.node, call.body.ms / 1000)
-    return doc.Done(f"each save of {call.body.node} is delayed by {call.body.ms:g} ms")
-
-
-_fault = partial(ApiOperation, "POST", response_type=doc.Done, is_fault=True)
 
 OPERATIONS: Final = (
     ApiOperation("GET", "/status", "The status of the cluster and of each node", doc.StatusDocument, _status),
@@ -257,20 +207,7 @@ OPERATIONS: Final = (
     ApiOperation("POST", "/leader:transfer", "Transfer leadership (§3.10)", doc.Done, _transfer, doc.Successor),
     ApiOperation("POST", "/nodes/{id}:snapshot", "Take a snapshot (ch. 5)", doc.Done, _snapshot, doc.Nothing),
     ApiOperation("POST", "/forks", "Fork the cluster from a point in time", doc.ForkDocument, _fork, doc.When),
-    _fault("/nodes/{id}:start", "Start a node from its saved state", run=_start, body_type=doc.Nothing),
-    _fault("/nodes/{id}:stop", "Stop a node cleanly", run=_stop, body_type=doc.Nothing),
-    _fault("/nodes/{id}:kill", "End a node like kill -9", run=_kill, body_type=doc.Nothing),
-    _fault("/nodes/{id}:restart", "Stop a node, and start it again", run=_restart, body_type=doc.Nothing),
-    _fault("/nodes/{id}:pause", "Pause a node, like SIGSTOP", run=_pause, body_type=doc.Nothing),
-    _fault("/nodes/{id}:resume", "Resume a paused node", run=_resume, body_type=doc.Nothing),
-    _fault("/time:pace", "Slow down time for the nodes: slow motion", run=_pace, body_type=doc.Pace),
-    _fault("/network:partition", "Partition the network into groups", run=_partition, body_type=doc.Groups),
-    _fault("/network:cut", "Cut the link from one node to another", run=_cut, body_type=doc.Cut),
-    _fault("/network:heal", "Undo all cuts, delays, losses and slow disks", run=_heal, body_type=doc.Nothing),
-    _fault("/network:slow", "Delay all messages of a node (§3.9)", run=_slow, body_type=doc.Slow),
-    _fault("/network:slow-link", "Delay the messages between two nodes", run=_slow_link, body_type=doc.SlowLink),
-    _fault("/network:lose", "Lose a share of the messages of a node", run=_lose, body_type=doc.Lose),
-    _fault("/disk:slow", "Delay every save of a node (§6.2)", run=_slow_disk, body_type=doc.Slow),
+    *map(_fault_operation, FAULTS.values()),
 )
 """All operations, in the order of /openapi.json."""
 

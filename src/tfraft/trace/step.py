@@ -51,11 +51,21 @@ class TracedMessage(msgspec.Struct):
     fields: dict[str, Any]
 
 
+class InjectedFault(msgspec.Struct):
+    """A fault at one node, or between two. `amount` is in seconds or a share from 0 to 1, depending on the fault."""
+
+    name: str
+    nodes: tuple[ServerId, ...]
+    amount: float
+
+
+@inspected
 class Network(msgspec.Struct):
     """The simulated faults of the network and the disks.
 
     * `groups`: nodes in different groups cannot communicate. All nodes in no group form another one.
     * `cuts`: the first node cannot send to the second.
+    * `injected`: all other faults of a live cluster, by name. The following fields repeat some of them for display.
     * `delays_ms`: additional delay of all messages to and from a node.
     * `slow_links`: additional delay of all messages between two nodes, in ms.
     * `losses`: the fraction of messages to and from a node that are lost.
@@ -68,6 +78,16 @@ class Network(msgspec.Struct):
     losses: dict[ServerId, float] = {}
     disk_delays_ms: dict[ServerId, float] = {}
     slow_links: list[tuple[ServerId, ServerId, float]] = []
+    injected: list[InjectedFault] = []
+
+    def reaches(self, source: ServerId, target: ServerId) -> bool:
+        """Whether neither a partition nor a cut stops the messages from `source` to `target`."""
+        is_together = all((source in group) == (target in group) for group in self.groups)
+        return is_together and (source, target) not in self.cuts
+
+    def amount(self, name: str, *nodes: ServerId) -> float:
+        """The amount of the fault with this name at these nodes; 0 if there is none."""
+        return next((fault.amount for fault in self.injected if (fault.name, fault.nodes) == (name, nodes)), 0.0)
 
 
 @inspected

@@ -16,11 +16,12 @@ from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import admin as admin_module
 from tfraft.adapters.network.grpc.admin import MAX_EVENTS, AdminClient, AdminServer
 from tfraft.adapters.network.grpc.server import GrpcServer, connect
-from tfraft.adapters.network.links import LinkFaults, Links
+from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.raft_pb2_grpc import AdminStub
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery
 from tfraft.errors import Unavailable
 from tfraft.node.status import Event, EventKind
+from tfraft.trace.step import InjectedFault, Network
 
 
 def test_node_status_round_trips() -> None:
@@ -49,7 +50,7 @@ def test_stopped_node_is_unavailable_for_all_calls() -> None:
         async with administered(AdminServer(Links())) as client:
             pass
         client = AdminClient(client._address)
-        for asking in (client.status(), client.log(1, 1), client.links(LinkFaults()), anext(client.watch())):
+        for asking in (client.status(), client.log(1, 1), client.links(Network()), anext(client.watch())):
             with pytest.raises(Unavailable, match="does not answer"):
                 await asking
         await client.close()
@@ -96,20 +97,20 @@ def test_pages_can_contain_entries_of_8_mib() -> None:
 
 def test_latest_link_faults_replace_earlier_ones() -> None:
     async def story() -> None:
-        links = Links()
+        links = Links("n1")
         server, received = GrpcServer(), Recorder()
         await server.start(received)
         peer = links.wrap(connect)("n2", server.address)
         async with administered(AdminServer(links)) as client:
-            await client.links(LinkFaults(blocked=("n2",)))
+            await client.links(Network(cuts=[("n1", "n2")]))
             assert await peer.request(ClientQuery(b""), 0.01) == Answer(AnswerStatus.NOT_LEADER)
-            await client.links(LinkFaults(delays_s={"n2": 0.0}, default_delay_s=3_600.0))
+            await client.links(Network(injected=[InjectedFault("slow", ("n3",), 3_600.0)]))
             peer.send(vote())
             await received.until(lambda: received.messages)
-            await client.links(LinkFaults(delays_s={"n3": 0.0}, default_delay_s=3_600.0))
+            await client.links(Network(injected=[InjectedFault("slow", ("n2",), 3_600.0)]))
             peer.send(vote())
             assert await peer.request(ClientQuery(b""), 0.01) == Answer(AnswerStatus.NOT_LEADER)
-            await client.links(LinkFaults())
+            await client.links(Network())
             await received.until(lambda: len(received.messages) == 2)
         await peer.close()
         await server.stop()

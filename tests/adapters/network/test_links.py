@@ -10,6 +10,7 @@ from tfraft.adapters.network.links import Links
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message, RequestVote
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, NodeRequest
+from tfraft.trace.step import InjectedFault, Network
 
 ANSWER = Answer(AnswerStatus.OK, b"answer")
 QUERY = ClientQuery(b"GET k")
@@ -41,13 +42,20 @@ class RecordingLinks:
 
     def __init__(self, *servers: ServerId) -> None:
         self.made: dict[ServerId, RecordingConnection] = {}
-        self.links = Links(Random(1))
+        self.links = Links("n1", Random(1))
         connect = self.links.wrap(self._connect)
         self.peers = {server: connect(server, f"at {server}") for server in servers}
 
     def _connect(self, server_id: ServerId, address: str) -> RecordingConnection:
         self.made[server_id] = RecordingConnection(server_id, address)
         return self.made[server_id]
+
+    def set(self, cut=(), **amounts):
+        """Replace the faults: the links to the servers in `cut`, and the amount of each other fault by node."""
+        injected = [
+            InjectedFault(name, (node,), by_node[node]) for name, by_node in amounts.items() for node in by_node
+        ]
+        self.links.set_faults(Network(cuts=[("n1", server) for server in cut], injected=injected))
 
     def send(self, server_id: ServerId, *numbers: int) -> None:
         for number in numbers:
@@ -71,10 +79,10 @@ def test_links_without_faults_forward_everything_immediately() -> None:
 def test_block_replaces_the_previously_blocked_servers() -> None:
     async def story() -> None:
         lines = RecordingLinks("n2", "n3")
-        lines.links.block(["n2"])
+        lines.set(cut=["n2"])
         lines.send("n2", 1)
         lines.send("n3", 1)
-        lines.links.block(["n3"])
+        lines.set(cut=["n3"])
         lines.send("n2", 2)
         lines.send("n3", 2)
         assert lines.made["n2"].sent == [2]
@@ -88,23 +96,22 @@ def test_faults_apply_to_later_connections() -> None:
 
     async def story() -> None:
         lines = RecordingLinks()
-        lines.links.block(["n2"])
-        lines.links.delay({}, default_s=AGES_S)
+        lines.set(cut=["n2"], slow={"n1": AGES_S})
         lines.peers["n2"] = lines.links.wrap(lines._connect)("n2", "")
         lines.peers["n3"] = lines.links.wrap(lines._connect)("n3", "")
         lines.send("n2", 1)
         lines.send("n3", 1)
-        lines.links.delay({})
+        lines.set()
         assert lines.made["n2"].sent == []
         assert lines.made["n3"].sent == [1]
 
     run(story())
 
 
-def test_delay_of_a_server_overrides_the_default() -> None:
+def test_slow_peer_delays_only_its_own_link() -> None:
     async def story() -> None:
         lines = RecordingLinks("n2", "n3")
-        lines.links.delay({"n2": AGES_S}, default_s=0.001)
+        lines.set(slow={"n2": AGES_S, "n1": 0.001})
         lines.send("n2", 1)
         lines.send("n3", 1)
         assert lines.made["n3"].sent == []
@@ -118,29 +125,28 @@ def test_delay_of_a_server_overrides_the_default() -> None:
 def test_changed_delay_does_not_reorder_messages() -> None:
     async def story() -> None:
         lines = RecordingLinks("n2")
-        lines.links.delay({"n2": AGES_S})
+        lines.set(slow={"n2": AGES_S})
         lines.send("n2", 1, 2)
-        lines.links.delay({"n2": 0.02})
+        lines.set(slow={"n2": 0.02})
         lines.send("n2", 3)
         assert lines.made["n2"].sent == []
         await eventually(lambda: len(lines.made["n2"].sent) == 3)
-        lines.links.delay({"n2": AGES_S})
+        lines.set(slow={"n2": AGES_S})
         lines.send("n2", 4)
-        lines.links.delay({})
+        lines.set()
         lines.send("n2", 5)
         assert lines.made["n2"].sent == [1, 2, 3, 4, 5]
 
     run(story())
 
 
-def test_clear_sends_delayed_messages_and_removes_all_faults() -> None:
+def test_end_of_all_faults_sends_delayed_messages() -> None:
     async def story() -> None:
         lines = RecordingLinks("n2", "n3")
-        lines.links.block(["n3"])
-        lines.links.delay({}, default_s=AGES_S)
+        lines.set(cut=["n3"], slow={"n1": AGES_S})
         lines.send("n2", 1, 2)
         lines.send("n3", 1)
-        lines.links.clear()
+        lines.set()
         lines.send("n2", 3)
         lines.send("n3", 2)
         assert lines.made["n2"].sent == [1, 2, 3]
@@ -152,10 +158,10 @@ def test_clear_sends_delayed_messages_and_removes_all_faults() -> None:
 def test_delayed_message_is_lost_when_the_link_is_blocked() -> None:
     async def story() -> None:
         lines = RecordingLinks("n2")
-        lines.links.delay({"n2": AGES_S})
+        lines.set(slow={"n2": AGES_S})
         lines.send("n2", 1)
-        lines.links.block(["n2"])
-        lines.links.clear()
+        lines.set(cut=["n2"])
+        lines.set()
         lines.send("n2", 2)
         assert lines.made["n2"].sent == [2]
 
@@ -165,7 +171,7 @@ def test_delayed_message_is_lost_when_the_link_is_blocked() -> None:
 def test_link_loses_the_given_proportion_of_messages_until_it_is_cleared() -> None:
     async def story() -> None:
         lines = RecordingLinks("n2", "n3", "n4")
-        lines.links.lose({"n2": 0.2, "n4": 1.0}, default=0.0)
+        lines.set(lose={"n2": 0.2, "n4": 1.0})
         for server in lines.made:
             lines.send(server, *range(1000))
         assert 750 < len(lines.made["n2"].sent) < 850
@@ -173,7 +179,7 @@ def test_link_loses_the_given_proportion_of_messages_until_it_is_cleared() -> No
         assert lines.made["n3"].sent == list(range(1000))
         assert lines.made["n4"].sent == []
         assert await lines.peers["n4"].request(QUERY, 5.0) == ANSWER
-        lines.links.clear()
+        lines.set()
         lines.send("n4", 1)
         assert lines.made["n4"].sent == [1]
 
@@ -183,7 +189,7 @@ def test_link_loses_the_given_proportion_of_messages_until_it_is_cleared() -> No
 def test_link_delay_is_subtracted_from_the_timeout_of_a_request() -> None:
     async def story() -> None:
         lines = RecordingLinks("n2")
-        lines.links.delay({"n2": 0.01})
+        lines.set(slow={"n2": 0.01})
         assert await lines.peers["n2"].request(QUERY, 5.0) == ANSWER
         assert lines.made["n2"].time_outs_s == [pytest.approx(4.99)]
 
@@ -194,7 +200,7 @@ def test_link_delay_is_subtracted_from_the_timeout_of_a_request() -> None:
 def test_request_with_a_delay_beyond_its_timeout_is_not_delivered(delay_s: float) -> None:
     async def story() -> None:
         lines = RecordingLinks("n2")
-        lines.links.delay({"n2": delay_s})
+        lines.set(slow={"n2": delay_s})
         assert await lines.peers["n2"].request(QUERY, 0.01) == Answer(AnswerStatus.NOT_LEADER)
         assert lines.made["n2"].time_outs_s == []
 
@@ -204,10 +210,10 @@ def test_request_with_a_delay_beyond_its_timeout_is_not_delivered(delay_s: float
 def test_delayed_request_is_lost_when_the_link_is_blocked() -> None:
     async def story() -> None:
         lines = RecordingLinks("n2")
-        lines.links.delay({"n2": 0.05})
+        lines.set(slow={"n2": 0.05})
         asked = asyncio.create_task(lines.peers["n2"].request(QUERY, 5.0))
         await asyncio.sleep(0)
-        lines.links.block(["n2"])
+        lines.set(cut=["n2"])
         assert await asked == Answer(AnswerStatus.NOT_LEADER)
         assert lines.made["n2"].time_outs_s == []
 
@@ -217,10 +223,10 @@ def test_delayed_request_is_lost_when_the_link_is_blocked() -> None:
 def test_closed_link_drops_delayed_messages() -> None:
     async def story() -> None:
         lines = RecordingLinks("n2")
-        lines.links.delay({"n2": AGES_S})
+        lines.set(slow={"n2": AGES_S})
         lines.send("n2", 1)
         await lines.peers["n2"].close()
-        lines.links.clear()
+        lines.set()
         assert lines.made["n2"].sent == []
         assert lines.made["n2"].closed == 1
 

@@ -50,6 +50,10 @@ def member_of(cluster: AnyCluster, server_id: str) -> Member:
         (lambda cluster: cluster.slow_disk("n1", -1.0), "a delay must be 0 s or more"),
         (lambda cluster: cluster.lose("n9", 0.2), "there is no node n9"),
         (lambda cluster: cluster.lose("n1", 20), "the share of lost messages must be from 0 to 1, not 20"),
+        (lambda cluster: cluster.slow_link("n1", "n1", 1.0), "n1 has no link to itself"),
+        (lambda cluster: cluster.inject("kill", "n1"), 'there is no fault "kill" to inject; choose one of slow, '),
+        (lambda cluster: cluster.inject("slow-link", "n1"), "slow-link needs two nodes"),
+        (lambda cluster: cluster.inject("slow", "n1", amount=float("inf")), "a delay must be 0 s or more, not inf"),
     ],
 )
 def test_operation_on_a_missing_node_or_in_the_wrong_state_changes_nothing(verb: Verb, why: str) -> None:

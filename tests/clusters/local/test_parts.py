@@ -11,9 +11,10 @@ import pytest
 
 import tfraft
 from tests.support.cluster_lab import run
-from tfraft.adapters.network.links import LinkFaults
+from tfraft.adapters.network.links import LinkFaults, link_faults
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.clusters.cluster_file import StateKind
+from tfraft.clusters.faults import FAULTS, LastingFault
 from tfraft.clusters.leadership import Leadership
 from tfraft.clusters.local.faults import NetworkFaults
 from tfraft.clusters.local.memory import MemoryCluster
@@ -29,18 +30,26 @@ from tfraft.node.status import Event, EventKind
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.transactions import together
+from tfraft.trace.step import InjectedFault, Network
 
 ALL = ("a", "b", "c", "d")
 
 # --- Faults ---
 
 
+def blocked(faults, source):
+    return [target for target in ALL if link_faults(faults.view(), source, target).blocked]
+
+
+def effects(faults, *links):
+    """The faults of links such as "ab", from a to b."""
+    return [link_faults(faults.view(), *link) for link in links]
+
+
 def test_partition_cuts_links_between_groups_and_unnamed_nodes_form_another_group() -> None:
     faults = NetworkFaults()
     faults.partition([["a"], ["b"]])
-    assert faults.links_of("a", ALL).blocked == ("b", "c", "d")
-    assert faults.links_of("b", ALL).blocked == ("a", "c", "d")
-    assert faults.links_of("c", ALL).blocked == ("a", "b")
+    assert [blocked(faults, source) for source in "abc"] == [["b", "c", "d"], ["a", "c", "d"], ["a", "b"]]
     assert faults.description() == "a | b"
 
 
@@ -48,61 +57,70 @@ def test_later_partition_replaces_an_earlier_one() -> None:
     faults = NetworkFaults()
     faults.partition([["a"], ["b"]])
     faults.partition([["c", "d"]])
-    assert faults.links_of("a", ALL).blocked == ("c", "d")
+    assert blocked(faults, "a") == ["c", "d"]
 
 
 def test_slow_node_delays_messages_in_both_directions() -> None:
     faults = NetworkFaults()
-    faults.slow("a", 0.25)
-    faults.slow("b", 0.125)
-    assert faults.links_of("a", ALL) == LinkFaults((), {"a": 0.5, "b": 0.375}, 0.25)
-    assert faults.links_of("c", ALL) == LinkFaults((), {"a": 0.25, "b": 0.125}, 0.0)
+    faults.inject("slow", "a", amount=0.25)
+    faults.inject("slow", "b", amount=0.125)
+    assert [link.delay_s for link in effects(faults, "ab", "ba", "ac", "ca", "cd")] == [0.375, 0.375, 0.25, 0.25, 0]
 
 
 def test_slow_link_delays_messages_between_its_ends() -> None:
     faults = NetworkFaults()
-    faults.slow("a", 0.25)
-    faults.slow_link("b", "a", 0.5)
-    assert faults.links_of("a", ALL) == LinkFaults((), {"a": 0.5, "b": 0.75}, 0.25)
-    assert faults.links_of("b", ALL) == LinkFaults((), {"a": 0.75}, 0.0)
-    assert faults.links_of("c", ALL) == LinkFaults((), {"a": 0.25}, 0.0)
-    assert NetworkFaults.of(faults.view()).links_of("a", ALL) == faults.links_of("a", ALL)
-    faults.forget("b")
-    assert faults.links_of("a", ALL) == LinkFaults((), {"a": 0.5}, 0.25)
+    faults.inject("slow", "a", amount=0.25)
+    faults.inject("slow-link", "b", "a", amount=0.5)
+    assert [link.delay_s for link in effects(faults, "ab", "ba", "ac", "bc")] == [0.75, 0.75, 0.25, 0]
+
+
+def test_slow_link_ends_whichever_node_is_named_first() -> None:
+    faults = NetworkFaults()
+    faults.inject("slow-link", "b", "a", amount=0.5)
+    faults.inject("slow-link", "a", "b", amount=0)
+    assert faults.view() == Network()
 
 
 def test_loss_rates_of_both_ends_of_a_link_are_combined() -> None:
     faults = NetworkFaults()
-    faults.lose("a", 0.5)
-    faults.lose("b", 0.25)
-    assert faults.links_of("a", ALL) == LinkFaults(losses={"a": 0.75, "b": 0.625}, default_loss=0.5)
-    assert faults.links_of("c", ALL) == LinkFaults(losses={"a": 0.5, "b": 0.25})
-    assert NetworkFaults.of(faults.view()).links_of("a", ALL) == faults.links_of("a", ALL)
+    faults.inject("lose", "a", amount=0.5)
+    faults.inject("lose", "b", amount=0.25)
+    assert [link.loss for link in effects(faults, "ab", "ac", "cb", "cd")] == [0.625, 0.5, 0.25, 0]
 
 
-def test_slow_disk_affects_only_its_own_node() -> None:
+def test_slow_disk_affects_only_the_disk_of_its_own_node() -> None:
     faults = NetworkFaults()
-    faults.slow_disk("a", 0.25)
-    assert faults.links_of("a", ALL) == LinkFaults(disk_delay_s=0.25)
-    assert faults.links_of("b", ALL) == LinkFaults()
-    assert NetworkFaults.of(faults.view()).links_of("a", ALL) == faults.links_of("a", ALL)
+    faults.inject("slow-disk", "a", amount=0.25)
+    assert [faults.view().amount("slow-disk", node) for node in "ab"] == [0.25, 0]
+    assert effects(faults, "ab", "ba") == [LinkFaults()] * 2
 
 
-def test_heal_removes_all_faults_and_forget_those_of_one_node() -> None:
+def all_faults_at(node):
     faults = NetworkFaults()
-    faults.partition([["a"]])
-    faults.slow("a", 0.2)
-    faults.lose("a", 0.2)
-    faults.slow_disk("a", 0.2)
+    faults.partition([[node]])
+    faults.cut("d", node)
+    for fault in FAULTS.values():
+        if isinstance(fault, LastingFault):
+            faults.inject(fault.name, *(node, "d")[: fault.node_count], amount=1)
+    return faults
+
+
+def test_faults_can_be_restored_from_their_view() -> None:
+    view = all_faults_at("a").view()
+    assert NetworkFaults(view).view() == view
+
+
+def test_forget_removes_the_faults_of_one_node() -> None:
+    faults = all_faults_at("a")
+    faults.inject("lose", "b", amount=0.5)
     faults.forget("a")
-    assert faults.links_of("a", ALL) == faults.links_of("b", ALL) == LinkFaults()
-    faults.partition([["b"]])
-    faults.slow("b", 0.2)
-    faults.lose("b", 0.2)
-    faults.slow_disk("b", 0.2)
+    assert faults.view() == Network(losses={"b": 0.5}, injected=[InjectedFault("lose", ("b",), 0.5)])
+
+
+def test_heal_removes_all_faults() -> None:
+    faults = all_faults_at("a")
     faults.heal()
-    assert faults.links_of("b", ALL) == LinkFaults()
-    assert faults.description() == ""
+    assert (faults.view(), faults.description()) == (Network(), "")
 
 
 # --- Leadership ---
@@ -263,7 +281,7 @@ def test_node_spec_and_first_word_round_trip() -> None:
         settings=NodeSettings(snapshot_log_entries=7),
         founders={"n1": "127.0.0.1:50051"},
         book={},
-        faults=LinkFaults(("n2",), {"n3": 0.1}, 0.2),
+        faults=Network(cuts=[("n1", "n2")], injected=[InjectedFault("slow", ("n3",), 0.1)]),
     )
     assert NodeSpec.decode(spec.encode()) == spec
     word = StartupResult("CorruptState", "line 1\nline 2")

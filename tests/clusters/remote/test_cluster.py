@@ -5,7 +5,6 @@ import pytest
 from tests.support.cluster_lab import run, until
 from tests.support.hosted import Hosted
 from tfraft.adapters.network.grpc.admin import AdminClient
-from tfraft.adapters.network.links import LinkFaults
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.clusters.remote.survey import Survey
@@ -13,6 +12,7 @@ from tfraft.clusters.server.join import find_cluster
 from tfraft.core.requests import AddServer, AnswerStatus, Consistency, TransferLeadership
 from tfraft.errors import SettingError, Unavailable
 from tfraft.node.status import Event, EventKind
+from tfraft.trace.step import Network
 
 
 async def until_leader(cluster: RemoteCluster, name: str) -> None:
@@ -207,7 +207,7 @@ def test_independent_server_refuses_network_faults() -> None:
         async with Hosted("n1") as hosted:
             admin = AdminClient(hosted.address("n1"))
             with pytest.raises(Unavailable, match="does not support network faults"):
-                await admin.links(LinkFaults(blocked=("n2",)))
+                await admin.links(Network(cuts=[("n1", "n2")]))
             await admin.close()
 
     run(main())

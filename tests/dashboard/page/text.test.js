@@ -5,7 +5,11 @@ import { bestReach, hasQuorum } from "../../../src/tfraft/dashboard/static/model
 import { RoundTrips, percentile } from "../../../src/tfraft/dashboard/static/model/statistics.js";
 import { TraceError, readTrace } from "../../../src/tfraft/dashboard/static/model/trace.js";
 import { Refused } from "../../../src/tfraft/dashboard/static/server/api.js";
-import { CONSEQUENCES, describePartition } from "../../../src/tfraft/dashboard/static/text/consequences.js";
+import {
+  CONSEQUENCES,
+  describePartition,
+  faultConsequence,
+} from "../../../src/tfraft/dashboard/static/text/consequences.js";
 import { howToJoin } from "../../../src/tfraft/dashboard/static/view/cluster_actions.js";
 import { nodeAt, ring, sides } from "../../../src/tfraft/dashboard/static/view/ring.js";
 import { sectionsIn } from "../../../src/tfraft/dashboard/static/view/why.js";
@@ -59,10 +63,11 @@ test("nodes that are in no group form one more together", () => {
 
 test("what would cost the quorum says so before it is done", () => {
   const all = { quorumState: THREE, leader: "n1", node: "n1" };
-  assert.deepEqual([CONSEQUENCES.kill(all).loses, CONSEQUENCES.kill(all).brief], [false, "2 of 3 left: a quorum"]);
+  const { loses, brief } = faultConsequence(all, "down", "", "");
+  assert.deepEqual([loses, brief], [false, "2 of 3 left: a quorum"]);
   const two = { ...all, quorumState: { ...THREE, running: ["n1", "n2"] } };
-  for (const verb of ["kill", "stop", "pause", "isolate"]) assert.equal(CONSEQUENCES[verb](two).loses, true, verb);
-  assert.equal(CONSEQUENCES.start({ ...two, node: "n3" }).loses, false);
+  for (const outage of ["down", "isolated"]) assert.equal(faultConsequence(two, outage, "", "").loses, true, outage);
+  assert.equal(faultConsequence(two, "", "", "").loses, false);
   assert.equal(CONSEQUENCES.remove({ ...two, node: "n3" }).loses, false);
   assert.equal(CONSEQUENCES.remove({ ...two, node: "n1" }).loses, true);
 });

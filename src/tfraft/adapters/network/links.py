@@ -1,13 +1,14 @@
 """Simulated network faults of one node: partitions, delays and message loss, over any network.
 
-`Links` wrap the node's outgoing connections, so they affect only what the node sends. To separate two nodes completely,
-block each at the other.
+`Links` wrap the node's outgoing connections, so they affect only what the node sends. Each node of a cluster gets the
+same `Network`, and `link_faults` computes its effect on each link.
 """
 
 import asyncio
 from collections import deque
-from collections.abc import Iterable, Mapping
-from dataclasses import field
+from collections.abc import Iterable
+from dataclasses import replace
+from math import prod
 from random import Random, SystemRandom
 
 from tfraft.core.configuration import ServerId
@@ -15,37 +16,50 @@ from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
 from tfraft.node.counters import HasMetrics, Sample
 from tfraft.ports import PeerConnection, PeerFactory
-from tfraft.record import inspected, record
+from tfraft.record import record
+from tfraft.trace.step import Network
 
 
-@inspected
 @record
 class LinkFaults:
-    """The simulated faults of one node.
+    """The faults of the link from one node to another.
 
-    Messages to the servers in `blocked` are lost. Messages to a server in `delays_s` arrive that many seconds later,
-    those to others `default_delay_s`. `losses` and `default_loss` are the shares of messages that are lost.
+    A `blocked` link loses everything, including messages that are being delayed. A change of `delay_s` applies to such
+    messages, too, and keeps their order. `loss` is the share of messages that is lost at random. Requests are not lost
+    in this way: their senders would only wait for a timeout and retry."""
 
-    Disk faults are reported here as well: each save takes `disk_delay_s` longer."""
+    blocked: bool = False
+    delay_s: float = 0.0
+    loss: float = 0.0
 
-    blocked: tuple[ServerId, ...] = ()
-    delays_s: dict[ServerId, float] = field(default_factory=dict)
-    default_delay_s: float = 0.0
-    losses: dict[ServerId, float] = field(default_factory=dict)
-    default_loss: float = 0.0
-    disk_delay_s: float = 0.0
+    def copies(self, rng: Random) -> int:
+        """How many times the next message arrives: 0 if it is lost."""
+        if self.blocked or (self.loss and rng.random() < self.loss):
+            return 0
+        return 1
+
+
+def link_faults(network: Network, source: ServerId, target: ServerId) -> LinkFaults:
+    """The effect of all injected faults on the messages from `source` to `target`."""
+    amount = network.amount
+    delays_s = [amount("slow", source), amount("slow", target), amount("slow-link", *sorted((source, target)))]
+    losses = [amount("lose", source), amount("lose", target)]
+    return LinkFaults(
+        blocked=not network.reaches(source, target),
+        delay_s=sum(delays_s),
+        # Each loss drops its share of the messages that the others have left.
+        loss=1 - prod(1 - share for share in losses),
+    )
 
 
 class Links:
-    """The links from one node to its peers, at first without faults. `rng` selects the messages that are lost."""
+    """The links from the node `source` to its peers, at first without faults. `rng` selects the lost messages."""
 
-    def __init__(self, rng: Random | None = None) -> None:
+    def __init__(self, source: ServerId = "", rng: Random | None = None) -> None:
+        self.source = source
         self._rng = rng or Random(SystemRandom().getrandbits(64))
-        self._blocked: frozenset[ServerId] = frozenset()
-        self._delays_s: Mapping[ServerId, float] = {}
-        self._default_delay_s = 0.0
-        self._losses: Mapping[ServerId, float] = {}
-        self._default_loss = 0.0
+        self._network = Network()
+        self._travel_s = 0.0
         self._open: set[_Link] = set()
 
     def wrap(self, factory: PeerFactory) -> PeerFactory:
@@ -59,40 +73,20 @@ class Links:
 
         return connect
 
-    def block(self, servers: Iterable[ServerId]) -> None:
-        """Lose everything sent to these servers, and to no others, including messages that are being delayed."""
-        self._blocked = frozenset(servers)
+    def set_faults(self, network: Network) -> None:
+        """Replace all faults by those of `network`."""
+        self._network = network
         self._set(*self._open)
 
-    def delay(self, delays_s: Mapping[ServerId, float], default_s: float = 0.0) -> None:
-        """Delay messages by `delays_s`, or by `default_s` for servers that are not in it.
-
-        Applies to messages that are already being delayed, too. The order of messages is kept."""
-        self._delays_s = dict(delays_s)
-        self._default_delay_s = default_s
+    def set_travel_time(self, travel_s: float) -> None:
+        """Delay all messages by this time, in addition to the faults. It makes them visible in slow motion."""
+        self._travel_s = travel_s
         self._set(*self._open)
-
-    def lose(self, losses: Mapping[ServerId, float], default: float = 0.0) -> None:
-        """Lose this share of messages at random: `losses`, or `default` for servers that are not in it.
-
-        Requests are not lost: their senders would only wait for a timeout and retry."""
-        self._losses = dict(losses)
-        self._default_loss = default
-        self._set(*self._open)
-
-    def clear(self) -> None:
-        """Remove all faults; delayed messages are sent at once."""
-        self.block(())
-        self.delay({})
-        self.lose({})
 
     def _set(self, *links: "_Link") -> None:
         for link in links:
-            link.set(
-                blocked=link.server_id in self._blocked,
-                delay_s=self._delays_s.get(link.server_id, self._default_delay_s),
-                loss=self._losses.get(link.server_id, self._default_loss),
-            )
+            faults = link_faults(self._network, self.source, link.server_id)
+            link.set(replace(faults, delay_s=faults.delay_s + self._travel_s))
 
 
 class _Link:
@@ -103,28 +97,24 @@ class _Link:
         self._connection = connection
         self._open_links = open_links
         self._rng = rng
-        self._blocked = False
-        self._delay_s = 0.0
-        self._loss = 0.0
+        self._faults = LinkFaults()
+        self._is_healthy = True
         self._delayed: deque[tuple[float, Message]] = deque()
         self._timer: asyncio.TimerHandle | None = None
 
-    def set(self, *, blocked: bool, delay_s: float, loss: float) -> None:
-        self._blocked = blocked
-        self._delay_s = delay_s
-        self._loss = loss
-        if blocked:
+    def set(self, faults: LinkFaults) -> None:
+        self._faults = faults
+        self._is_healthy = faults == LinkFaults()
+        if faults.blocked:
             self._delayed.clear()
         if self._delayed:
             self._release()
 
     def send(self, message: Message) -> None:
-        if self._blocked or (self._loss and self._rng.random() < self._loss):
-            return
-        if not self._delay_s:
+        if self._is_healthy:  # All messages of permanent servers pass here, too.
             self._connection.send(message)
             return
-        self._delayed.append((asyncio.get_running_loop().time(), message))
+        self._delayed.extend([(asyncio.get_running_loop().time(), message)] * self._faults.copies(self._rng))
         if self._timer is None:
             self._release()
 
@@ -140,16 +130,16 @@ class _Link:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
-        while self._delayed and self._delayed[0][0] + self._delay_s <= loop.time():
+        while self._delayed and self._delayed[0][0] + self._faults.delay_s <= loop.time():
             self._connection.send(self._delayed.popleft()[1])
         if self._delayed:
-            self._timer = loop.call_at(self._delayed[0][0] + self._delay_s, self._release)
+            self._timer = loop.call_at(self._delayed[0][0] + self._faults.delay_s, self._release)
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
-        waited_s = timeout_s if self._blocked else min(self._delay_s, timeout_s)
+        waited_s = timeout_s if self._faults.blocked else min(self._faults.delay_s, timeout_s)
         if waited_s:
             await asyncio.sleep(waited_s)
-        if self._blocked or waited_s >= timeout_s:
+        if self._faults.blocked or waited_s >= timeout_s:
             return Answer(AnswerStatus.NOT_LEADER)
         return await self._connection.request(request, timeout_s - waited_s)
 

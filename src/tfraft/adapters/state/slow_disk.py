@@ -5,9 +5,11 @@ from collections.abc import Callable
 from functools import partial
 
 from tfraft.adapters.state.state_manager_wrapper import StateManagerWrapper
+from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save
 from tfraft.errors import TfRaftError
 from tfraft.ports import OnSaved, StateManager
+from tfraft.trace.step import Network
 
 
 class SlowDisk(StateManagerWrapper):
@@ -23,6 +25,10 @@ class SlowDisk(StateManagerWrapper):
         self._timer: asyncio.TimerHandle | None = None
         self._saved_at = 0.0
         self._acknowledge: Callable[[], None] = lambda: None
+
+    def set_faults(self, network: Network, server_id: ServerId) -> None:
+        """Replace the faults of this disk by those that `network` has for the server."""
+        self.slow_down(network.amount("slow-disk", server_id))
 
     def slow_down(self, delay_s: float) -> None:
         """Delay each save by `delay_s` from now on, including the one in progress."""

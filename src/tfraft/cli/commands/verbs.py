@@ -9,15 +9,14 @@ import typer
 
 from tfraft.cli.options import LOCAL_SERVER, AsJson, Connect, Timeout, checked_timeout, with_credential_options
 from tfraft.cli.prompt.verb import Verb
+from tfraft.cli.prompt.verbs import faults
 from tfraft.cli.prompt.verbs.table import VERBS
 from tfraft.clusters.addresses import addresses_in
 
 if TYPE_CHECKING:
     from tfraft.adapters.network.access.credentials import Credentials
 
-NEEDS_OUR_PROCESSES: Final = frozenset(
-    {"START", "STOP", "RESTART", "KILL", "PARTITION", "HEAL", "SLOW", "LOSE", "SLOWDISK"}
-)
+NEEDS_OUR_PROCESSES: Final = frozenset(verb.name for verb in faults.VERBS)
 """Verbs only for clusters of `start`: they stop nodes or inject faults, which needs control of the processes."""
 
 NEEDS_A_SESSION: Final = frozenset({"VERBOSE", "CONSISTENCY", "HELP", "WHY", "EXIT", "QUIT"})

@@ -28,7 +28,7 @@ class Fork(MemoryCluster):
         super().__init__(config=of._config, machine=of._machine, seed=round(moment.at_s * 1000), slow_motion=True)
         self._kind = "fork"
         self._moment = moment
-        self._faults = NetworkFaults.of(moment.network)
+        self._faults = NetworkFaults(moment.network)
         self._networks.change(moment.network)
         for server_id, saved in moment.disks.items():
             self._disks[server_id] = MemoryDisk()

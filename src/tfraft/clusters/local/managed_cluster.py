@@ -325,7 +325,7 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
             await self._launch_node(server_id, EMPTY)
             if self._home is not None:
                 self._home.record_started([server_id])
-            # The existing nodes must learn on which side of a partition the new one is.
+            # The existing nodes may still have the faults of a removed node with the same id.
             await self._break_links()
         except BaseException:
             await self._remove_node(server_id)
@@ -334,8 +334,7 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
     async def _launch_node(self, server_id: ServerId, founders: Configuration) -> None:
         if self._home is not None:
             self._home.check(server_id)
-        faults = self._faults.links_of(server_id, self._roster.addresses)
-        await self._running_nodes.start(server_id, founders, faults)
+        await self._running_nodes.start(server_id, founders, self.network)
         self._roster.set_state(server_id, NodeState.RUNNING)
 
     async def _end(self, server_id: ServerId, state: NodeState, mode: EndMode) -> None:
@@ -363,11 +362,8 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
             self._step_observers.on_step(Step(time.time(), action, server_id, changes, text=text, network=self.network))
 
     async def _break_links(self) -> None:
-        nodes, all_ids = self._running_nodes, self._roster.addresses
-        await run_all(
-            nodes.break_links(server_id, self._faults.links_of(server_id, all_ids))
-            for server_id in self._roster.running
-        )
+        nodes, network = self._running_nodes, self.network
+        await run_all(nodes.break_links(server_id, network) for server_id in self._roster.running)
 
     @property
     def _running_nodes(self) -> Nodes:

@@ -12,7 +12,7 @@ from pathlib import Path
 from random import Random
 from typing import Any, cast
 
-from tfraft.adapters.network.links import LinkFaults, Links
+from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.memory import MemoryDisk, MemorySnapshotStore, MemoryStateManager
 from tfraft.adapters.state.slow_disk import SlowDisk
@@ -41,6 +41,7 @@ from tfraft.node.settings import NodeSettings
 from tfraft.node.status import Event, LogEntry, NodeStatus
 from tfraft.ports import PeerFactory, Server, SnapshotStore, StateMachine, StateManager
 from tfraft.store.store import Store
+from tfraft.trace.step import Network
 from tfraft.trace.traced_raft import OnStep
 from tfraft.trace.watch import watch
 
@@ -157,7 +158,6 @@ class MemoryNodes(Nodes):
         self._watches: dict[ServerId, Callable[[], None]] = {}
         self._links: dict[ServerId, Links] = {}
         self._slow_disks: dict[ServerId, SlowDisk] = {}
-        self._faults: dict[ServerId, LinkFaults] = {}
 
     def assign_addresses(self, nodes: Sequence[NodeRecord]) -> tuple[dict[ServerId, str], list[str]]:
         """In a memory network, the id of a node is its address."""
@@ -167,20 +167,21 @@ class MemoryNodes(Nodes):
     def redis_address(self, server_id: ServerId) -> str:
         return self._redis_ports.address(server_id)
 
-    async def start(self, server_id: ServerId, founders: Configuration, faults: LinkFaults) -> None:
+    async def start(self, server_id: ServerId, founders: Configuration, faults: Network) -> None:
         """Create a server, links and storage, and start a node with them."""
         if server_id in self._nodes:
             # It has stopped after a disk failure or its removal, and still has its files open.
             await self.end(server_id, EndMode.STOP)
         server = MemoryServer()
         self._network.add(server_id, server)
-        links = self._links[server_id] = Links(self._rng_for(f"{server_id} links"))
+        links = self._links[server_id] = Links(server_id, self._rng_for(f"{server_id} links"))
         state, snapshots = self._storage_of(server_id)
         durable = is_durable(state)
         peers = links.wrap(self._network.connect)
         if self._clock is not None:
             state = RecordingStateManager(state, self._histories.setdefault(server_id, DiskHistory()))
             self._loops[server_id] = ScaledLoop(self._clock)
+            links.set_travel_time(self._clock.travel_s)
         loop = cast(Any, self._loops.get(server_id))
         state = self._slow_disks[server_id] = SlowDisk(state, loop)
         await self.break_links(server_id, faults)
@@ -253,22 +254,14 @@ class MemoryNodes(Nodes):
         return local_backup(self._nodes[server_id])
 
     def set_pace(self, rate: float) -> None:
-        self._slow_clock().set_rate(rate)
-        for server_id, links in self._links.items():
-            self._delay(links, self._faults[server_id])
+        clock = self._slow_clock()
+        clock.set_rate(rate)
+        for links in self._links.values():
+            links.set_travel_time(clock.travel_s)
 
-    async def break_links(self, server_id: ServerId, faults: LinkFaults) -> None:
-        self._links[server_id].block(faults.blocked)
-        self._links[server_id].lose(faults.losses, faults.default_loss)
-        self._slow_disks[server_id].slow_down(faults.disk_delay_s)
-        self._delay(self._links[server_id], faults)
-        self._faults[server_id] = faults
-
-    def _delay(self, links: Links, faults: LinkFaults) -> None:
-        """Apply the configured delays, plus the travel time that makes messages visible in slow motion."""
-        travel_s = self._clock.travel_s if self._clock is not None else 0.0
-        delays_s = {server: delay_s + travel_s for server, delay_s in faults.delays_s.items()}
-        links.delay(delays_s, faults.default_delay_s + travel_s)
+    async def break_links(self, server_id: ServerId, faults: Network) -> None:
+        self._links[server_id].set_faults(faults)
+        self._slow_disks[server_id].set_faults(faults, server_id)
 
     def watch(self, on_step: OnStep | None) -> None:
         self._on_step = on_step

@@ -16,7 +16,6 @@ from typing import BinaryIO, Final, Self
 import msgspec
 
 from tfraft import errors
-from tfraft.adapters.network.links import LinkFaults
 from tfraft.adapters.state.files import as_data_error
 from tfraft.clusters.cluster_file import StateKind
 from tfraft.clusters.transports import Transport
@@ -25,6 +24,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.errors import TfRaftError, Unavailable
 from tfraft.node.settings import NodeSettings
 from tfraft.record import inspected, record
+from tfraft.trace.step import Network
 
 
 @inspected
@@ -46,7 +46,7 @@ class NodeSpec:
     settings: NodeSettings
     founders: dict[ServerId, str]
     book: dict[ServerId, str]
-    faults: LinkFaults
+    faults: Network
     redis: str = ""
     transport: Transport = Transport.TCP
 

@@ -4,11 +4,11 @@ from collections.abc import AsyncGenerator, Sequence
 from enum import Enum
 from typing import Protocol
 
-from tfraft.adapters.network.links import LinkFaults
 from tfraft.clusters.cluster_file import NodeRecord
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.node.status import LogEntry, NodeStatus
+from tfraft.trace.step import Network
 from tfraft.trace.traced_raft import OnStep
 
 
@@ -37,7 +37,7 @@ class Nodes(Protocol):
     def redis_address(self, server_id: ServerId) -> str:
         """The address of a placed node for Redis clients; empty if it has none."""
 
-    async def start(self, server_id: ServerId, founders: Configuration, faults: LinkFaults) -> None:
+    async def start(self, server_id: ServerId, founders: Configuration, faults: Network) -> None:
         """Start a node at its address. Without a state it begins with `founders`; if these are empty, it waits to be
         contacted.
 
@@ -64,7 +64,7 @@ class Nodes(Protocol):
     def set_pace(self, rate: float) -> None:
         """Set the speed of time for all nodes. Raises SettingError if that is impossible."""
 
-    async def break_links(self, server_id: ServerId, faults: LinkFaults) -> None:
+    async def break_links(self, server_id: ServerId, faults: Network) -> None:
         """Replace the faults of a node's links and disk. Raises Unavailable if it does not answer."""
 
     async def status(self, server_id: ServerId) -> NodeStatus | None:

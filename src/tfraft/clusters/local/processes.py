@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import ClassVar, Final
 
 from tfraft.adapters.network.grpc.admin import AdminClient
-from tfraft.adapters.network.links import LinkFaults
 from tfraft.clusters.addresses import port_of
 from tfraft.clusters.cluster_file import ClusterKind, NodeRecord
 from tfraft.clusters.local.cluster_directory import ClusterDirectory, DirectorySettings
@@ -32,6 +31,7 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import SettingError, Unavailable
 from tfraft.node.settings import NodeSettings
 from tfraft.node.status import Event, LogEntry, NodeStatus
+from tfraft.trace.step import Network
 from tfraft.trace.traced_raft import OnStep
 
 RESUME_TIMEOUT_S: Final = 10.0
@@ -141,7 +141,7 @@ class ProcessNodes(Nodes):
     def redis_address(self, server_id: ServerId) -> str:
         return self._redis_ports.address(server_id)
 
-    async def start(self, server_id: ServerId, founders: Configuration, faults: LinkFaults) -> None:
+    async def start(self, server_id: ServerId, founders: Configuration, faults: Network) -> None:
         # The node may have reported a disk failure without having ended yet.
         await self.end(server_id, EndMode.STOP)
         spec = NodeSpec(
@@ -198,7 +198,7 @@ class ProcessNodes(Nodes):
                 "these nodes are processes, which use the system time: slow motion needs tf-raft start memory"
             )
 
-    async def break_links(self, server_id: ServerId, faults: LinkFaults) -> None:
+    async def break_links(self, server_id: ServerId, faults: Network) -> None:
         await self._running[server_id].admin.links(faults)
 
     def watch(self, on_step: OnStep | None) -> None:

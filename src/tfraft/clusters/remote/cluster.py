@@ -53,7 +53,7 @@ _REFRESH_EVENTS = (EventKind.LEADER, EventKind.CONFIGURATION)
 class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
     """The cluster at `addresses`; one server that answers is enough.
 
-    Operations on the processes themselves (START, STOP, KILL, PARTITION, SLOW) raise `SettingError`. Entering raises
+    Faults, and other operations on the processes themselves, raise `SettingError`. Entering raises
     `Unavailable` if no server answers."""
 
     def __init__(self, addresses: Sequence[str], credentials: Credentials = NO_CREDENTIALS) -> None:

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from typing import NoReturn
 
+from tfraft.clusters.faults import FAULTS, Fault, lasting_fault
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
 from tfraft.trace.step import Network
@@ -17,19 +18,19 @@ class UnsupportedOperations:
         return Network()
 
     async def stop_node(self, server_id: ServerId) -> None:
-        self._refuse(f"stop {server_id}", "Send SIGTERM to its process there, or use its supervisor")
+        _refuse(FAULTS["stop"], server_id)
 
     async def start_node(self, server_id: ServerId) -> None:
-        self._refuse(f"start {server_id}", f"Start it there: tf-raft serve --id {server_id} --data-dir DIR")
+        _refuse(FAULTS["start"], server_id)
 
     async def kill_node(self, server_id: ServerId) -> None:
-        self._refuse(f"kill {server_id}", "Send SIGKILL to its process there")
+        _refuse(FAULTS["kill"], server_id)
 
     async def pause_node(self, server_id: ServerId) -> None:
-        self._refuse(f"pause {server_id}", "Send SIGSTOP to its process there, and later SIGCONT")
+        _refuse(FAULTS["pause"], server_id)
 
     async def resume_node(self, server_id: ServerId) -> None:
-        self._refuse(f"resume {server_id}", "Send SIGCONT to its process there")
+        _refuse(FAULTS["resume"], server_id)
 
     @property
     def pace(self) -> float:
@@ -37,28 +38,22 @@ class UnsupportedOperations:
         return 1.0
 
     async def set_pace(self, rate: float) -> None:
-        self._refuse("slow down", "Slow motion is for the clusters of tf-raft start memory")
+        _refuse(FAULTS["pace"])
 
     async def partition(self, groups: Iterable[Iterable[ServerId]]) -> None:
-        self._refuse("cut the network", "PARTITION is for the clusters of tf-raft start")
+        _refuse(FAULTS["partition"])
 
     async def cut(self, source: ServerId, target: ServerId) -> None:
-        await self.partition([])
+        _refuse(FAULTS["cut"])
 
     async def heal(self) -> None:
-        self._refuse("repair the network", "HEAL is for the clusters of tf-raft start")
+        _refuse(FAULTS["heal"])
 
-    async def slow(self, server_id: ServerId, delay_s: float) -> None:
-        self._refuse("slow the network down", "SLOW is for the clusters of tf-raft start")
+    async def inject(self, name: str, *nodes: ServerId, amount: float = 1.0) -> None:
+        _refuse(lasting_fault(name), *nodes[:1])
 
-    async def slow_link(self, one: ServerId, other: ServerId, delay_s: float) -> None:
-        self._refuse("slow a link down", "SLOW is for the clusters of tf-raft start")
 
-    async def lose(self, server_id: ServerId, share: float) -> None:
-        self._refuse("lose messages on purpose", "LOSE is for the clusters of tf-raft start")
-
-    async def slow_disk(self, server_id: ServerId, delay_s: float) -> None:
-        self._refuse("slow a disk down", "SLOWDISK is for the clusters of tf-raft start")
-
-    def _refuse(self, operation: str, alternative: str) -> NoReturn:
-        raise SettingError(f"this command cannot {operation} in a cluster of tf-raft serve. {alternative}.")
+def _refuse(fault: Fault, node: ServerId = "") -> NoReturn:
+    alternative = fault.alternative or f"{fault.verb or 'It'} is for the clusters of tf-raft start"
+    text = f"this command cannot {fault.refusal} in a cluster of tf-raft serve. {alternative}."
+    raise SettingError(text.format(node=node))

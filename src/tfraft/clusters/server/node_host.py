@@ -12,7 +12,7 @@ from typing import Final
 from tfraft.adapters.network.access.handshake_limit import within_file_limit
 from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.grpc.server import identify
-from tfraft.adapters.network.links import LinkFaults, Links
+from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp.server import MAX_CONNECTIONS, TcpServer
 from tfraft.adapters.network.wire.identity import LeaderInfo
 from tfraft.adapters.state.slow_disk import SlowDisk
@@ -34,6 +34,7 @@ from tfraft.node.status import Event, NodeStatus
 from tfraft.ports import PeerConnection, PeerFactory, SnapshotStore, StateManager
 from tfraft.record import record
 from tfraft.resp.redis_addresses import Advertised
+from tfraft.trace.step import Network
 
 
 @record
@@ -68,7 +69,7 @@ class HostSettings:
     config: RaftConfig = RaftConfig()
     settings: NodeSettings = NodeSettings()
     known_addresses: Mapping[ServerId, str] = field(default_factory=dict)
-    faults: LinkFaults | None = None
+    faults: Network | None = None
     moved_members: MovedMembers = field(default_factory=MovedMembers)
     transport: Transport = Transport.TCP
     guards: Guards = NO_GUARDS
@@ -91,7 +92,7 @@ async def start_node(
     `on_redis_port` is called with the port for Redis clients, if there is one.
 
     If the node cannot start, raises the reason after everything has been closed."""
-    links = Links()
+    links = Links(host.server_id)
     durable = is_durable(state)
     admin: AdminServer = ReadOnlyAdmin(links, host.moved_members)
     if host.faults is not None:
@@ -214,7 +215,7 @@ class ReadOnlyAdmin(AdminServer):
             old_voters=dict(configuration.old_voters),
         )
 
-    def break_links(self, faults: LinkFaults) -> None:
+    def break_links(self, faults: Network) -> None:
         raise Unavailable("this node does not support network faults")
 
 
@@ -225,6 +226,6 @@ class FaultInjectingAdmin(AdminServer):
         super().__init__(links)
         self._disk = disk
 
-    def break_links(self, faults: LinkFaults) -> None:
+    def break_links(self, faults: Network) -> None:
         super().break_links(faults)
-        self._disk.slow_down(faults.disk_delay_s)
+        self._disk.set_faults(faults, self._links.source)

@@ -46,8 +46,9 @@ class App {
 
   /** Follow the cluster that serves this page, as far as the user's role permits. */
   async follow() {
-    const { role, offered } = await permissions();
+    const { role, offered, faultButtons } = await permissions();
     this.page.runner.offered = offered;
+    this.page.runner.faultButtons = faultButtons;
     showRoleBanner(role);
     /** @type {number | null} */
     let startedAt = null;

@@ -5,7 +5,7 @@
     node = await RaftNode.create("n1", server, state, links.wrap(connect), observe=admin.publish)
     admin.attach(node)
 
-Message bodies are the records of node/status.py and `LinkFaults` as JSON, so that they are defined only once.
+Message bodies are the records of node/status.py and `Network` as JSON, so that they are defined only once.
 """
 
 import asyncio
@@ -28,7 +28,7 @@ from tfraft.adapters.network.grpc.backups import PART_TIMEOUT_S, BackupHandler, 
 from tfraft.adapters.network.grpc.calls import Calls
 from tfraft.adapters.network.grpc.channel import Context, cancelled_from_outside, channel_to
 from tfraft.adapters.network.grpc.interceptor import GrpcGate
-from tfraft.adapters.network.links import LinkFaults, Links
+from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.raft_pb2_grpc import (
     AdminServicer,
     AdminStub,
@@ -40,7 +40,7 @@ from tfraft.core.base import Snapshot
 from tfraft.errors import NotLetIn, Unavailable
 from tfraft.node.status import Event, LogEntry, NodeStatus
 from tfraft.record import inspected, record
-from tfraft.trace.step import Step
+from tfraft.trace.step import Network, Step
 from tfraft.trace.traced_raft import OnStep
 from tfraft.trace.watch import HasRaft, watch
 from tfraft.version import __version__
@@ -164,11 +164,9 @@ class AdminServer:
             page.append(entry)
         return page
 
-    def break_links(self, faults: LinkFaults) -> None:
+    def break_links(self, faults: Network) -> None:
         """Replace the simulated faults of the node's links by `faults`."""
-        self._links.block(faults.blocked)
-        self._links.delay(faults.delays_s, faults.default_delay_s)
-        self._links.lose(faults.losses, faults.default_loss)
+        self._links.set_faults(faults)
 
     def backup(self) -> AsyncGenerator[pb.Backup, None]:
         """The parts of a backup of the current state. Raises `Unavailable` if there is none."""
@@ -236,7 +234,7 @@ class _Service(AdminServicer):
         return await self._answer(context, "log", lambda: self._admin.log(_read(request, _LogRange)))
 
     async def links(self, request: pb.Json, context: Context) -> pb.Json:
-        return await self._answer(context, "links", lambda: self._admin.break_links(_read(request, LinkFaults)))
+        return await self._answer(context, "links", lambda: self._admin.break_links(_read(request, Network)))
 
     async def watch(self, request: pb.Json, context: Context) -> AsyncIterator[pb.Json]:
         async with self._calls.finite(context):
@@ -310,7 +308,7 @@ class AdminClient:
             first = page[-1].index + 1
         return entries
 
-    async def links(self, faults: LinkFaults, timeout_s: float = 1.0) -> None:
+    async def links(self, faults: Network, timeout_s: float = 1.0) -> None:
         """Replace the simulated faults of the node's links by `faults`. Raises `Unavailable` like `status`."""
         await self._ask(self._stub.links, faults, type(None), timeout_s)
 

@@ -1,18 +1,19 @@
-"""PARTITION, HEAL, SLOW, LOSE and SLOWDISK: inject and remove faults of the network and of disks."""
+"""The verbs that inject and remove faults, derived from the records in `clusters/faults.py`."""
 
 import re
 from collections.abc import Sequence
+from functools import partial
+from typing import Final, assert_never
 
-from tfraft.cli.prompt.verb import Context
+from tfraft.cli.prompt.verb import Context, Verb
 from tfraft.cli.prompt.verbs import election_progress
-from tfraft.cli.prompt.verbs.nodes import node_named
+from tfraft.cli.prompt.verbs.nodes import node_named, restart, start, take_down
 from tfraft.clusters import health
 from tfraft.clusters.cluster import NodeState
+from tfraft.clusters.faults import FAULTS, ClusterFault, Fault, LastingFault, NodeFault, Unit
 from tfraft.core.configuration import ServerId
 from tfraft.errors import CommandError
 from tfraft.terminal.escapes import safe
-
-_MAX_DELAY_MS = 60_000.0
 
 
 async def partition(context: Context, args: list[str]) -> None:
@@ -34,7 +35,7 @@ async def partition(context: Context, args: list[str]) -> None:
 
 
 async def heal(context: Context, args: list[str]) -> None:
-    """Undo every PARTITION, SLOW, LOSE and SLOWDISK; if there was no quorum before, wait for a leader."""
+    """Remove all faults of the network and of disks; if there was no quorum before, wait for a leader."""
     quorum_before = await health.quorum_of(context.cluster)
     term = election_progress.current_term(context)
     with context.watcher.events() as events:
@@ -48,56 +49,35 @@ async def heal(context: Context, args: list[str]) -> None:
             await election_progress.show_until_leader(context, events, since_s, term)
 
 
-async def slow(context: Context, args: list[str]) -> None:
-    """Delay all messages to and from a node, or those between two nodes."""
-    nodes = [node_named(context, name).server_id for name in args[:-1]]
-    delay_ms = _number(args[-1], _MAX_DELAY_MS, "SLOW needs a delay in milliseconds", "SLOW n2 200")
-    if len(nodes) == 2:
-        await context.cluster.slow_link(nodes[0], nodes[1], delay_ms / 1000)
-        between, why = f"between {nodes[0]} and {nodes[1]}", "."
+async def _inject(forms: Sequence[LastingFault], context: Context, args: list[str]) -> None:
+    """Inject the fault that takes this number of arguments, and report its beginning, or its end if the amount is 0."""
+    fault = next(form for form in forms if _argument_count(form) == len(args))
+    nodes = [node_named(context, name).server_id for name in args[: fault.node_count]]
+    amount = _amount(args[-1], fault.unit, forms[0]) if fault.unit else 1.0
+    await context.cluster.inject(fault.name, *nodes, amount=amount)
+    if amount:
+        text = "; ".join(filter(None, [fault.describe(nodes, amount, now="now "), fault.why]))
+        context.output.say(f"{text}. HEAL ends it.")
     else:
-        await context.cluster.slow(nodes[0], delay_ms / 1000)
-        between, why = (
-            f"to and from {nodes[0]}",
-            "; if this exceeds its election timeout, it will start elections (§3.9).",
-        )
-    begins = f"each message {between} is now delayed by {delay_ms:g} ms{why}"
-    _report_fault(context, delay_ms, begins, f"messages {between} are no longer delayed.")
+        context.output.say(f"{fault.ended.format(node=nodes[0], other=nodes[-1])}.")
 
 
-async def lose(context: Context, args: list[str]) -> None:
-    """Drop a share of all messages to and from a node."""
-    node = node_named(context, args[0]).server_id
-    percent = _number(args[1].removesuffix("%"), 100.0, "LOSE needs a percentage", "LOSE n2 20")
-    await context.cluster.lose(node, percent / 100)
-    begins = f"{percent:g} % of the messages to and from {node} are now lost; unanswered requests are repeated (§3.5)."
-    _report_fault(context, percent, begins, f"messages to and from {node} are no longer lost.")
+def _argument_count(fault: LastingFault) -> int:
+    return fault.node_count + bool(fault.unit)
 
 
-async def slow_disk(context: Context, args: list[str]) -> None:
-    """Delay every save of a node."""
-    node = node_named(context, args[0]).server_id
-    delay_ms = _number(args[1], _MAX_DELAY_MS, "SLOWDISK needs a delay in milliseconds", "SLOWDISK n1 300")
-    await context.cluster.slow_disk(node, delay_ms / 1000)
-    begins = f"each save of {node} is now delayed by {delay_ms:g} ms"
-    why = "a leader whose disk hangs for an election timeout steps down (§6.2)."
-    _report_fault(context, delay_ms, f"{begins}; {why}", f"the disk of {node} is no longer delayed.")
-
-
-def _report_fault(context: Context, amount: float, begins: str, ends: str) -> None:
-    """Report the beginning of a fault, or its end if it was set to 0."""
-    context.output.say(f"{begins} HEAL ends it." if amount else ends)
-
-
-def _number(text: str, maximum: float, needs: str, example: str) -> float:
-    """The number in `text`. Raises CommandError unless it is from 0 to `maximum`."""
+def _amount(text: str, unit: Unit, fault: LastingFault) -> float:
+    """The amount in `text`, in seconds or as a share. Raises CommandError unless it is a number in the unit's range."""
+    text, maximum = text.removesuffix(unit.symbol) or text, unit.maximum * unit.scale
     try:
         number = float(text)
     except ValueError:
         number = -1.0
     if not 0 <= number <= maximum:
-        raise CommandError(f"{needs} from 0 to {maximum:g}, not {safe(text)}: {example}")
-    return number
+        raise CommandError(
+            f"{fault.verb} needs {unit.description} from 0 to {maximum:g}, not {safe(text)}: {fault.example}"
+        )
+    return number / unit.scale
 
 
 def _groups(context: Context, text: str) -> list[list[ServerId]]:
@@ -119,3 +99,42 @@ def _cut(context: Context, groups: Sequence[Sequence[ServerId]]) -> str:
     running = [member.server_id for member in context.cluster.members if member.state is NodeState.RUNNING]
     rest = [server_id for server_id in running if server_id not in named]
     return " and ".join(",".join(group) for group in (*groups, rest) if group)
+
+
+_OWN_HANDLERS: Final = {"START": start, "RESTART": restart, "PARTITION": partition, "HEAL": heal}
+"""Verbs that parse their own arguments, or wait for more than the end of a node."""
+
+
+def _verb(fault: Fault) -> Verb:
+    name = fault.verb
+    verb = partial(Verb, name, summary=f"{fault.summary}.", example=fault.example, takes_nodes=True)
+    match fault:
+        case NodeFault():
+            run = _OWN_HANDLERS.get(name) or partial(take_down, fault)
+            return verb(f"{name} node", run=run, min_args=1, max_args=1, asks_first=fault.asks_first)
+        case ClusterFault(arguments=""):
+            return verb(name, run=_OWN_HANDLERS[name], takes_nodes=False)
+        case ClusterFault():
+            return verb(f"{name} {fault.arguments}", run=_OWN_HANDLERS[name], min_args=1, max_args=None)
+        case LastingFault():
+            forms = [one for one in FAULTS.values() if isinstance(one, LastingFault) and one.verb == name]
+            counts = [_argument_count(form) for form in forms]
+            nodes = "node [node]" if len(forms) > 1 else " ".join(["node"] * fault.node_count)
+            usage = f"{name} {nodes} {fault.unit.word if fault.unit else ''}".rstrip()
+            summary = ", or ".join([forms[0].summary, *(form.summary.lower() for form in forms[1:])])
+            summary += "; 0 ends it." if fault.unit else "."
+            return Verb(
+                name,
+                usage,
+                summary,
+                forms[0].example,
+                partial(_inject, forms),
+                min(counts),
+                max(counts),
+                takes_nodes=True,
+            )
+        case _:
+            assert_never(fault)
+
+
+VERBS: Final = tuple({fault.verb: _verb(fault) for fault in FAULTS.values() if fault.verb}.values())

@@ -1,13 +1,13 @@
 """STOP, START, RESTART and KILL: stop and start single nodes."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
 
 from tfraft.cli.prompt.suggestions import most_similar
 from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs import election_progress
 from tfraft.clusters import health
 from tfraft.clusters.cluster import Member, NodeState
+from tfraft.clusters.faults import NodeFault
 from tfraft.core.configuration import ServerId
 from tfraft.errors import CommandError
 from tfraft.node.status import NodeStatus
@@ -28,27 +28,19 @@ def node_named(context: Context, name: str) -> Member:
     raise CommandError(f"there is no node {safe(name)}. The nodes are {' '.join(members)}.{advice}")
 
 
-async def stop(context: Context, args: list[str]) -> None:
-    """Stop a node cleanly, and report whether there is still a quorum."""
-    await _stop_node(context, node_named(context, args[0]), context.cluster.stop_node, "stopped")
-
-
-async def kill(context: Context, args: list[str]) -> None:
-    """End a node like kill -9, and report whether there is still a quorum."""
-    await _stop_node(context, node_named(context, args[0]), context.cluster.kill_node, "killed")
-
-
-async def _stop_node(context: Context, node: Member, end: Callable[[ServerId], Awaitable[None]], done: str) -> None:
+async def take_down(fault: NodeFault, context: Context, args: list[str]) -> None:
+    """Inject a fault that ends a node, and report whether there is still a quorum."""
+    node = node_named(context, args[0])
     term = election_progress.current_term(context)
     was_leader = context.cluster.leader is not None and context.cluster.leader[0] == node.server_id
     with context.watcher.events() as events:
         since_s = election_progress.now_s()
-        await end(node.server_id)
+        await fault.run(context.cluster, node.server_id)
         quorum = await health.quorum_of(context.cluster)
         quorum_text = (
             quorum.sentence() if node.server_id in quorum.voters else "It had no vote, so the quorum is the same."
         )
-        context.output.say(f"{node.server_id} {done}. {quorum_text}")
+        context.output.say(f"{node.server_id} {fault.done}. {quorum_text}")
         if was_leader and quorum.holds:
             await election_progress.show_until_leader(context, events, since_s, term)
 

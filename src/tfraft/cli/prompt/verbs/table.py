@@ -1,7 +1,7 @@
 """The table of verbs, used by the prompt, HELP and TAB completion."""
 
 from tfraft.cli.prompt.verb import Context, Verb
-from tfraft.cli.prompt.verbs import consistency, doctor, faults, help, log, membership, nodes, status, transfer, why
+from tfraft.cli.prompt.verbs import consistency, doctor, faults, help, log, membership, status, transfer, why
 from tfraft.errors import CommandError
 from tfraft.trace.sections import TERMS
 
@@ -101,88 +101,7 @@ _ALL = (
         max_args=1,
         takes_nodes=True,
     ),
-    Verb(
-        "STOP",
-        "STOP node",
-        "Stop a node cleanly.",
-        "STOP n2",
-        nodes.stop,
-        min_args=1,
-        max_args=1,
-        takes_nodes=True,
-    ),
-    Verb(
-        "START",
-        "START node",
-        "Start a stopped node from its saved state.",
-        "START n2",
-        nodes.start,
-        min_args=1,
-        max_args=1,
-        takes_nodes=True,
-    ),
-    Verb(
-        "RESTART",
-        "RESTART node",
-        "Stop a node, and start it again from its saved state.",
-        "RESTART n2",
-        nodes.restart,
-        min_args=1,
-        max_args=1,
-        takes_nodes=True,
-    ),
-    Verb(
-        "KILL",
-        "KILL node",
-        "End a node immediately, like kill -9.",
-        "KILL n2",
-        nodes.kill,
-        min_args=1,
-        max_args=1,
-        takes_nodes=True,
-        asks_first=True,
-    ),
-    Verb(
-        "PARTITION",
-        "PARTITION node,… | node,…",
-        "Partition the network into groups of nodes.",
-        "PARTITION n1,n2 | n3",
-        faults.partition,
-        min_args=1,
-        max_args=None,
-        takes_nodes=True,
-    ),
-    Verb("HEAL", "HEAL", "Undo every PARTITION, SLOW, LOSE and SLOWDISK.", "HEAL", faults.heal),
-    Verb(
-        "SLOW",
-        "SLOW node [node] ms",
-        "Delay messages to and from a node, or between two nodes; 0 ends it.",
-        "SLOW n2 200",
-        faults.slow,
-        min_args=2,
-        max_args=3,
-        takes_nodes=True,
-    ),
-    Verb(
-        "LOSE",
-        "LOSE node percent",
-        "Lose this share of the messages to and from a node; 0 ends it.",
-        "LOSE n2 20",
-        faults.lose,
-        min_args=2,
-        max_args=2,
-        takes_nodes=True,
-    ),
-    Verb(
-        "SLOWDISK",
-        "SLOWDISK node ms",
-        "Delay every save of a node; 0 ends it.",
-        "SLOWDISK n1 300",
-        faults.slow_disk,
-        min_args=2,
-        max_args=2,
-        takes_nodes=True,
-    ),
+    *faults.VERBS,
     Verb(
         "CONSISTENCY",
         "CONSISTENCY [linearizable|lease|follower|stale seconds]",

@@ -32,9 +32,8 @@ export function areLinked({ groups = [], cuts = [] }, one, other) {
 }
 
 /** Whether there is any simulated fault. @param {Network} network */
-export function isFaulty({ groups, cuts, slow_links, delays_ms, losses, disk_delays_ms }) {
-  const faults = Object.keys({ ...delays_ms, ...losses, ...disk_delays_ms });
-  return Boolean(groups?.length || cuts?.length || slow_links?.length || faults.length);
+export function isFaulty(network) {
+  return Object.values(network).some((faults) => Object.keys(faults).length > 0);
 }
 
 /**

@@ -31,6 +31,7 @@
  * @property {Record<string, number>} [losses]  The share of a node's messages that is lost.
  * @property {Record<string, number>} [disk_delays_ms]
  * @property {[string, string, number][]} [slow_links]  The additional delay between two nodes, in milliseconds.
+ * @property {{name: string, nodes: string[], amount: number}[]} [injected]  All but partitions and cuts, by name.
  *
  * @typedef {object} TraceEvent
  * @property {number} t  Seconds since the start.

@@ -1,90 +1,84 @@
-/** The actions on a node: when they are available, and the request for each. */
-
-/** @typedef {[method: string, path: string, body?: unknown]} Request  The path is relative to the page. */
-
-/**
- * @typedef {object} Action
- * @property {string} verb  Also the name of its consequence.
- * @property {string} label
- * @property {(state: string, isLeader: boolean) => boolean} fits  Whether it is useful for a node in this state.
- * @property {string} [offer]  The operation that the server must permit; by default the verb, applied to a node.
- * @property {boolean} [forever]  Whether it cannot be undone, and needs a confirmation.
- * @property {(node: string, others: string[]) => Request} request
- */
-
-const runs = (/** @type {string} */ state) => state === "running";
-const isAway = (/** @type {string} */ state) => ["stopped", "killed", "failed"].includes(state);
-const nodeAt = (/** @type {string} */ node) => `v1/nodes/${encodeURIComponent(node)}`;
-
-/**
- * An action that corresponds to one operation of the API on a node.
+/** The actions on a node: those that are available, and the request and the consequence of each.
  *
- * @param {string} verb
- * @param {string} label
- * @param {Action["fits"]} fits
- * @returns {Action}
+ * @import {Consequence, Situation} from "../text/consequences.js"
  */
-function ofNode(verb, label, fits) {
-  return { verb, label, fits, request: (node) => ["POST", `${nodeAt(node)}:${verb}`, {}] };
+
+import { CONSEQUENCES, faultConsequence } from "../text/consequences.js";
+
+/**
+ * @typedef {[method: string, path: string, body?: unknown]} Request  The path is relative to the page.
+ *
+ * @typedef {object} Action
+ * @property {string} name
+ * @property {string} label
+ * @property {Request} request
+ * @property {Consequence} consequence
+ * @property {boolean} [forever]  Whether it cannot be undone, and needs a confirmation.
+ *
+ * @typedef {object} FaultButton  The `x-button` of an operation in /openapi.json: see `Button` in clusters/faults.py.
+ * @property {string} path  That of the operation.
+ * @property {string} name
+ * @property {string} label
+ * @property {string} hint
+ * @property {string} tooltip
+ * @property {string} leader_hint
+ * @property {string} leader_tooltip
+ * @property {"" | "down" | "isolated"} outage
+ * @property {string[]} states
+ * @property {object | null} body
+ */
+
+/**
+ * The faults that the server offers for a node in this state.
+ *
+ * @param {FaultButton[]} buttons
+ * @param {Situation} situation
+ * @param {string} state
+ * @returns {Action[]}
+ */
+export function faultActions(buttons, situation, state) {
+  const { node, leader, quorumState } = situation;
+  const others = quorumState.voters.filter((id) => id !== node);
+  const actionOf = (/** @type {FaultButton} */ button, other = "") => {
+    const fill = (/** @type {string} */ text) =>
+      text.replace(/\{(node|other)\}/g, (_, name) => (name === "node" ? node : other));
+    const body = JSON.parse(JSON.stringify(button.body ?? {}), (_, value) =>
+      value === "{others}" ? others : typeof value === "string" ? fill(value) : value,
+    );
+    const hint = (node === leader && button.leader_hint) || button.hint;
+    const tooltip = (node === leader && button.leader_tooltip) || button.tooltip;
+    return {
+      name: `${button.name} ${other}`.trim(),
+      label: fill(button.label),
+      request: /** @type {Request} */ (["POST", button.path.slice(1).replace("{id}", encodeURIComponent(node)), body]),
+      consequence: faultConsequence(situation, button.outage, fill(hint), fill(tooltip)),
+    };
+  };
+  return buttons
+    .filter(({ states }) => states.includes(state))
+    .flatMap((button) =>
+      JSON.stringify(button.body).includes("{other}") ? others.map((id) => actionOf(button, id)) : [actionOf(button)],
+    );
 }
 
-/** @type {Action[]} */
-export const ACTIONS = [
-  ofNode("kill", "Kill", runs),
-  ofNode("stop", "Stop", runs),
-  ofNode("start", "Start", isAway),
-  ofNode("pause", "Pause", runs),
-  ofNode("resume", "Resume", (state) => state === "paused"),
-  {
-    verb: "isolate",
-    label: "Isolate",
-    fits: runs,
-    offer: "POST /v1/network:partition",
-    request: (node, others) => ["POST", "v1/network:partition", { groups: [[node], others] }],
-  },
-  {
-    verb: "slow",
-    label: "Slow 200 ms",
-    fits: runs,
-    offer: "POST /v1/network:slow",
-    request: (node) => ["POST", "v1/network:slow", { node, ms: 200 }],
-  },
-  {
-    verb: "lose",
-    label: "Lose 20 %",
-    fits: runs,
-    offer: "POST /v1/network:lose",
-    request: (node) => ["POST", "v1/network:lose", { node, share: 0.2 }],
-  },
-  {
-    verb: "slow-disk",
-    label: "Slow disk 1 s",
-    fits: runs,
-    offer: "POST /v1/disk:slow",
-    request: (node) => ["POST", "v1/disk:slow", { node, ms: 1000 }],
-  },
-  {
-    verb: "transfer",
-    label: "Make leader",
-    fits: (state, isLeader) => runs(state) && !isLeader,
-    offer: "POST /v1/leader:transfer",
-    request: (node) => ["POST", "v1/leader:transfer", { to: node }],
-  },
-  ofNode("snapshot", "Snapshot", runs),
-  {
-    verb: "remove",
-    label: "Remove",
-    fits: () => true,
-    offer: "DELETE /v1/nodes/{id}",
-    forever: true,
-    request: (node) => ["DELETE", nodeAt(node)],
-  },
-];
-
-/** The actions that simulate faults, which are not available for every cluster. */
-export const BREAKING = new Set(["kill", "stop", "start", "pause", "resume", "isolate", "slow", "lose", "slow-disk"]);
-
-/** Whether the server permits it. @param {Action} action @param {Set<string>} offered */
-export function isOffered({ verb, offer }, offered) {
-  return offered.has(offer ?? `POST /v1/nodes/{id}:${verb}`);
+/**
+ * The actions that administer a node in this state, as far as the server permits them.
+ *
+ * @param {Set<string>} offered
+ * @param {Situation} situation
+ * @param {string} state
+ * @returns {Action[]}
+ */
+export function adminActions(offered, situation, state) {
+  const { node, leader } = situation;
+  const path = `v1/nodes/${encodeURIComponent(node)}`;
+  /** @type {Omit<Action, "consequence">[]} */
+  const actions = [];
+  if (state === "running" && node !== leader && offered.has("POST /v1/leader:transfer"))
+    actions.push({ name: "transfer", label: "Make leader", request: ["POST", "v1/leader:transfer", { to: node }] });
+  if (state === "running" && offered.has("POST /v1/nodes/{id}:snapshot"))
+    actions.push({ name: "snapshot", label: "Snapshot", request: ["POST", `${path}:snapshot`, {}] });
+  if (offered.has("DELETE /v1/nodes/{id}"))
+    actions.push({ name: "remove", label: "Remove", request: ["DELETE", path], forever: true });
+  return actions.map((action) => ({ ...action, consequence: CONSEQUENCES[action.name](situation) }));
 }

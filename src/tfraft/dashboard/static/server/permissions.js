@@ -1,4 +1,7 @@
-/** The operations that the user may perform on this server. */
+/** The operations that the user may perform on this server.
+ *
+ * @import {FaultButton} from "./actions.js"
+ */
 
 import { addressOf } from "./api.js";
 
@@ -6,19 +9,23 @@ const ROLE = "X-Tfraft-Role";
 
 /**
  * The user's role, null if there is no access control; and the permitted operations, from the server's own description:
- * "POST /v1/nodes/{id}:kill", and so on.
+ * "POST /v1/nodes/{id}:kill", and so on, with the buttons of those that are faults.
  *
- * @returns {Promise<{role: string | null, offered: Set<string>}>}
+ * @returns {Promise<{role: string | null, offered: Set<string>, faultButtons: FaultButton[]}>}
  */
 export async function permissions() {
   const response = await fetch(addressOf("openapi.json"));
-  /** @type {{paths?: Record<string, Record<string, unknown>>}} */
+  /** @type {{paths?: Record<string, Record<string, {"x-button"?: FaultButton}>>}} */
   const { paths = {} } = await response.json();
   const role = response.headers.get(ROLE);
   const operations = Object.entries(paths).flatMap(([path, methods]) =>
     Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`),
   );
-  return { role, offered: new Set(operations.filter((operation) => mayDo(role, operation))) };
+  const offered = new Set(operations.filter((operation) => mayDo(role, operation)));
+  const faultButtons = Object.entries(paths).flatMap(([path, { post }]) =>
+    post?.["x-button"] && offered.has(`POST ${path}`) ? [{ ...post["x-button"], path }] : [],
+  );
+  return { role, offered, faultButtons };
 }
 
 /** Whether this role may read the event stream, which contains data written by clients. @param {string | null} role */

@@ -17,36 +17,8 @@ import { bestReach, hasQuorum, majority } from "../model/quorum.js";
  * @property {boolean} loses  Whether the cluster would lose its quorum.
  */
 
-/** @type {Record<string, (situation: Situation) => Consequence>} */
+/** The effects of the actions that are not faults. @type {Record<string, (situation: Situation) => Consequence>} */
 export const CONSEQUENCES = {
-  kill: (situation) => without(situation, "Ends it immediately, like kill -9. Data that is not on disk is lost."),
-  stop: (situation) => without(situation, "Stops it cleanly. A leader transfers its leadership first (§3.10)."),
-  pause: (situation) => without(situation, "Pauses its process: it neither sends nor receives messages."),
-  isolate: ({ quorumState, node, leader }) => {
-    const network = { ...quorumState.network, groups: [[node], quorumState.voters.filter((id) => id !== node)] };
-    const text =
-      node === leader
-        ? "It cannot commit anything, and steps down when it notices the missing replies."
-        : "It receives no messages, and its pre-vote requests get no reply.";
-    return judged(quorumState, { ...quorumState, network }, text);
-  },
-  start: ({ node }) => harmless("from its disk", `${node} starts from its disk, and catches up.`),
-  resume: ({ node }) => harmless("time has passed", `${node} continues, and notices that time has passed.`),
-  slow: ({ node }) =>
-    harmless(
-      "above its timeout",
-      `Each message to and from ${node} is delayed by 200 ms. If this exceeds its election timeout, it starts elections (§3.9).`,
-    ),
-  lose: ({ node }) =>
-    harmless(
-      "sent again",
-      `Of the messages to and from ${node} one in five is lost at random. Unanswered requests are repeated (§3.5).`,
-    ),
-  "slow-disk": ({ node, leader }) =>
-    harmless(
-      node === leader ? "others will lead" : "it replies later",
-      `Each save of ${node} is delayed by a second. A leader whose disk hangs for an election timeout steps down (§6.2).`,
-    ),
   transfer: ({ node, leader }) =>
     harmless(
       "no timeout",
@@ -66,8 +38,19 @@ export const CONSEQUENCES = {
   },
 };
 
-/** The effect if the node stops running. @param {Situation} situation @param {string} text */
-function without({ quorumState, leader, node }, text) {
+/**
+ * The effect of a fault. If it takes the node out of the cluster, the brief text says whether a quorum remains.
+ *
+ * @param {Situation} situation
+ * @param {"" | "down" | "isolated"} outage
+ * @param {string} brief
+ * @param {string} text
+ * @returns {Consequence}
+ */
+export function faultConsequence({ quorumState, leader, node }, outage, brief, text) {
+  if (!outage) return harmless(brief, text);
+  if (outage === "isolated")
+    return judged(quorumState, { ...quorumState, network: { ...quorumState.network, groups: [[node]] } }, text);
   const left = { ...quorumState, running: quorumState.running.filter((id) => id !== node) };
   return judged(quorumState, left, leader === node ? `${text} The others elect a new leader.` : text);
 }

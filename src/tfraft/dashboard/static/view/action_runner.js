@@ -1,6 +1,6 @@
 /** Performs the user's actions, and shows the result.
  *
- * @import {Request} from "../server/actions.js"
+ * @import {FaultButton, Request} from "../server/actions.js"
  */
 
 import { asCurl, ask } from "../server/api.js";
@@ -14,6 +14,8 @@ export class ActionRunner {
   confirmsAll = true;
   /** The operations that the server permits. @type {Set<string>} */
   offered = new Set();
+  /** The buttons of those that are faults. @type {FaultButton[]} */
+  faultButtons = [];
 
   /** @param {HTMLElement} place @param {() => void} done  Called after each request. */
   constructor(place, done) {

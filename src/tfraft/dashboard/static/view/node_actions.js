@@ -2,12 +2,10 @@
  *
  * @import {Scene} from "./scene.js"
  * @import {Action} from "../server/actions.js"
- * @import {Situation} from "../text/consequences.js"
  */
 
 import { leaderOf } from "../model/world.js";
-import { ACTIONS, BREAKING, isOffered } from "../server/actions.js";
-import { CONSEQUENCES } from "../text/consequences.js";
+import { adminActions, faultActions } from "../server/actions.js";
 import { arrange, change, make, write } from "./dom.js";
 import { quorumStateOf } from "./scene.js";
 
@@ -16,8 +14,9 @@ export class NodeActionView {
   #buttons = make("div", { class: "tiles" });
   #allowQuorumLoss = make("input", { type: "checkbox" });
   #shown = "";
-  /** @type {Situation | null} */
-  #situation = null;
+  #node = "";
+  /** @type {Action[]} */
+  #actions = [];
 
   /** @param {import("./action_runner.js").ActionRunner} runner */
   constructor(runner) {
@@ -44,48 +43,36 @@ export class NodeActionView {
     change(this.element, "hidden", !about || !present);
     if (!about || !status || !present) return;
     const leader = leaderOf(world)?.id ?? null;
-    this.#situation = { quorumState: quorumStateOf(scene), leader, node: about.id };
-    const looks = JSON.stringify([about.id, about.state, this.#situation, status.can_break, this.runner.offered.size]);
+    const situation = { quorumState: quorumStateOf(scene), leader, node: about.id };
+    const { offered, faultButtons } = this.runner;
+    const looks = JSON.stringify([about.state, situation, status.can_break, offered.size]);
     if (looks === this.#shown) return;
     this.#shown = looks;
-    const fitting = ACTIONS.filter(
-      (action) =>
-        action.fits(about.state, leader === about.id) &&
-        isOffered(action, this.runner.offered) &&
-        (status.can_break || !BREAKING.has(action.verb)),
-    );
-    const told = fitting.map((action) => ({
-      action,
-      ...CONSEQUENCES[action.verb](/** @type {Situation} */ (this.#situation)),
-    }));
-    change(this.allowLabel, "hidden", !told.some(({ loses }) => loses));
+    this.#node = about.id;
+    this.#actions = [
+      ...faultActions(status.can_break ? faultButtons : [], situation, about.state),
+      ...adminActions(offered, situation, about.state),
+    ];
+    change(this.allowLabel, "hidden", !this.#actions.some(({ consequence }) => consequence.loses));
     arrange(
       this.#buttons,
-      told,
-      ({ action }) => action.verb,
-      ({ action }) => this.#created(action),
-      (button, { brief, text, loses }) => {
+      this.#actions,
+      ({ name }) => name,
+      ({ name }) =>
+        make("button", { type: "button", "data-verb": name, click: () => this.#run(name) }, make("b"), make("span")),
+      (button, { label, consequence: { brief, text, loses } }) => {
         change(button, "disabled", loses && !this.#allowQuorumLoss.checked);
         change(button, "title", text);
+        write(button.children[0], label);
         write(button.children[1], brief);
       },
     );
   }
 
-  /** @param {Action} action */
-  #created(action) {
-    const act = () => {
-      if (!this.#situation) return;
-      const { node, quorumState } = this.#situation;
-      const others = quorumState.voters.filter((id) => id !== node);
-      const { text } = CONSEQUENCES[action.verb](this.#situation);
-      void this.runner.run(action.request(node, others), `${action.label} ${node}`, text, action.forever);
-    };
-    return make(
-      "button",
-      { type: "button", "data-verb": action.verb, click: act },
-      make("b", {}, action.label),
-      make("span", {}),
-    );
+  /** @param {string} name */
+  #run(name) {
+    const action = this.#actions.find((one) => one.name === name);
+    if (action)
+      void this.runner.run(action.request, `${action.label} ${this.#node}`, action.consequence.text, action.forever);
   }
 }
