@@ -9,7 +9,7 @@ from tfraft.dashboard.metrics import METRICS, PREFIX
 from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.commands.table import CONNECTION_COMMANDS
 from tfraft.store.command import Command, Group
-from tfraft.store.commands import COMMANDS
+from tfraft.store.registry import COMMANDS
 from tfraft.testing.chaos.faults import FAULTS
 from tfraft.testing.museum.registry import CHAPTERS
 from tfraft.testing.museum.search_results import known

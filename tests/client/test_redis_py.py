@@ -15,7 +15,7 @@ from tfraft.client.pipeline import AsyncPipeline, BlockingPipeline
 from tfraft.client.request import normalize_names
 from tfraft.client.settings import CallSettings
 from tfraft.client.transaction import AsyncTransaction, BlockingTransaction
-from tfraft.store.commands import COMMANDS
+from tfraft.store.registry import COMMANDS
 
 CLIENTS = [Client, AsyncClient, BlockingPipeline, AsyncPipeline, BlockingTransaction, AsyncTransaction]
 NAMES = {"DEL": "delete", "MEMORY USAGE": "memory_usage", "OBJECT ENCODING": "object"}

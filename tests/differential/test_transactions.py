@@ -19,7 +19,7 @@ from tests.differential.real_redis import Command, Connection
 from tests.differential.start import COMPARED
 from tests.differential.words import KEYS, render
 from tfraft.store import codec
-from tfraft.store.commands import resolve
+from tfraft.store.registry import resolve
 
 IN_TRANSACTIONS = [name for name, grammar in GRAMMAR.items() if grammar.in_transactions]
 COMMANDS = st.lists(st.sampled_from(IN_TRANSACTIONS).flatmap(command), max_size=6)

@@ -12,18 +12,10 @@ from tests.docs.blocks import the_block
 from tests.support.project import ROOT
 from tfraft.cli.prompt.verbs.table import VERBS
 from tfraft.clusters.faults import FAULTS, LastingFault
-from tfraft.store.commands import COMMANDS
-from website.tables import commands_by_type, connection_commands, redis_commands
+from tfraft.store.registry import COMMANDS
+from website.tables import connection_commands, redis_commands
 
 PROMPT = (ROOT / "docs" / "prompt.md").read_text()
-
-
-def test_the_commands_page_names_every_command_by_type():
-    rows = [
-        f"| {heading} | {', '.join(command.name for command in commands)} |"
-        for heading, commands in commands_by_type().items()
-    ]
-    assert "\n".join(rows) in (ROOT / "docs" / "commands.md").read_text()
 
 
 def test_the_website_has_the_syntax_and_description_of_every_command():

@@ -6,9 +6,9 @@ import re
 
 import pytest
 
-from tfraft.store import Store, codec, member_scan, snapshot, snapshot_pieces
+from tfraft.store import Store, codec, scanning, snapshot, snapshot_pieces
+from tfraft.store.commands.scripts import is_installed
 from tfraft.store.fingerprint import Fingerprint
-from tfraft.store.scripting.commands import is_installed
 from tfraft.store.transactions import replies_in
 from tfraft.store.types import chunked_value, chunks, moments, score_table
 
@@ -218,8 +218,8 @@ def small_limits(monkeypatch):
     """Values count as large from a few members on, and snapshots have many pieces."""
     monkeypatch.setattr(chunks, "MAX_ITEMS", 4)
     monkeypatch.setattr(moments, "LARGE", 8)
-    monkeypatch.setattr(member_scan, "LARGE", 8)
-    monkeypatch.setattr(member_scan, "SMALL", 4)
+    monkeypatch.setattr(scanning, "LARGE", 8)
+    monkeypatch.setattr(scanning, "SMALL", 4)
     monkeypatch.setattr(score_table, "_LARGE", 8)
     monkeypatch.setattr(snapshot, "PIECE_BYTES", 16)
     monkeypatch.setattr(snapshot_pieces, "PIECE_BYTES", 64)

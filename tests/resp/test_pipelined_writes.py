@@ -10,7 +10,7 @@ from tfraft.adapters.network.access.guard import Guard
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.resp.limits import RespLimits
 from tfraft.store import codec
-from tfraft.store.commands import SHORT_BYTES
+from tfraft.store.registry import SHORT_BYTES
 from tfraft.store.transactions import apart
 
 

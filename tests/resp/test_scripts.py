@@ -5,7 +5,7 @@ from hashlib import sha1
 import pytest
 
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
-from tfraft.store.scripting import commands
+from tfraft.store.commands import scripts
 
 UNLOCK = 'if redis.call("get",KEYS[1]) == ARGV[1] then return redis.call("del",KEYS[1]) else return 0 end'
 NO_SCRIPT = b"-NOSCRIPT No matching script. Please use EVAL.\r\n"
@@ -59,7 +59,7 @@ async def test_the_reply_of_a_script_is_in_the_protocol_of_the_client(protocol, 
 
 @on_both_loops
 async def test_the_error_of_eval_without_lupa_explains_how_to_install_it(monkeypatch):
-    monkeypatch.setattr(commands, "is_installed", lambda: False)
+    monkeypatch.setattr(scripts, "is_installed", lambda: False)
     async with lab() as one:
         client = await one.client()
         for words in (("EVAL", "return 1", "0"), ("EVAL_RO", "return 1", "0"), ("SCRIPT", "LOAD", "return 1")):

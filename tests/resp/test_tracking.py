@@ -11,7 +11,7 @@ from tfraft.resp.pubsub import push
 from tfraft.store import Store, replies
 from tfraft.store.codec import encode
 from tfraft.store.envelope import encode_plain
-from tfraft.store.members import bulks
+from tfraft.store.replies import bulks
 
 ALL_KEYS = push([replies.bulk(b"invalidate"), replies.NIL])
 

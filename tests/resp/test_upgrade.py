@@ -5,7 +5,7 @@ import pytest
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
 from tfraft.resp.upgrade import UpgradeInProgress
 from tfraft.store.codec import encode
-from tfraft.store.extensions import EXTENSIONS
+from tfraft.store.compat.extensions import EXTENSIONS
 
 UNLOCK = 'if redis.call("get",KEYS[1]) == ARGV[1] then return redis.call("del",KEYS[1]) else return 0 end'
 NO_SCRIPT = b"-NOSCRIPT No matching script. Please use EVAL.\r\n"

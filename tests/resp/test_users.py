@@ -14,7 +14,7 @@ from tfraft.resp.commands.table import CONNECTION_COMMANDS
 from tfraft.resp.permissions import REQUIRED_RANKS, required_rank
 from tfraft.security import users as users_module
 from tfraft.security.rank import Rank
-from tfraft.store.commands import COMMANDS
+from tfraft.store.registry import COMMANDS
 
 NO_AUTH = b"-NOAUTH Authentication required.\r\n"
 OK = b"+OK\r\n"

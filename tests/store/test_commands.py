@@ -16,7 +16,7 @@ from tfraft.store import (
     check_limits,
     codec,
 )
-from tfraft.store.commands import find, resolve
+from tfraft.store.registry import find, resolve
 
 Run = Callable[[str], bytes]
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from tfraft.store import Store, codec
-from tfraft.store.dataset_digest import MOST_MEMBERS
+from tfraft.store.commands.digest import MOST_MEMBERS
 
 Run = Callable[[str], bytes]
 

@@ -4,7 +4,7 @@ from math import inf
 
 import pytest
 
-from tfraft.store.doubles import parse_double, parse_limit
+from tfraft.store.numbers import parse_double, parse_limit
 
 NUMBERS = [
     (b"1", 1.0),

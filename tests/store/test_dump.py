@@ -5,7 +5,7 @@ from struct import pack
 import pytest
 
 from tfraft.store import codec, replies
-from tfraft.store.keys.dump_format import checksum
+from tfraft.store.dump_format import checksum
 
 OK = replies.OK
 BAD_FORMAT = b"-ERR Bad data format\r\n"

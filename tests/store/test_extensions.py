@@ -3,7 +3,7 @@
 import pytest
 
 from tfraft.store import Store, codec
-from tfraft.store.extensions import EXTENSIONS, QUESTION, extension_in, is_supported
+from tfraft.store.compat.extensions import EXTENSIONS, QUESTION, extension_in, is_supported
 
 
 @pytest.mark.parametrize(

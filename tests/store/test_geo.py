@@ -8,8 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tfraft.store import replies
-from tfraft.store.geo.geohash import Area, outside_of
-from tfraft.store.geo.trigonometry import asin, cos, sin
+from tfraft.store.types.geohash import Area, outside_of
+from tfraft.store.types.trigonometry import asin, cos, sin
 
 table = partial(pytest.mark.parametrize, ("command", "reply"))
 

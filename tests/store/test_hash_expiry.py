@@ -4,8 +4,8 @@ import pytest
 
 from tests.store.test_extended_state import fingerprint_of, restored, version_of
 from tfraft.store import Store, codec, replies
+from tfraft.store.commands.hash_expiry import MAX_DEADLINE_MS
 from tfraft.store.database import Database
-from tfraft.store.hashes.expiry import MAX_DEADLINE_MS
 from tfraft.store.types import moments
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.values import HashValue

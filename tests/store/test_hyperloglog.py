@@ -3,7 +3,7 @@
 import pytest
 
 from tfraft.store import codec, replies
-from tfraft.store.strings.hyperloglog import MAX_SPARSE_BYTES, estimate, registers_of, value_of, with_elements
+from tfraft.store.types.hyperloglog import MAX_SPARSE_BYTES, estimate, registers_of, value_of, with_elements
 
 HEADER = b"HYLL\1" + bytes(10) + b"\x80"
 NOT_VALID = b"-WRONGTYPE Key is not a valid HyperLogLog string value.\r\n"

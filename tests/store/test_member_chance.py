@@ -8,7 +8,7 @@ import pytest
 
 from tfraft.store import Store, codec, replies
 from tfraft.store.database import Database
-from tfraft.store.member_chance import MAX_REPEATED, one_of, repeatedly_of, several_of
+from tfraft.store.sampling import MAX_REPEATED, one_of, repeatedly_of, several_of
 
 Run = Callable[[str], bytes]
 

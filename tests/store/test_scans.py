@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tfraft.store import Store, codec
-from tfraft.store.member_scan import LARGE, SMALL
+from tfraft.store.scanning import LARGE, SMALL
 
 Run = Callable[[str], bytes]
 

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tfraft.store import Store, replies
-from tfraft.store.sets.algebra import difference, intersection, union
+from tfraft.store.commands.sets import difference, intersection, union
 from tfraft.store.types.values import SetValue
 
 Run = Callable[[str], bytes]

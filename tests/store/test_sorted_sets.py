@@ -5,8 +5,7 @@ from functools import partial
 import pytest
 
 from tfraft.store import replies
-from tfraft.store.commands import COMMANDS
-from tfraft.store.sorted_sets import FOR_RESP2
+from tfraft.store.registry import ALL_COMMANDS
 
 SYNTAX = "-ERR syntax error"
 NOT_FLOAT = "-ERR value is not a valid float"
@@ -263,7 +262,7 @@ def test_resp2_has_a_null_array_if_there_is_nothing_to_pop(run):
 
 
 @pytest.mark.parametrize("before", ["SET z v", "HSET z f v"])
-@pytest.mark.parametrize("command", [one for one in (*COMMANDS.values(), *FOR_RESP2) if one.group == "sorted set"])
+@pytest.mark.parametrize("command", [one for one in ALL_COMMANDS.values() if one.group == "sorted set"])
 def test_a_key_of_another_type_is_refused_and_not_changed(store, run, before, command):
     run("DEL z")
     run(before)

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tfraft.store import Store, codec
-from tfraft.store.strings.bit_fields import Field
+from tfraft.store.commands.bitmaps import Field
 
 Run = Callable[[str], bytes]
 

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tfraft.store import MAX_VALUE_BYTES, Store, codec, replies
-from tfraft.store.strings.lcs import common_runs
+from tfraft.store.commands.lcs import common_runs
 
 Run = Callable[[str], bytes]
 

@@ -11,9 +11,6 @@ from tfraft.store import Store, codec, replies
 from tfraft.store.numbers import (
     MAX_INTEGER,
     MIN_INTEGER,
-    NOT_A_FLOAT,
-    NOT_AN_INTEGER,
-    NOT_FINITE,
     add_floats,
     format_float,
     is_infinite,
@@ -22,6 +19,9 @@ from tfraft.store.numbers import (
 )
 
 Run = Callable[[str], bytes]
+
+NOT_A_FLOAT = b"-ERR value is not a valid float\r\n"
+NOT_FINITE = b"-ERR increment would produce NaN or Infinity\r\n"
 
 WOULD_OVERFLOW = b"-ERR increment or decrement would overflow\r\n"
 
@@ -95,7 +95,7 @@ def test_decrby_refuses_the_lowest_number(run: Run) -> None:
 @pytest.mark.parametrize("line", ["INCRBY k x", "DECRBY k x", "INCR text", "DECRBY text 1", "INCRBY float 1"])
 def test_incr_refuses_a_string_that_is_not_an_integer(run: Run, line: str) -> None:
     run("MSET text abc float 1.5")
-    assert run(line) == NOT_AN_INTEGER
+    assert run(line) == replies.NOT_AN_INTEGER
     assert run("MGET text float") == b"*2\r\n$3\r\nabc\r\n$3\r\n1.5\r\n"
 
 

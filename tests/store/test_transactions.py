@@ -4,7 +4,8 @@ from collections.abc import Callable, Sequence
 
 import pytest
 
-from tfraft.store import Store, codec, replies, transactions
+from tfraft.store import Store, codec, replies
+from tfraft.store.commands import transactions
 from tfraft.store.transactions import apart, replies_in, together, transaction
 
 Run = Callable[[str], bytes]

@@ -4,8 +4,8 @@ import pytest
 
 from tfraft.store import codec, replies
 from tfraft.store.command import Wait
-from tfraft.store.commands import COMMANDS
-from tfraft.store.waiting import LATER, parse_timeout
+from tfraft.store.commands.waiting import LATER, parse_timeout
+from tfraft.store.registry import COMMANDS
 
 A1, A2, B1 = "server-a1", "server-a2", "server-b1"
 """Tickets of two servers."""
@@ -115,8 +115,8 @@ def test_a_timeout_is_rounded_up_to_milliseconds(seconds, milliseconds):
 
 
 @pytest.mark.parametrize("seconds", ["-1", "inf", "-inf", "9223372036854776"])
-def test_a_timeout_that_redis_cannot_represent_is_refused_as_negative(seconds):
-    assert parse_timeout(seconds.encode()) == b"-ERR timeout is negative\r\n"
+def test_a_timeout_that_redis_cannot_represent_is_refused_as_negative(run, seconds):
+    assert run(f"BLPOP list {seconds}") == b"-ERR timeout is negative\r\n"
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from collections.abc import Callable
 import pytest
 
 from tfraft.store import Store, codec
-from tfraft.store.commands import COMMANDS
+from tfraft.store.registry import COMMANDS
 
 KEYS = 100_000
 MOST_CALLS = 5_000

@@ -6,7 +6,7 @@ from typing import Final
 from tfraft.errors import CommandError
 from tfraft.record import record
 from tfraft.store import codec, replies
-from tfraft.store.commands import MAX_COMMAND_BYTES, check_limits, resolve
+from tfraft.store.registry import MAX_COMMAND_BYTES, check_limits, resolve
 from tfraft.store.replies import ErrorReply, parse
 
 _NO_NAME: Final = "a command needs a name"
@@ -31,7 +31,7 @@ def prepare(args: Sequence[bytes]) -> EncodedCommand:
         raise command_error(command)
     if command.internal:
         raise command_error(replies.unknown_command(words))
-    writes = command.writes and not (command.is_read is not None and command.is_read(words))
+    writes = command.is_write(words)
     return EncodedCommand(codec.encode(words), writes)
 
 

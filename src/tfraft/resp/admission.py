@@ -28,8 +28,8 @@ from tfraft.resp.upgrade import UpgradeInProgress
 from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.command import Command
-from tfraft.store.commands import COMMANDS, SHORT_BYTES
-from tfraft.store.extensions import EXTENSIONS
+from tfraft.store.compat.extensions import EXTENSIONS
+from tfraft.store.registry import COMMANDS, SHORT_BYTES
 
 AnyCommand = Command | ConnectionCommand
 Admitted = tuple[AnyCommand, list[bytes]]

@@ -19,12 +19,11 @@ from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.resp.protocol.resp2 import NIL_ARRAY
 from tfraft.resp.reply_queue import ReplySlot
 from tfraft.resp.store_commands import args_for_store
-from tfraft.store import codec, null_array, replies
-from tfraft.store.command import Command
-from tfraft.store.deliveries import DELIVERED, RETURN
+from tfraft.store import codec, replies
+from tfraft.store.command import AS_NULL_ARRAY, Command
+from tfraft.store.commands.waiting import DELIVERED, LATER, LEAVE, RETURN, WAIT
 from tfraft.store.selection import in_database
 from tfraft.store.wait_queues import SERVER_BYTES
-from tfraft.store.waiting import LATER, LEAVE, WAIT
 
 GRACE_S: Final = 0.2
 """How long a server has to send the command of a client whose turn it is. Then it is considered to be down."""
@@ -77,7 +76,7 @@ class BlockedClients:
         self._last_number += 1
         ticket = b"%b%d" % (self.server_token, self._last_number)
         words = args
-        if command.in_resp2 and command.in_resp2 != null_array.NAME:  # Null arrays are created here.
+        if command.in_resp2 and command.in_resp2 != AS_NULL_ARRAY:  # Null arrays are created here.
             words = args_for_store(command, args, client.in_resp2, 0)
         client.blocking = self.commands[ticket] = BlockingCommand(self, client, command, args, ticket)
         client.blocking.set_words(words)

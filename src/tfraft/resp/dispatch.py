@@ -8,10 +8,10 @@ from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCo
 from tfraft.resp.commands.table import CONNECTION_COMMANDS
 from tfraft.resp.pipelined_writes import execute_run
 from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction
-from tfraft.resp.store_commands import args_for_store, is_write
+from tfraft.resp.store_commands import args_for_store
 from tfraft.store import codec
-from tfraft.store.commands import MAX_COMMAND_BYTES
-from tfraft.store.commands import find as find_in_store
+from tfraft.store.registry import MAX_COMMAND_BYTES
+from tfraft.store.registry import find as find_in_store
 
 _OF_ANOTHER_PROTOCOL = (b"POST", b"HOST:")
 
@@ -39,7 +39,7 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
         client.record_command(command.name, args)
         client.server.blocked_clients.start(client, command, args)
         return True
-    writes = command.writes and is_write(command, args)
+    writes = command.writes and command.is_write(args)
     if writes and client.replies.open_reads:
         return False
     if writes and client.unprocessed and execute_run(client, args):
@@ -114,7 +114,7 @@ def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes
         queued = QueuedCommand(answer=partial(answer_at_once, command, client, args))
     else:
         queued = QueuedCommand(codec.encode(args_for_store(command, args, client.in_resp2, transaction.database)))
-        writes = is_write(command, args)
+        writes = command.is_write(args)
         transaction.only_reads = transaction.only_reads and not writes
         if client.tracking is not None and not writes:
             transaction.read_keys += command.keys_in(args)

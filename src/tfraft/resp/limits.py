@@ -3,7 +3,7 @@
 from typing import Final
 
 from tfraft.record import record
-from tfraft.store.commands import MAX_COMMAND_BYTES
+from tfraft.store.registry import MAX_COMMAND_BYTES
 
 MAX_ARGUMENTS: Final = 1024 * 1024
 """Maximum number of arguments in a request, as in Redis before 7."""

@@ -7,7 +7,6 @@ clients.
 from typing import Final
 
 from tfraft.resp.commands.declaration import ConnectionCommand
-from tfraft.resp.store_commands import is_write
 from tfraft.security.rank import Rank
 from tfraft.store.command import Command
 
@@ -49,4 +48,4 @@ def required_rank(command: Command | ConnectionCommand, args: list[bytes]) -> Ra
     """The minimum rank required for `args`, a call of `command`."""
     if isinstance(command, ConnectionCommand):
         return REQUIRED_RANKS.get(command.name, _FORBIDDEN)
-    return Rank.WRITE if is_write(command, args) else Rank.READ
+    return Rank.WRITE if command.is_write(args) else Rank.READ

@@ -20,7 +20,7 @@ from tfraft.resp.protocol.resp2 import end_of_reply
 from tfraft.resp.reply_queue import ReplyQueue, ReplySlot
 from tfraft.resp.state import ClientState, ReplyMode
 from tfraft.store import codec
-from tfraft.store.commands import COMMANDS, SHORT_BYTES
+from tfraft.store.registry import COMMANDS, SHORT_BYTES
 from tfraft.store.selection import in_database
 
 _Shape = tuple[bytes, int]

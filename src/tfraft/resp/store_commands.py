@@ -1,9 +1,9 @@
-"""Checks the commands that clients send to the store, and finds out which of them are writes."""
+"""Checks the commands that clients send to the store, and adapts them to their connections."""
 
 from tfraft.errors import CommandError
-from tfraft.store import null_array, replies
-from tfraft.store.command import Command
-from tfraft.store.commands import SHORT_BYTES, check_limits, resolve
+from tfraft.store import replies
+from tfraft.store.command import AS_NULL_ARRAY, Command
+from tfraft.store.registry import SHORT_BYTES, check_limits, resolve
 from tfraft.store.selection import in_database
 
 
@@ -22,14 +22,9 @@ def check(args: list[bytes]) -> Command | bytes:
     return found
 
 
-def is_write(command: Command, args: list[bytes]) -> bool:
-    """Whether `args`, a call of `command`, may change data."""
-    return command.writes and not (command.is_read is not None and command.is_read(args))
-
-
 def args_for_store(command: Command, args: list[bytes], in_resp2: bool, database: int) -> list[bytes]:
     """The arguments to send to the store for `args`, so that they refer to the database that the client has selected,
     and that the reply can be sent in its protocol."""
     if in_resp2 and command.in_resp2 and len(args) > command.in_resp2_from:
-        args = [command.in_resp2, *(args if command.in_resp2 == null_array.NAME else args[1:])]
+        args = [command.in_resp2, *(args if command.in_resp2 == AS_NULL_ARRAY else args[1:])]
     return in_database(database, args)

@@ -20,7 +20,7 @@ from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.protocol.resp2 import NIL as NIL_IN_RESP2
 from tfraft.resp.pubsub import Subscriber, Subscriptions, push
 from tfraft.store import replies
-from tfraft.store.members import bulks
+from tfraft.store.replies import bulks
 
 OPT_IN: Final = b"OPTIN"
 OPT_OUT: Final = b"OPTOUT"

@@ -2,7 +2,7 @@
 
 Commands that this version does not have are refused with an error that names the servers to upgrade. Its clients may
 already use one thing that is a script now: the locks of client libraries. Version 0.1.0 recognizes their scripts and
-executes a command for locks instead (see `store.locks`), so this server does the same until all servers have Lua.
+executes a command for locks instead (see `store.compat.locks`), so this server does the same until all have Lua.
 """
 
 import re
@@ -11,9 +11,9 @@ from typing import Final
 
 from tfraft.store import replies
 from tfraft.store.command import Command
-from tfraft.store.extensions import extension_in, is_extension
-from tfraft.store.locks import LOCK
+from tfraft.store.compat.extensions import extension_in, is_extension
 from tfraft.store.numbers import parse_integer
+from tfraft.store.registry import ALL_COMMANDS
 
 MAX_LOADED: Final = 1000
 """Maximum number of loaded scripts, which may differ in their spaces. A client whose script was removed loads it
@@ -78,7 +78,7 @@ class UpgradeInProgress:
             return replies.error(b"ERR " + self.reason(command.name).encode())
         if operation == b"PROLONG" and args[-1] == b"1":  # redis-py: replace the remaining time.
             operation = b"RESTART"
-        return LOCK, [b"TF.LOCK", operation, *args[2:]]
+        return ALL_COMMANDS[b"TF.LOCK"], [b"TF.LOCK", operation, *args[2:]]
 
     def _load(self, text: bytes) -> bytes:
         """Load the script of a lock, and return its SHA-1; empty if it is another script."""

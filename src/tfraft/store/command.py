@@ -1,12 +1,61 @@
-"""The description of a command: its name, arguments, positions of keys, and the function that executes it."""
+'''The declaration of a command: everything that the rest of tf-raft knows about it.
 
-from collections.abc import Callable
-from typing import Literal
+    command = Declarations("list")
+
+    @command("LLEN list", since=2, arity=2, flags="readonly fast", access="RO", example="tasks")
+    def llen(database: Database, args: list[bytes]) -> bytes:
+        """Return the number of items in a list."""
+        return replies.integer(len(list_at(database, args[1])))
+
+The function is the handler. It gets all words of the command, and only a valid number of them. It is deterministic, and
+either returns an encoded reply, or raises CommandFailed before it changes anything. The first paragraph of its
+docstring is the help for users.
+
+COMMAND, the help at the prompt, the reference page, and the rules for permissions, scripts, the memory limit and
+upgrades all derive from the declarations. No other file lists commands.
+'''
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from typing import Final, Literal, TypedDict, Unpack
 
 from tfraft.record import record
 from tfraft.store.database import Database
+from tfraft.store.failures import CommandFailed
+from tfraft.store.numbers import parse_integer
 
-Group = Literal["string", "hash", "set", "list", "sorted set", "geo", "hyperloglog", "stream", "script", "key"]
+Group = Literal["string", "key", "hash", "set", "list", "sorted set", "stream", "geo", "hyperloglog", "script"]
+Run = Callable[[Database, list[bytes]], bytes]
+
+_PUBLIC_FLAGS: Final = {
+    "write": "changes data: it goes through the log, and needs the rank for writing",
+    "readonly": "only reads: it is answered as a query, and needs the rank for reading",
+    "noscript": "is not allowed in scripts",
+    "denyoom": "may use more memory",
+    "fast": "takes constant or logarithmic time",
+    "blocking": "may wait",
+    "movablekeys": "has keys whose positions depend on the arguments",
+    "no_mandatory_keys": "may be called without keys",
+    **dict.fromkeys(("loading", "stale", "skip_monitor", "allow_busy"), "as in Redis; without effect here"),
+}
+"""The flags that COMMAND shows. Client libraries depend on them, so they are those of Redis, in the same order."""
+_PRIVATE_FLAGS: Final = {
+    "frees": "is accepted at the memory limit, unlike all other writes",
+    "may_replicate": "is treated like `write`, although Redis does not show that flag for it",
+    "uses_time": "has a reply that depends on log time if one of its keys has a deadline or, for streams, always",
+    "reads_others": "may also read keys that are not among its arguments",
+}
+_CATEGORIES: Final = {"key": "keyspace", "script": "scripting", "sorted set": "sortedset"}
+
+AS_NULL_ARRAY: Final = b"TF.NULLARRAY"
+"""The internal command that executes another one, and turns its null into the null array of RESP2."""
+AS_TWIN: Final = b"TF."
+"""The prefix of a twin: an internal command with the same handler, for which `is_twin` is true."""
+
+
+def is_twin(args: list[bytes]) -> bool:
+    """Whether a handler was called for a RESP2 client, as TF.ZRANGE instead of ZRANGE."""
+    return args[0].upper().startswith(AS_TWIN)
 
 
 @record
@@ -19,10 +68,6 @@ class Wait:
     keys: list[bytes]
     timeout_ms: int
     type_name: bytes
-
-
-Run = Callable[[Database, list[bytes]], bytes]
-IsRead = Callable[[list[bytes]], bool]
 
 
 @record
@@ -42,58 +87,117 @@ class KeyPositions:
 
 
 ONE_KEY = KeyPositions(first=1, last=1, step=1)
+TWO_KEYS = KeyPositions(first=1, last=2, step=1)
+AFTER_SUBCOMMAND = KeyPositions(first=2, last=2, step=1)
 ALL_KEYS = KeyPositions(first=1, last=-1, step=1)
 ALL_BUT_LAST = KeyPositions(first=1, last=-2, step=1)
 COUNTED_AFTER_TIMEOUT = KeyPositions(first=3, last=-1, step=1, are_counted=True)
 COUNTED_KEYS = KeyPositions(first=2, last=-1, step=1, are_counted=True)
 
 
+def counted_keys(args: list[bytes], place: int, step: int = 1) -> list[bytes]:
+    """The keys that follow their number, which is at `place`; empty if it is invalid or too large."""
+    count, words = parse_integer(args[place]), args[place + 1 :: step]
+    return words[:count] if count is not None and 0 < count <= len(words) else []
+
+
+def options_since(version: int, *options: bytes, start: int, end: int | None = None) -> Callable[[list[bytes]], int]:
+    """For `later_options`: a call needs `version` if one of these options is in `args[start:end]`."""
+    return lambda args: version if any(word.upper() in options for word in args[start:end]) else 0
+
+
+class Options(TypedDict, total=False):
+    """The optional arguments of a declaration. `Command` describes them."""
+
+    args_step: int
+    keys: KeyPositions | None
+    find_keys: Callable[[list[bytes]], list[bytes]]
+    access: str | Callable[[list[bytes]], str]
+    is_read: Callable[[list[bytes]], bool]
+    later_options: Callable[[list[bytes]], int]
+    wraps: Callable[[list[bytes]], Iterable[list[bytes]]]
+    in_resp2: bytes
+    in_resp2_from: int
+    wait: Callable[[list[bytes]], Wait | None]
+    repeat_as: Callable[[Database, list[bytes]], list[bytes]]
+    undo: Callable[[list[bytes], bytes], list[bytes]]
+
+
 @record
 class Command:
-    """The description of a command, used for help and execution.
-
-    * `name` has one or two words, such as OBJECT ENCODING. `group` is the type that the command works on, or `key` for
-      any.
-    * Arguments are counted from the second word on, as in Redis. Those beyond `min_args` come in groups of `args_step`.
-      `max_args` is None if there is no limit.
-    * `run` is deterministic, never raises, and is only called with a valid number of arguments (see `takes`).
-    * If `keys` is None, the command may access any key.
-    * `reads_others` means that the command may also read keys that are not among its arguments.
-    * `internal` commands are sent only by servers. Clients may not use them.
-    * `is_read`, if given, checks whether a command that can write only reads with the given arguments.
-    * `uses_time` means that the reply depends on log time if one of the keys has a deadline or, for streams, always.
-    * `in_resp2` is the internal command that creates the reply for RESP2, if the RESP3 reply is not enough to derive
-      it; with fewer than `in_resp2_from` arguments, it is not needed.
-    * `wait`, if given, returns what Redis clients wait for when the reply is nil; None if they do not wait. Of commands
-      that write, it gets only arguments that were valid.
-    * `undo`, if given, returns the command that puts back what the command has taken, given its arguments and reply.
-      Used if the client has disconnected meanwhile.
-    """
+    """A declared command."""
 
     name: str
+    """One or two words, such as OBJECT ENCODING."""
     usage: str
     summary: str
     example: str
     group: Group
+    handler: Run
+    since: int
+    """The cluster version from which the command may enter the log."""
+    flags: tuple[str, ...]
+    categories: str
+    """The ACL categories in COMMAND, apart from those that follow from the flags."""
     writes: bool
+    """Whether any call can change data; see `is_write`."""
+    internal: bool
+    """Whether only servers may send it. Such names start with `TF.`."""
     min_args: int
+    """Arguments are counted from the second word on, as in Redis."""
     max_args: int | None
-    run: Run
-    keys: KeyPositions | None = ONE_KEY
     args_step: int = 1
-    reads_others: bool = False
-    internal: bool = False
-    is_read: IsRead | None = None
-    uses_time: bool = False
+    """The arguments beyond `min_args` come in groups of this size."""
+    keys: KeyPositions | None = ONE_KEY
+    """With None, the command may access any key."""
+    find_keys: Callable[[list[bytes]], list[bytes]] | None = None
+    """Returns the keys for COMMAND GETKEYS, if `keys` does not describe all of them."""
+    access: str | Callable[[list[bytes]], str] = "RO access"
+    """What happens to the keys, for COMMAND GETKEYSANDFLAGS. RO: read. RW: read and written. OW: overwritten. RM:
+    removed. access: the value is returned or used. If the first key differs from the others, a comma follows it."""
+    is_read: Callable[[list[bytes]], bool] | None = None
+    """Checks whether a command that can write only reads with the given arguments."""
+    later_options: Callable[[list[bytes]], int] | None = None
+    """Returns the cluster version of the options in a call, if some are newer than `since`; see `options_since`."""
+    wraps: Callable[[list[bytes]], Iterable[list[bytes]]] | None = None
+    """Returns the commands that an internal command executes."""
     in_resp2: bytes = b""
+    """The internal command that creates the reply for RESP2, if the RESP3 reply is not enough to derive it. Declared as
+    AS_NULL_ARRAY or AS_TWIN. With fewer than `in_resp2_from` arguments, it is not needed."""
     in_resp2_from: int = 0
     wait: Callable[[list[bytes]], Wait | None] | None = None
+    """Returns what Redis clients wait for when the reply is nil; None if they do not wait. Of commands that write, it
+    gets only arguments that were valid."""
+    repeat_as: Callable[[Database, list[bytes]], list[bytes]] | None = None
+    """Returns the command to send after waiting, if the arguments can refer to the current moment."""
     undo: Callable[[list[bytes], bytes], list[bytes]] | None = None
+    """Returns the command that puts back what this one has taken, given its arguments and reply. Used if the client has
+    disconnected meanwhile."""
+
+    def run(self, database: Database, args: list[bytes]) -> bytes:
+        """Execute the command, which must take this number of arguments. Returns the reply, which may be an error."""
+        try:
+            return self.handler(database, args)
+        except CommandFailed as failure:
+            return failure.reply
 
     def takes(self, count: int) -> bool:
         """Whether the command accepts this number of arguments."""
         beyond = count - self.min_args
         return beyond >= 0 and beyond % self.args_step == 0 and (self.max_args is None or count <= self.max_args)
+
+    def is_write(self, args: list[bytes]) -> bool:
+        """Whether this call may change data, so that it goes through the log and needs the rank for writing."""
+        return self.writes and not (self.is_read is not None and self.is_read(args))
+
+    def version_for(self, args: list[bytes]) -> int:
+        """The cluster version that this call needs, apart from commands that it wraps."""
+        return self.since if self.later_options is None else max(self.since, self.later_options(args))
+
+    @property
+    def public_flags(self) -> tuple[str, ...]:
+        """The flags that COMMAND shows."""
+        return tuple(flag for flag in self.flags if flag in _PUBLIC_FLAGS)
 
     def keys_in(self, args: list[bytes]) -> list[bytes]:
         """The keys in a call of the command. If they are counted, includes the options, too."""
@@ -110,3 +214,78 @@ class Command:
             return range(0)
         end = length + 1 + self.keys.last if self.keys.last < 0 else min(self.keys.last + 1, length)
         return range(self.keys.first, end, self.keys.step)
+
+    def keys_with_access(self, args: list[bytes]) -> list[tuple[bytes, str]]:
+        """Exactly the keys in a call, each with what the command does with it, for COMMAND GETKEYSANDFLAGS."""
+        if self.find_keys is not None:
+            keys = self.find_keys(args)
+        elif self.keys is not None and self.keys.are_counted:
+            keys = counted_keys(args, self.keys.first - 1, self.keys.step)
+        else:
+            keys = self.keys_in(args)
+        accesses = (self.access if isinstance(self.access, str) else self.access(args)).split(", ")
+        return [(key, accesses[-1 if place else 0]) for place, key in enumerate(keys)]
+
+
+class Declarations:
+    """The decorator that declares the commands of one module. They work on the type `group`, or on any `key`.
+
+    Pass `categories`, here or for one command, if Redis does not derive them from the group."""
+
+    def __init__(self, group: Group, categories: str | None = None) -> None:
+        self._group: Group = group
+        self._categories = categories or "@" + _CATEGORIES.get(group, group)
+        self.commands: list[Command] = []
+
+    def __call__(
+        self,
+        usage: str,
+        *,
+        since: int,
+        arity: int,
+        flags: str,
+        example: str = "",
+        max_args: int | None = None,
+        categories: str | None = None,
+        **options: Unpack[Options],
+    ) -> Callable[[Run], Run]:
+        """Declare a command.
+
+        `usage` is the syntax. Its first word is the name, or its first two words if the handler is named after both, as
+        `object_encoding` is. `arity` is the number of words including the name, as in Redis; if it is negative, it is
+        the minimum. `flags` are words from the tables above, and `example` has arguments for the help."""
+        words = tuple(flags.split())
+        assert set(words) <= {*_PUBLIC_FLAGS, *_PRIVATE_FLAGS}, f"unknown flag in {flags!r}"
+        writes = "write" in words or "may_replicate" in words
+        # Commands such as SCRIPT KILL have no keys, and neither flag.
+        has_no_keys = options.get("keys", ONE_KEY) is None
+        assert writes != ("readonly" in words) or (has_no_keys and not writes), f"write or readonly, not {flags!r}"
+
+        def declare(handler: Run) -> Run:
+            first, second, *_ = *usage.split(), ""
+            name = f"{first} {second}" if handler.__name__.upper() == f"{first}_{second}" and second else first
+            command = Command(
+                name=name,
+                usage=usage,
+                summary=" ".join((handler.__doc__ or "").partition("\n\n")[0].split()),
+                example=f"{name} {example}".strip(),
+                group=self._group,
+                handler=handler,
+                since=since,
+                flags=words,
+                categories=self._categories if categories is None else categories,
+                writes=writes,
+                internal=name.startswith("TF."),
+                min_args=abs(arity) - 1,
+                max_args=arity - 1 if arity > 0 else max_args,
+                **options,
+            )
+            self.commands += _with_twin(command) if command.in_resp2 == AS_TWIN else (command,)
+            return handler
+
+        return declare
+
+
+def _with_twin(command: Command) -> tuple[Command, Command]:
+    twin = replace(command, name="TF." + command.name, example="TF." + command.example, internal=True, in_resp2=b"")
+    return replace(command, in_resp2=twin.name.encode()), twin

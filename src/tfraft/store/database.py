@@ -18,7 +18,7 @@ from collections.abc import Callable, Collection, Iterator
 from hashlib import blake2b
 from itertools import chain, islice, repeat
 from struct import Struct
-from typing import TYPE_CHECKING, Final
+from typing import Final
 from zlib import crc32
 
 from tfraft.store.buckets import (
@@ -41,9 +41,6 @@ from tfraft.store.types.field_deadlines import FieldDeadlines
 from tfraft.store.types.moments import Moments
 from tfraft.store.types.stream_value import StreamValue, awaited_in
 from tfraft.store.types.values import HashValue, SetValue, Value
-
-if TYPE_CHECKING:
-    pass
 
 _MASK: Final = BUCKETS - 1
 _GROUP_BITS: Final = 7
@@ -127,7 +124,7 @@ class Database:
         self.expired = 0
         """The number of keys that have expired since this server started with this state."""
         self.scanned: tuple[tuple[bytes, int], list[list[bytes]]] | None = None
-        """The sorted members of a large hash or set from the last `member_scan`, with its key and version."""
+        """The sorted members of a large hash or set from the last scan, with its key and version."""
 
     def __len__(self) -> int:
         return sum(self._sizes)

@@ -1,24 +1,18 @@
-"""The commands that a server accepts when its memory limit is reached: those that only free memory."""
+"""The commands that a server accepts when its memory limit is reached: those with the flag `frees`."""
 
 import re
 from collections.abc import Iterable
 from typing import Final
 
-from tfraft.store import codec, null_array, replies, waiting
-from tfraft.store.command import Command
+from tfraft.store import codec
+from tfraft.store.command import AS_NULL_ARRAY
+from tfraft.store.commands.waiting import WAIT
+from tfraft.store.registry import ALL_COMMANDS
 from tfraft.store.transactions import apart, together
-
-_REFUSE: Final = b"TF.REFUSE"
-FREEING: Final = tuple(
-    b"DEL UNLINK GETDEL HDEL SDEL SREM SPOP LPOP RPOP LMPOP BLPOP BRPOP BLMPOP LREM LTRIM ZREM HGETDEL "
-    b"ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREMRANGEBYLEX ZPOPMIN ZPOPMAX ZMPOP BZPOPMIN BZPOPMAX "
-    b"BZMPOP XDEL XTRIM XACK XREADGROUP FLUSHDB FLUSHALL EXPIRE PEXPIRE EXPIREAT PEXPIREAT".split()
-)
-_INTERNAL: Final = (b"TF.ZPOPMIN", b"TF.ZPOPMAX", b"TF.XREADGROUP", waiting.LEAVE)
 
 
 def _encoded(names: Iterable[bytes]) -> bytes:
-    return b"|".join(re.escape(codec.encode([name])[1:]) for name in names)
+    return b"|".join(re.escape(codec.encode(name.split())[1:]) for name in names)
 
 
 _COUNT: Final = rb"(?:[\x91-\x9f]|\xdc..|\xdd....)"
@@ -26,8 +20,8 @@ _IN_DATABASE: Final = rb"\xc4\x05TF\.IN(?:\xc4\x01.|\xc4\x02..)"
 _FREES: Final = rb"%b(?:%b)?(?:%b)?(?:%b)" % (
     _COUNT,
     _IN_DATABASE,
-    _encoded([null_array.NAME, waiting.WAIT]),
-    _encoded([*FREEING, *_INTERNAL]),
+    _encoded([AS_NULL_ARRAY, WAIT]),
+    _encoded(name for name, command in ALL_COMMANDS.items() if "frees" in command.flags),
 )
 frees_alone: Final = re.compile(_FREES, re.DOTALL | re.IGNORECASE).match
 """Like `frees`, for a command that is not a TF.EACH. Matches only the beginning: it is called for every command, and
@@ -48,20 +42,5 @@ def freeing_part(command: bytes, error: bytes) -> bytes:
     parts = apart(command)
     if not any(map(frees_alone, parts)):
         return b""
-    refused = codec.encode([_REFUSE, error])
+    refused = codec.encode([b"TF.REFUSE", error])
     return together([part if frees_alone(part) else refused for part in parts])
-
-
-REFUSE_COMMAND: Final = Command(
-    name=_REFUSE.decode(),
-    usage="TF.REFUSE error",
-    summary="Return an error.",
-    example="TF.REFUSE OOM",
-    group="key",
-    writes=True,
-    min_args=1,
-    max_args=1,
-    run=lambda database, args: replies.error(args[1]),
-    keys=None,
-    internal=True,
-)

@@ -3,7 +3,7 @@
 import re
 
 from tfraft.record import record
-from tfraft.store import replies
+from tfraft.store.failures import CommandFailed
 from tfraft.store.types.values import MAX_KEY_BYTES
 
 
@@ -56,12 +56,10 @@ def compile_glob(pattern: bytes) -> Glob:
     )
 
 
-def read_glob(pattern: bytes) -> Glob | bytes:
-    """The pattern of a command, or an error reply if it is so long that compiling it would take too much time."""
+def read_glob(pattern: bytes) -> Glob:
+    """The pattern of a command. Raises CommandFailed if compiling it would take too much time."""
     if len(pattern) > MAX_KEY_BYTES:
-        return replies.error(
-            b"ERR a pattern may have at most %d bytes, this one has %d" % (MAX_KEY_BYTES, len(pattern))
-        )
+        raise CommandFailed(b"ERR a pattern may have at most %d bytes, this one has %d" % (MAX_KEY_BYTES, len(pattern)))
     return compile_glob(pattern)
 
 

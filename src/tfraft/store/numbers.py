@@ -1,21 +1,17 @@
-"""Numbers in the formats of Redis: 64-bit integers, and floats with the 64-bit mantissa of x86-64.
+"""Numbers in the formats of Redis: 64-bit integers, the floats of counters, and the doubles of sorted sets.
 
-Redis uses the C type `long double`, whose precision depends on the machine. This module uses integer arithmetic
-instead, so that all servers of a cluster get the same results, which are identical to those of Redis on x86-64.
+For counters, Redis uses the C type `long double`, whose precision depends on the machine. This module uses integer
+arithmetic instead, so that all servers of a cluster get the same results, which are identical to those of Redis on
+x86-64 with its 64-bit mantissa.
 """
 
 import re
 from decimal import Decimal
+from math import copysign, inf, isinf
 from typing import Final, NewType
-
-from tfraft.store import replies
 
 MIN_INTEGER: Final = -(1 << 63)
 MAX_INTEGER: Final = (1 << 63) - 1
-
-NOT_AN_INTEGER: Final = replies.error(b"ERR value is not an integer or out of range")
-NOT_A_FLOAT: Final = replies.error(b"ERR value is not a valid float")
-NOT_FINITE: Final = replies.error(b"ERR increment would produce NaN or Infinity")
 
 LongDouble = NewType("LongDouble", int)
 """A float as a multiple of 2**-16445. Every value of the format is an integer in this unit."""
@@ -31,7 +27,7 @@ _DECIMALS: Final = 17  # Maximum number of decimal places in the output.
 _MAX_FLOAT_BYTES: Final = 5_119  # Redis copies the text into a buffer of 5 KiB.
 
 # The same syntax as C's strtod and strtold, except NaN and leading spaces, which Redis rejects.
-FLOAT: Final = re.compile(
+_FLOAT: Final = re.compile(
     rb"""
     (?P<sign>[+-]?)
     (?: (?P<infinity> inf (?:inity)? )
@@ -61,7 +57,7 @@ def parse_float(text: bytes) -> LongDouble | None:
     """The nearest long double; None if C's strtold would not accept the whole text, or if the number is out of range.
 
     Infinity is accepted here, but rejected by `add_floats`."""
-    found = FLOAT.fullmatch(text) if len(text) <= _MAX_FLOAT_BYTES else None
+    found = _FLOAT.fullmatch(text) if len(text) <= _MAX_FLOAT_BYTES else None
     magnitude = None if found is None else _magnitude(found)
     if found is None or magnitude is None:
         return None
@@ -132,3 +128,44 @@ def _nearest(numerator: int, denominator: int) -> int:
     """The quotient, rounded to the nearest integer, with ties to even."""
     quotient, rest = divmod(numerator, denominator)
     return quotient + (2 * rest > denominator or (2 * rest == denominator and quotient % 2 == 1))
+
+
+# --- Doubles. All operations on them are exact or correctly rounded (IEEE 754), so all servers agree. ---
+
+# Numbers in this form are never out of range, so `float` is enough. Most scores have it.
+_PLAIN: Final = re.compile(rb"-?[0-9]{1,300}(?:\.[0-9]{1,300})?")
+
+
+def parse_double(text: bytes) -> float | None:
+    """The nearest double; None if `text` is not a number, or is out of range."""
+    if _PLAIN.fullmatch(text):
+        return float(text)
+    found = _FLOAT.fullmatch(text)
+    if found is None:
+        return None
+    number = _nearest_double(found)
+    if isinf(number):
+        return None if found["infinity"] is None else number
+    is_zero = not b"".join(filter(None, found.group("hex", "hex_fraction", "whole", "fraction"))).strip(b"0")
+    return number if number or is_zero else None
+
+
+def parse_limit(text: bytes) -> float | None:
+    """Like `parse_double`, with the exceptions that Redis makes for the limits of a range of scores.
+
+    Leading spaces are allowed, numbers out of range become infinity or zero, and an empty text is 0."""
+    text = text.partition(b"\0")[0]
+    if not text:
+        return 0.0
+    found = _FLOAT.fullmatch(text.lstrip())
+    return None if found is None else _nearest_double(found)
+
+
+def _nearest_double(found: re.Match[bytes]) -> float:
+    text = found[0]
+    if found["hex"] is None:
+        return float(text)
+    try:
+        return float.fromhex(text.decode())
+    except OverflowError:
+        return copysign(inf, -1 if found["sign"] == b"-" else 1)

@@ -4,7 +4,7 @@ The first half of this module creates replies. `parse` decodes them for interfac
 """
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from itertools import islice
 
 from tfraft.errors import TfRaftError
@@ -12,10 +12,13 @@ from tfraft.record import record
 
 OK = b"+OK\r\n"
 NIL = b"_\r\n"
+NULL_ARRAY = b"*-1\r\n"
+"""Only in RESP2, and only in the replies of the internal commands for it."""
 TRUE = b"#t\r\n"
 FALSE = b"#f\r\n"
 WRONGTYPE = b"-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"
 SYNTAX_ERROR = b"-ERR syntax error\r\n"
+NOT_AN_INTEGER = b"-ERR value is not an integer or out of range\r\n"
 
 MAX_TOGETHER_BYTES = 64 * 1024 * 1024
 """Maximum size of a reply that combines several values: otherwise, a short command or a transaction could request the
@@ -56,9 +59,24 @@ def bulk(value: bytes) -> bytes:
     return b"$%d\r\n%b\r\n" % (len(value), value)
 
 
+def bulk_or_nil(value: bytes | None) -> bytes:
+    """A string, or nil for None."""
+    return NIL if value is None else bulk(value)
+
+
 def array(members: Sequence[bytes]) -> bytes:
     """An array. Each member is an encoded reply."""
     return b"".join((b"*%d\r\n" % len(members), *members))
+
+
+def integers(numbers: Iterable[int]) -> bytes:
+    """An array of integers."""
+    return array([*map(integer, numbers)])
+
+
+def bulks(values: Collection[bytes]) -> bytes:
+    """An array of strings from one value of the store, whose size needs no limit."""
+    return b"*%d\r\n%b" % (len(values), b"".join(map(bulk, values)))
 
 
 def strings(values: Sequence[bytes | None]) -> bytes:
@@ -82,6 +100,12 @@ def together(answers: Iterable[bytes]) -> bytes:
         members.append(answer if len(answer) <= left else TOO_LARGE)
         left -= len(members[-1])
     return array(members)
+
+
+def subcommands(name: bytes, *lines: bytes) -> bytes:
+    """The reply to the subcommand HELP of the command `name`."""
+    heading = b"%b <subcommand> [<arg> [value] [opt] ...]. Subcommands are:" % name.upper().partition(b" ")[0]
+    return array([simple(line) for line in (heading, *lines)])
 
 
 def error(text: bytes) -> bytes:

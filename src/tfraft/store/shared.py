@@ -2,14 +2,13 @@
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from tfraft.record import record
 from tfraft.store.wait_queues import WaitQueues
 
 if TYPE_CHECKING:
     from tfraft.store.database import Database
-    from tfraft.store.scripting.interpreter import Interpreter
 
 
 def ignore(key: bytes | None) -> None:
@@ -26,7 +25,7 @@ class Script:
 
 @record
 class Taken:
-    """What a command has taken for a waiting client that may not have it yet (see `deliveries`)."""
+    """What a command has taken for a waiting client that may not have it yet (see `commands.waiting`)."""
 
     deadline_ms: int
     """When it is put back."""
@@ -38,7 +37,7 @@ class Taken:
 class Shared:
     """The replicated state outside single databases."""
 
-    __slots__ = ("databases", "first", "interpreter", "is_extended", "on_change", "scripts", "taken", "waiting")
+    __slots__ = ("caches", "databases", "first", "is_extended", "on_change", "scripts", "taken", "waiting")
 
     def __init__(self, first: "Database") -> None:
         self.first = first
@@ -49,8 +48,8 @@ class Shared:
         """The cached scripts by their SHA-1 in hexadecimal; the least recently used one comes first."""
         self.taken: dict[bytes, Taken] = {}
         """What was taken for clients, by ticket, until it is confirmed. The earliest deadline comes first."""
-        self.interpreter: Interpreter | None = None
-        """Runs the scripts. It is not part of the state."""
+        self.caches: dict[type, Any] = {}
+        """What commands keep on this server only, by type, such as the Lua interpreter. Not part of the state."""
         self.is_extended = False
         """Whether the state contains, or has contained, anything that version 0.1.0 does not have: lists, sorted sets,
         streams, other databases, scripts. Must be set before adding such things. Snapshots then have another

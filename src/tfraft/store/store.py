@@ -19,11 +19,11 @@ from tfraft.errors import CommandError, PackageMissing
 from tfraft.store import codec, replies
 from tfraft.store.changes import OnChange, observe
 from tfraft.store.command import Command
-from tfraft.store.commands import resolve
+from tfraft.store.commands.waiting import put_back_late
 from tfraft.store.database import Database
-from tfraft.store.deliveries import put_back_late
 from tfraft.store.fingerprint import Fingerprint, members_of
 from tfraft.store.numbers import MAX_INTEGER
+from tfraft.store.registry import COMMANDS, is_read, resolve
 from tfraft.store.selection import selected
 from tfraft.store.shared import ignore
 from tfraft.store.snapshot import (
@@ -41,8 +41,13 @@ from tfraft.store.snapshot import (
 from tfraft.store.snapshot_pieces import SnapshotGivenUp, StreamReader, write_stream
 from tfraft.store.wait_queues import WaitQueues
 
+_ASK_FOR_IDLE_TIME: Final = [
+    name for name, each in COMMANDS.items() if each.group == "stream" and "uses_time" in each.flags
+]
 # Decoding every query would take longer. The name can follow that of an internal command.
-_may_ask_for_idle_time: Final = re.compile(rb".{0,24}(?:XPENDING|XINFO)", re.DOTALL | re.IGNORECASE).match
+_may_ask_for_idle_time: Final = re.compile(
+    rb".{0,24}(?:%b)" % b"|".join(name.split()[0] for name in _ASK_FOR_IDLE_TIME), re.DOTALL | re.IGNORECASE
+).match
 _SNAPSHOT_KIND: Final = b"tf-raft store"
 
 _HEAD = msgspec.msgpack.Decoder(Head)
@@ -100,7 +105,7 @@ class Store:
         found = resolve(args)
         if isinstance(found, bytes):
             return found
-        if found.writes and not self.is_read(args):
+        if found.writes and found.is_write(args):
             return replies.error(b"ERR %b writes, and a query may only read" % found.name.encode())
         try:
             return found.run(self._shared.first, args)
@@ -112,10 +117,7 @@ class Store:
         """Whether `query` can answer the command, so that it need not go through the log.
 
         True for all commands that only read, and for those that get an error whatever the state."""
-        found = resolve(args)
-        if isinstance(found, bytes) or not found.writes:
-            return True
-        return found.is_read is not None and found.is_read(args)
+        return is_read(args)
 
     def observe(self, on_change: OnChange | None) -> None:
         """Call `on_change` with each key that changes (see `changes.observe`), also after `restore`."""
@@ -152,7 +154,7 @@ class Store:
             if database.advance(time_ms):
                 return True
         if self._shared.taken:
-            put_back_late(self._shared, time_ms, resolve)
+            put_back_late(self._shared, time_ms)
         return False
 
     def next_deadline_ms(self) -> int | None:
@@ -186,16 +188,16 @@ class Store:
         command = resolve(args)
         if isinstance(command, bytes):
             return False
-        if command.uses_time and command.group == "stream":
+        if command.group == "stream" and "uses_time" in command.flags:
             return now_ms > database.time_ms
-        until_ms = MAX_INTEGER if command.uses_time else now_ms
+        until_ms = MAX_INTEGER if "uses_time" in command.flags else now_ms
         return now_ms > database.time_ms and any(
             deadline_ms is not None and deadline_ms <= until_ms
             for deadline_ms in self._deadlines_for(database, command, args)
         )
 
     def _deadlines_for(self, database: Database, command: Command, args: list[bytes]) -> Iterator[int | None]:
-        if command.keys is None or command.reads_others:
+        if command.keys is None or "reads_others" in command.flags:
             yield self.next_deadline_ms()
         for key in command.keys_in(args):
             yield database.deadline_of(key)

@@ -12,17 +12,25 @@ are served in another order, or a command is sent in vain.
 
 from collections.abc import Callable, Iterable, Sequence
 from itertools import islice
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol
 
 from tfraft.store.types.chunked_value import ChunkedValue
-
-if TYPE_CHECKING:
-    from tfraft.store.database import Database
 
 SERVER_BYTES: Final = 8
 """Each ticket starts with so many bytes that identify the server of the client."""
 
-AwaitedKey = tuple["Database", bytes, bytes]
+
+class Keyspace(Protocol):
+    """What the queues need from a database."""
+
+    def get(self, key: bytes) -> object:
+        """The value of `key`, or None."""
+
+    def call_waiting(self, key: bytes, *, is_new: bool = True) -> None:
+        """Call the clients that wait for members of `key`, if it has any."""
+
+
+AwaitedKey = tuple[Keyspace, bytes, bytes]
 """A key of a database, and what is awaited there (see `ChunkedValue.awaited`): usually the name of a type."""
 OnCalled = Callable[[Sequence[bytes] | None], None]
 

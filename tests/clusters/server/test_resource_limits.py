@@ -19,8 +19,8 @@ from tfraft.errors import Overloaded
 from tfraft.node.node import RaftNode
 from tfraft.resp.protocol.answers import OUT_OF_MEMORY, reply_to_write
 from tfraft.store import codec
-from tfraft.store.commands import COMMANDS
-from tfraft.store.freeing import FREEING, frees
+from tfraft.store.freeing import frees
+from tfraft.store.registry import COMMANDS
 from tfraft.store.transactions import replies_in, together
 
 
@@ -90,7 +90,7 @@ def leads(node: RaftNode) -> bool:
 
 
 def test_only_write_commands_that_free_memory_count_as_freeing() -> None:
-    assert all(COMMANDS[name].writes for name in FREEING)
+    assert all(command.writes for command in COMMANDS.values() if "frees" in command.flags)
     assert frees(codec.encode([b"del", b"a"]))
     assert not frees(codec.encode([b"SET", b"del", b"1"]))
     assert not frees(b"garbage")

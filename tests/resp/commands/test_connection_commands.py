@@ -11,7 +11,7 @@ from tests.support.recorder import eventually
 from tfraft.resp.commands.clients import _LINES_PER_STEP, _join_in_steps, verbatim
 from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.commands.table import CONNECTION_COMMANDS
-from tfraft.store.commands import COMMANDS as STORE_COMMANDS
+from tfraft.store.registry import COMMANDS as STORE_COMMANDS
 
 NO_PASSWORD = (
     "-ERR AUTH <password> called without any password configured for the default user. "

@@ -7,8 +7,9 @@ import pytest
 from tfraft.errors import PackageMissing
 from tfraft.store import Store, codec
 from tfraft.store.codec import encode
+from tfraft.store.commands import scripts
 from tfraft.store.envelope import CommandEnvelope
-from tfraft.store.scripting import commands, runtime
+from tfraft.store.scripting import runtime
 from tfraft.store.sessions import Sessions
 
 NO_SCRIPT = b"-NOSCRIPT No matching script. Please use EVAL.\r\n"
@@ -40,7 +41,7 @@ def test_a_restored_store_runs_the_scripts_of_the_snapshot(store):
 
 
 def test_the_script_cache_keeps_recently_used_scripts_and_all_loaded_ones(monkeypatch, store):
-    monkeypatch.setattr(commands, "MAX_UNLOADED", 2)
+    monkeypatch.setattr(scripts, "MAX_UNLOADED", 2)
     run(store, b"SCRIPT", b"LOAD", b"return 0")
     for script in (b"return 1", b"return 2", b"return 1", b"return 3"):
         run(store, b"EVAL", script, b"0")
@@ -62,7 +63,7 @@ def test_a_script_in_another_database_uses_its_keys(store):
 
 @pytest.fixture
 def without_lua(monkeypatch):
-    monkeypatch.setattr(commands, "is_installed", lambda: False)
+    monkeypatch.setattr(scripts, "is_installed", lambda: False)
 
 
 def test_eval_without_lua_is_a_query_whose_error_names_the_missing_package(store, without_lua):

@@ -3,6 +3,7 @@
 import pytest
 
 from tfraft.store import Store, codec
+from tfraft.store.commands.scripts import interpreter_of
 from tfraft.store.scripting import interpreter
 
 TOO_LONG = b"the script was stopped: it may execute up to 20000000 instructions and 200000 commands"
@@ -71,7 +72,7 @@ def test_a_script_that_is_too_large_to_be_kept_runs(monkeypatch, store):
 def test_compiled_scripts_are_forgotten_if_they_need_much_memory(store):
     for letter in "abc":
         assert evaluated(store, f"return #'{letter * 2_000_000}'") == b":2000000\r\n"
-    assert len(store._shared.interpreter.scripts) < 3
+    assert len(interpreter_of(store._shared).scripts) < 3
 
 
 def test_many_arguments_are_passed(store):
@@ -87,7 +88,7 @@ def test_an_exception_in_a_command_ends_the_script(monkeypatch, store):
         raise ZeroDivisionError
 
     evaluated(store, "return 1")
-    calls = store._shared.interpreter._calls
+    calls = interpreter_of(store._shared)._calls
     monkeypatch.setitem(calls._usual_calls, b"PING", (1, fail))
     with pytest.raises(ZeroDivisionError):
         evaluated(store, "redis.pcall('PING') return 1")

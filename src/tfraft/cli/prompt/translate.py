@@ -3,7 +3,7 @@
 from tfraft.errors import CommandError
 from tfraft.record import record
 from tfraft.store import Command, check_limits, colon_pairs
-from tfraft.store.commands import find
+from tfraft.store.registry import find
 
 IN_QUOTES = '(use quotes for an argument with spaces: "two words")'
 

@@ -14,7 +14,7 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, Consistency
 from tfraft.node.node import RaftNode
 from tfraft.ports import PeerFactory
 from tfraft.resp.upgrade import UpgradeInProgress
-from tfraft.store.extensions import QUESTION, is_supported
+from tfraft.store.compat.extensions import QUESTION, is_supported
 from tfraft.store.store import Store
 
 logger = logging.getLogger(__name__)

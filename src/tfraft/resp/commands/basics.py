@@ -3,6 +3,7 @@
 from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand
 from tfraft.store import replies
+from tfraft.store.failures import CommandFailed
 from tfraft.store.selection import DATABASES, parse_database
 
 
@@ -20,7 +21,11 @@ def echo(client: ClientState, args: list[bytes]) -> bytes:
 
 def select(client: ClientState, args: list[bytes]) -> bytes:
     """SELECT: use another database. Within a transaction, it applies to the commands queued after it."""
-    number = parse_database(args[1])
+    number: int | bytes
+    try:
+        number = parse_database(args[1])
+    except CommandFailed as failure:
+        number = failure.reply
     upgrade = client.server.gateway.upgrade
     if number in range(1, DATABASES) and upgrade is not None:
         number = replies.error(b"ERR " + upgrade.reason("SELECT").encode())

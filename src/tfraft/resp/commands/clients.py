@@ -14,7 +14,8 @@ from tfraft.resp.protocol.reading import size_of
 from tfraft.resp.pubsub import SubscriptionKind
 from tfraft.resp.state import ClientState
 from tfraft.store import replies
-from tfraft.store.numbers import NOT_AN_INTEGER, parse_integer
+from tfraft.store.numbers import parse_integer
+from tfraft.store.replies import NOT_AN_INTEGER
 
 _ID = re.compile(rb"[1-9][0-9]{0,18}")
 _UNBLOCKED = {b"TIMEOUT": TIMED_OUT, b"ERROR": UNBLOCKED}

@@ -2,19 +2,17 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
-from itertools import pairwise
 from typing import Final
 
 from tfraft.record import record
-from tfraft.resp.commands.command_flags import categories_of, flags_of_command, flags_of_keys
+from tfraft.resp.commands.command_flags import all_categories, categories_of_command, flags_of_command
 from tfraft.resp.commands.declaration import ConnectionCommand, RunCommand, container, find
 from tfraft.resp.state import ClientState
 from tfraft.resp.store_commands import check
 from tfraft.store import replies
 from tfraft.store.command import Command
-from tfraft.store.commands import COMMANDS as STORE_COMMANDS
 from tfraft.store.glob import compile_glob
-from tfraft.store.numbers import parse_integer
+from tfraft.store.registry import COMMANDS as STORE_COMMANDS
 
 OwnCommands = Mapping[bytes, ConnectionCommand]
 
@@ -22,11 +20,7 @@ _NO_KEYS: Final = b"-ERR The command has no key arguments\r\n"
 _INVALID: Final = b"-ERR Invalid command specified\r\n"
 _INVALID_COUNT: Final = b"-ERR Invalid number of arguments specified for command\r\n"
 _INVALID_ARGUMENTS: Final = b"-ERR Invalid arguments specified for command\r\n"
-_COUNTED_AFTER_DESTINATION: Final = ("ZDIFFSTORE", "ZINTERSTORE", "ZUNIONSTORE")
-"""Commands with a destination, a number of keys, and these keys."""
-_STORING_OPTIONALLY: Final = ("GEORADIUS", "GEORADIUSBYMEMBER")
 _GROUPS: Final = {"key": "generic", "script": "scripting", "sorted set": "sorted-set"}
-_CATEGORIES: Final = {"key": "keyspace", "script": "scripting", "sorted set": "sortedset"}
 _ARITIES: Final = {"exec": 1}
 """EXEC accepts more arguments only to refuse them with its own error."""
 _KEYS_OF_CHANNELS: Final = {"spublish": (1, 1, 1), "ssubscribe": (1, -1, 1), "sunsubscribe": (1, -1, 1)}
@@ -106,22 +100,10 @@ def _keys_of(own: OwnCommands, words: list[bytes]) -> list[tuple[bytes, str]] | 
     command = check(words)
     if isinstance(command, bytes):
         return _INVALID if command.startswith(b"-ERR unknown") else _INVALID_COUNT
-    if command.name.startswith("EVAL"):  # Scripts may have no keys.
-        keys = _counted(words[2], words[3:])
-        return list(zip(keys, flags_of_keys(command, words, len(keys)), strict=True))
-    keys = command.keys_in(words)
-    if command.name in _COUNTED_AFTER_DESTINATION:
-        counted = _counted(words[2], words[3:])
-        keys = [*keys, *counted] if counted else []
-    elif command.name in _STORING_OPTIONALLY:
-        keys += [key for option, key in pairwise(words[5:]) if option.upper() in (b"STORE", b"STOREDIST")]
-    elif command.name == "SORT":  # Only the last destination counts.
-        keys += [key for option, key in pairwise(words[2:]) if option.upper() == b"STORE"][-1:]
-    elif command.keys is not None and command.keys.are_counted:
-        keys = _counted(words[command.keys.first - 1], keys)
-    if not keys and command.keys is not None:
-        return _INVALID_ARGUMENTS
-    return list(zip(keys, flags_of_keys(command, words, len(keys)), strict=True)) or _NO_KEYS
+    keys = command.keys_with_access(words)
+    if keys or "no_mandatory_keys" in command.flags:
+        return keys
+    return _NO_KEYS if command.keys is None else _INVALID_ARGUMENTS
 
 
 def _keys_of_own(command: ConnectionCommand, words: list[bytes]) -> list[tuple[bytes, str]] | bytes:
@@ -130,12 +112,6 @@ def _keys_of_own(command: ConnectionCommand, words: list[bytes]) -> list[tuple[b
     if not command.takes(len(words) - 1):
         return _INVALID_COUNT
     return [(key, "RO") for key in words[1:]]
-
-
-def _counted(count: bytes, words: list[bytes]) -> list[bytes]:
-    """The first `count` of `words`, which are keys; empty if `count` is invalid or too large."""
-    number = parse_integer(count)
-    return words[:number] if number is not None and 0 < number <= len(words) else []
 
 
 def _entries(own: OwnCommands) -> dict[str, CommandDocs]:
@@ -149,7 +125,7 @@ def _entry_of_own(command: ConnectionCommand) -> CommandDocs:
     flags = flags_of_command(name, () if members else ("noscript", "loading", "stale", "fast"))
     keys = _KEYS_OF_CHANNELS.get(name, (1, -1, 1) if command.has_keys else (0, 0, 0))
     arity = _ARITIES.get(name, command.arity)
-    categories = categories_of(name, flags, command.group)
+    categories = all_categories(categories_of_command(name, command.group), flags)
     return CommandDocs(name, arity, flags, keys, categories, command.summary, command.group, command.usage, members)
 
 
@@ -177,11 +153,11 @@ def _entry_of_store(command: Command) -> CommandDocs:
     arity = words if command.max_args == command.min_args else -words
     group = _GROUPS.get(command.group, command.group)
     name = command.name.lower().replace(" ", "|")
-    flags = flags_of_command(name, ("write",) if command.writes else ("readonly",))
+    flags = command.public_flags
     # If the position of the keys depends on the arguments, clients have to use COMMAND GETKEYS.
     are_fixed = command.keys is not None and not command.keys.are_counted and not command.keys.after
     keys = (command.keys.first, command.keys.last, command.keys.step) if command.keys and are_fixed else (0, 0, 0)
-    categories = categories_of(name, flags, _CATEGORIES.get(command.group, command.group))
+    categories = all_categories(command.categories.split(), flags)
     return CommandDocs(name, arity, flags, keys, categories, command.summary, group, command.usage)
 
 

@@ -15,6 +15,7 @@ from tfraft.resp.protocol.resp2 import to_resp2
 from tfraft.resp.pubsub import ALL_COMMANDS, SubscriptionKind, push
 from tfraft.resp.state import ClientState
 from tfraft.store import codec, replies
+from tfraft.store.failures import CommandFailed
 from tfraft.store.glob import read_glob
 
 _TOO_MUCH: Final = b"-ERR a client listens to at most %d patterns, and to names of %d bytes together\r\n" % (
@@ -63,9 +64,10 @@ def publish(client: ClientState, args: list[bytes], kind: SubscriptionKind) -> D
 def channels(client: ClientState, args: list[bytes], kind: SubscriptionKind) -> bytes | DelayedReply:
     """PUBSUB CHANNELS and SHARDCHANNELS: return the channels with subscribers, optionally only those that match a
     pattern."""
-    glob = read_glob(args[2] if len(args) > 2 else b"*")
-    if isinstance(glob, bytes):
-        return glob
+    try:
+        glob = read_glob(args[2] if len(args) > 2 else b"*")
+    except CommandFailed as failure:
+        return failure.reply
 
     def shown(peer_replies: list[PeerReply]) -> bytes:
         return replies.array([replies.bulk(name) for name in merge_names(peer_replies) if glob.matches(name)])

@@ -11,7 +11,7 @@ from tfraft.node.status import NodeStatus
 from tfraft.resp.commands.declaration import ConnectionCommand, DelayedReply, Order
 from tfraft.resp.state import ClientState
 from tfraft.store import replies
-from tfraft.store.numbers import NOT_AN_INTEGER
+from tfraft.store.replies import NOT_AN_INTEGER
 
 _INTEGER = re.compile(rb"0|-?[1-9][0-9]{0,17}")
 _LOOK_AGAIN_S = 0.005

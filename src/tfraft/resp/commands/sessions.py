@@ -19,7 +19,7 @@ from tfraft.resp.commands.transactions import execute
 from tfraft.resp.state import ClientState
 from tfraft.resp.store_commands import args_for_store, check
 from tfraft.store import codec, replies
-from tfraft.store.numbers import NOT_AN_INTEGER
+from tfraft.store.replies import NOT_AN_INTEGER
 
 _NUMBER = re.compile(rb"[0-9]{1,20}")
 _LARGEST: Final = 2**63 - 1

@@ -9,8 +9,8 @@ from tfraft.resp.limits import MAX_SUBSCRIBED_BYTES
 from tfraft.resp.state import ClientState
 from tfraft.resp.tracking import OPT_IN, OPT_OUT, Tracking
 from tfraft.store import replies
-from tfraft.store.members import bulks
-from tfraft.store.numbers import NOT_AN_INTEGER, parse_integer
+from tfraft.store.numbers import parse_integer
+from tfraft.store.replies import NOT_AN_INTEGER, bulks
 
 _FLAGS: Final = frozenset((b"BCAST", OPT_IN, OPT_OUT, b"NOLOOP"))
 

@@ -1,15 +1,15 @@
 """The commands that scripts execute with redis.call and redis.pcall."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from tfraft.store import null_array, replies
-from tfraft.store.command import Command, Run
+from tfraft.store import replies
+from tfraft.store.command import AS_NULL_ARRAY, Command, Run
 from tfraft.store.database import Database
+from tfraft.store.failures import CommandFailed
+from tfraft.store.registry import COMMANDS, resolve
 from tfraft.store.scripting.runtime import LuaFunction, OutOfMemory, Runtime
 from tfraft.store.selection import parse_database
-
-Resolve = Callable[[list[bytes]], Command | bytes]
 
 _NO_ARGUMENTS: Final = b"-ERR Please specify at least one argument for this redis lib call\r\n"
 _WRONG_TYPE: Final = b"-ERR Lua redis lib command arguments must be strings or integers\r\n"
@@ -18,15 +18,15 @@ _WRONG_COUNT: Final = b"-ERR Wrong number of args calling Redis command from scr
 _FORBIDDEN: Final = b"-ERR This Redis command is not allowed from script\r\n"
 _ONLY_READS: Final = b"-ERR Write commands are not allowed from read-only scripts.\r\n"
 
-_FORBIDDEN_NAMES: Final = frozenset(
+_OF_CONNECTIONS: Final = frozenset(
     b"""
-    ACL ASKING AUTH BLMOVE BLPOP BRPOP BRPOPLPUSH BZPOPMAX BZPOPMIN CLIENT CLUSTER COMMAND CONFIG DEBUG DISCARD EVAL
-    EVALSHA EVALSHA_RO EVAL_RO EXEC FAILOVER FCALL FCALL_RO FUNCTION HELLO INFO LASTSAVE LATENCY MODULE MONITOR
-    MULTI PSUBSCRIBE PSYNC PUBLISH PUBSUB PUNSUBSCRIBE QUIT READONLY READWRITE REPLCONF REPLICAOF RESET ROLE SAVE
-    SCRIPT SESSION SHUTDOWN SLAVEOF SLOWLOG SPUBLISH SSUBSCRIBE SUBSCRIBE SUNSUBSCRIBE SYNC UNSUBSCRIBE UNWATCH WAIT
-    WATCH
+    ACL ASKING AUTH CLIENT CLUSTER COMMAND CONFIG DEBUG DISCARD EXEC FAILOVER FCALL FCALL_RO FUNCTION HELLO INFO
+    LASTSAVE LATENCY MODULE MONITOR MULTI PSUBSCRIBE PSYNC PUBLISH PUBSUB PUNSUBSCRIBE QUIT READONLY READWRITE REPLCONF
+    REPLICAOF RESET ROLE SAVE SESSION SHUTDOWN SLAVEOF SLOWLOG SPUBLISH SSUBSCRIBE SUBSCRIBE SUNSUBSCRIBE SYNC
+    UNSUBSCRIBE UNWATCH WAIT WATCH
     """.split()
 )
+"""Commands of Redis that are not commands of the store. Scripts get the error that these are not allowed."""
 
 _INTEGER: Final = ord(":")
 _STRING: Final = ord("$")
@@ -38,11 +38,13 @@ class ScriptCalls:
     """The functions that a script can call, one script at a time.
 
     The results are kept, so that the script can be repeated in another interpreter without executing its commands
-    twice. `usual` contains the commands that clients may send, and `resolve` finds the command for its arguments."""
+    twice."""
 
-    def __init__(self, usual: Mapping[bytes, Command], resolve: Resolve) -> None:
-        self._resolve = resolve
-        self._usual_calls = _usual_calls(usual.values())
+    def __init__(self) -> None:
+        self._forbidden = _OF_CONNECTIONS | {
+            name.split()[0] for name, each in COMMANDS.items() if "noscript" in each.flags
+        }
+        self._usual_calls = _usual_calls(self._forbidden)
         self._direct: dict[bytes, tuple[int, Run]] = {}
         """The number of words and the function of commands that need no further checks, by name."""
         self._may_write = False
@@ -179,9 +181,9 @@ class ScriptCalls:
         if found.group == "stream" and found.wait is not None and found.wait(words) is not None:
             return replies.error(b"ERR %b command is not allowed with BLOCK option from scripts" % words[0])
         # Scripts see no difference between the two nulls of RESP2.
-        if found.in_resp2 and found.in_resp2 != null_array.NAME and not self._is_resp3:
+        if found.in_resp2 and found.in_resp2 != AS_NULL_ARRAY and not self._is_resp3:
             words[0] = found.in_resp2
-            found = self._resolve(words)
+            found = resolve(words)
             assert isinstance(found, Command), "the command for RESP2 takes the same arguments"
         return found.run(self._database, words)
 
@@ -191,9 +193,9 @@ class ScriptCalls:
         if own is not None:
             run, least, most = own
             return run if least <= len(words) - 1 <= most else _WRONG_COUNT
-        if name in _FORBIDDEN_NAMES:
+        if name in self._forbidden:
             return _FORBIDDEN
-        resolved = self._resolve(words)
+        resolved = resolve(words)
         if isinstance(resolved, bytes):
             return _UNKNOWN if resolved.startswith(b"-ERR unknown") else _WRONG_COUNT
         return _UNKNOWN if resolved.internal else resolved
@@ -211,9 +213,10 @@ class ScriptCalls:
         return replies.bulk(words[1])
 
     def _select(self, words: list[bytes]) -> bytes:
-        number = parse_database(words[1])
-        if isinstance(number, bytes):
-            return number
+        try:
+            number = parse_database(words[1])
+        except CommandFailed as failure:
+            return failure.reply
         shared = self._database.shared
         if number and self._may_write:
             shared.is_extended = True
@@ -231,12 +234,15 @@ _OWN: Final[dict[bytes, tuple[Own, int, int]]] = {
 """Each with its minimum and maximum number of arguments."""
 
 
-def _usual_calls(commands: Iterable[Command]) -> dict[bytes, tuple[int, Run]]:
+def _usual_calls(forbidden: frozenset[bytes]) -> dict[bytes, tuple[int, Run]]:
     """Ordinary commands with the minimum number of arguments, in upper and lower case."""
     return {
         name: (command.min_args + 1, command.run)
-        for command in commands
-        if command.group != "script" and not command.in_resp2 and command.wait is None and " " not in command.name
+        for command in COMMANDS.values()
+        if not command.in_resp2
+        and command.wait is None
+        and " " not in command.name
+        and command.name.encode() not in forbidden
         for name in (command.name.encode(), command.name.lower().encode())
     }
 

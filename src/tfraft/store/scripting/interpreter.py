@@ -6,14 +6,13 @@ new one, which is the same on all servers and has much more. Its commands are no
 the results of the first one.
 """
 
-from collections.abc import Mapping
 from typing import Any, Final
 
 from tfraft.record import record
 from tfraft.store import replies
-from tfraft.store.command import Command
 from tfraft.store.database import Database
-from tfraft.store.scripting.calls import Resolve, ScriptCalls
+from tfraft.store.failures import CommandFailed
+from tfraft.store.scripting.calls import ScriptCalls
 from tfraft.store.scripting.runtime import InvalidScript, LuaFunction, OutOfMemory, Runtime
 from tfraft.store.scripting.shebang import Flags, InvalidShebang, parse_shebang
 
@@ -22,7 +21,7 @@ MEMORY_BYTES: Final = 128 * 1024 * 1024
 _KEPT_MEMORY_BYTES: Final = MEMORY_BYTES // 4
 """The memory of the interpreter that is kept. Scripts that fit into the rest of it also fit into a new interpreter."""
 
-_TOO_LARGE: Final = b"-ERR the script was stopped after it had allocated %d MiB\r\n" % (MEMORY_BYTES >> 20)
+_TOO_LARGE: Final = b"ERR the script was stopped after it had allocated %d MiB" % (MEMORY_BYTES >> 20)
 
 
 @record
@@ -36,22 +35,20 @@ class CompiledScript:
 
 
 class Interpreter:
-    """Compiles and runs scripts, and keeps the compiled ones.
+    """Compiles and runs scripts, and keeps the compiled ones."""
 
-    `usual` contains the commands that clients may send, and `resolve` finds the command for its arguments."""
-
-    def __init__(self, usual: Mapping[bytes, Command], resolve: Resolve) -> None:
-        self._calls = ScriptCalls(usual, resolve)
+    def __init__(self) -> None:
+        self._calls = ScriptCalls()
         self._runtime: Runtime | None = None
         self.scripts: dict[bytes, CompiledScript] = {}
         """Scripts that have been compiled, by their SHA-1."""
 
-    def compile(self, name: bytes, text: bytes) -> CompiledScript | bytes:
-        """Compile the script whose SHA-1 is `name`. Returns the error reply if it is not valid."""
+    def compile(self, name: bytes, text: bytes) -> CompiledScript:
+        """Compile the script whose SHA-1 is `name`. Raises CommandFailed if it is not valid."""
         try:
             flags, code = parse_shebang(text)
         except InvalidShebang as error:
-            return replies.error(b"ERR " + str(error).encode(errors="surrogateescape"))
+            raise CommandFailed(b"ERR " + str(error).encode(errors="surrogateescape")) from None
         runtime = self._kept_runtime()
         try:
             try:
@@ -63,9 +60,9 @@ class Interpreter:
                 runtime.close()
                 script = CompiledScript(name, text, flags, None)
         except InvalidScript as error:
-            return replies.error(b"ERR Error compiling script (new function): " + error.args[0])
+            raise CommandFailed(b"ERR Error compiling script (new function): " + error.args[0]) from None
         except OutOfMemory:
-            return _TOO_LARGE
+            raise CommandFailed(_TOO_LARGE) from None
         return script
 
     def run(
@@ -96,7 +93,7 @@ class Interpreter:
         try:
             return runtime.run(runtime.compile(parse_shebang(script.text)[1]), key_count, arguments)
         except OutOfMemory:
-            return b"reply", _TOO_LARGE
+            return b"reply", replies.error(_TOO_LARGE)
         finally:
             runtime.close()
 

@@ -7,17 +7,14 @@ more. Functions that parse an ID accept what Redis accepts.
 import re
 from typing import Final
 
-from tfraft.store import replies
+from tfraft.store.failures import CommandFailed
 from tfraft.store.numbers import parse_integer
 
 MAX_ID: Final = (1 << 128) - 1
 MAX_SEQUENCE: Final = (1 << 64) - 1
-INVALID_ID: Final = replies.error(b"ERR Invalid stream ID specified as stream command argument")
 
 TIME_SHIFT: Final = 64
 _MAX_ID_BYTES: Final = 127
-_INVALID_START: Final = replies.error(b"ERR invalid start ID for the interval")
-_INVALID_END: Final = replies.error(b"ERR invalid end ID for the interval")
 _LIMITS: Final = {b"-": 0, b"+": MAX_ID}
 # The syntax of C's strtoull.
 _NUMBER: Final = re.compile(rb"[\t-\r ]*[+-]?[0-9]+")
@@ -54,38 +51,38 @@ def parse_id(text: bytes, default_sequence: int = 0) -> int | None:
     return None if time_ms is None or number is None else id_at(time_ms, number)
 
 
-def parse_id_or_limit(text: bytes, default_sequence: int = 0) -> int | None:
-    """Like `parse_id`, but also accepts `-` and `+` for the lowest and the highest ID."""
+def to_id(text: bytes, default_sequence: int = 0) -> int:
+    """Like `parse_id`, but raises CommandFailed if the ID is invalid."""
+    entry_id = parse_id(text, default_sequence)
+    if entry_id is None:
+        raise CommandFailed(b"ERR Invalid stream ID specified as stream command argument")
+    return entry_id
+
+
+def to_id_or_limit(text: bytes, default_sequence: int = 0) -> int:
+    """Like `to_id`, but also accepts `-` and `+` for the lowest and the highest ID."""
     limit = _LIMITS.get(c_string(text))
-    return parse_id(text, default_sequence) if limit is None else limit
+    return to_id(text, default_sequence) if limit is None else limit
 
 
-def parse_ids(words: list[bytes]) -> list[int] | None:
-    """All of these IDs, or None if one of them is invalid."""
-    ids = [entry_id for word in words if (entry_id := parse_id(word)) is not None]
-    return ids if len(ids) == len(words) else None
+def parse_start(text: bytes) -> int:
+    """The first ID of a range. After `(`, the range begins with the next one."""
+    if not text.startswith(b"("):
+        return to_id_or_limit(text)
+    start = to_id(text[1:])
+    if start == MAX_ID:
+        raise CommandFailed(b"ERR invalid start ID for the interval")
+    return start + 1
 
 
-def parse_start(text: bytes) -> int | bytes:
-    """The first ID of a range, or the error reply. After `(`, the range begins with the next one."""
-    if len(text) == 1 or not text.startswith(b"("):
-        start = parse_id_or_limit(text)
-        return INVALID_ID if start is None else start
-    start = parse_id(text[1:])
-    if start is None:
-        return INVALID_ID
-    return start + 1 if start < MAX_ID else _INVALID_START
-
-
-def parse_end(text: bytes) -> int | bytes:
-    """The last ID of a range, or the error reply. After `(`, the range ends with the previous one."""
-    if len(text) == 1 or not text.startswith(b"("):
-        end = parse_id_or_limit(text, MAX_SEQUENCE)
-        return INVALID_ID if end is None else end
-    end = parse_id(text[1:], MAX_SEQUENCE)
-    if end is None:
-        return INVALID_ID
-    return end - 1 if end else _INVALID_END
+def parse_end(text: bytes) -> int:
+    """The last ID of a range. After `(`, the range ends with the previous one."""
+    if not text.startswith(b"("):
+        return to_id_or_limit(text, MAX_SEQUENCE)
+    end = to_id(text[1:], MAX_SEQUENCE)
+    if not end:
+        raise CommandFailed(b"ERR invalid end ID for the interval")
+    return end - 1
 
 
 def c_string(text: bytes) -> bytes:

@@ -1,0 +1,119 @@
+"""Conversions of arguments and values that several types need. They raise CommandFailed with the error of Redis."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from tfraft.record import record
+from tfraft.store.failures import BadSyntax, CommandFailed, NotAFloat, NotAnInteger
+from tfraft.store.numbers import (
+    MAX_INTEGER,
+    MIN_INTEGER,
+    LongDouble,
+    add_floats,
+    parse_double,
+    parse_float,
+    parse_integer,
+)
+
+NOT_FINITE: Final = b"ERR increment would produce NaN or Infinity"
+_UNITS_MS: Final = {b"EX": 1000, b"PX": 1, b"EXAT": 1000, b"PXAT": 1}
+TIME_OPTIONS: Final = frozenset(_UNITS_MS)
+"""The options that set a deadline."""
+
+
+def to_integer(text: bytes, error: bytes = b"", minimum: int = MIN_INTEGER) -> int:
+    """The integer, which must be at least `minimum`. Otherwise raises `error`, or NotAnInteger if none is given."""
+    number = parse_integer(text)
+    if number is None or number < minimum:
+        raise CommandFailed(error) if error else NotAnInteger()
+    return number
+
+
+def to_count(text: bytes) -> int:
+    """The number of members to remove, which may be 0."""
+    return to_integer(text, b"ERR value is out of range, must be positive", minimum=0)
+
+
+def to_key_count(text: bytes) -> int:
+    """The number of keys that follow."""
+    return to_integer(text, b"ERR numkeys should be greater than 0", minimum=1)
+
+
+def to_limit(text: bytes) -> int:
+    """The number after LIMIT at which counting stops."""
+    return to_integer(text, b"ERR LIMIT can't be negative", minimum=0)
+
+
+def to_double(text: bytes, error: bytes = b"") -> float:
+    """The 64-bit floating-point number. Otherwise raises `error`, or NotAFloat if none is given."""
+    number = parse_double(text)
+    if number is None:
+        raise CommandFailed(error) if error else NotAFloat()
+    return number
+
+
+def to_long_double(text: bytes, error: bytes = b"") -> LongDouble:
+    """Like `to_double`, with the precision of the counters in strings and hashes."""
+    number = parse_float(text)
+    if number is None:
+        raise CommandFailed(error) if error else NotAFloat()
+    return number
+
+
+def integer_sum(number: int, increment: int) -> int:
+    """The sum, which must fit into 64 bits."""
+    if not MIN_INTEGER <= number + increment <= MAX_INTEGER:
+        raise CommandFailed(b"ERR increment or decrement would overflow")
+    return number + increment
+
+
+def float_sum(number: LongDouble, increment: LongDouble) -> LongDouble:
+    """The sum, which must be finite."""
+    total = add_floats(number, increment)
+    if total is None:
+        raise CommandFailed(NOT_FINITE)
+    return total
+
+
+def deadline_for(option: bytes, number: int, now_ms: int) -> int:
+    """The deadline in milliseconds since 1970 that one of the `TIME_OPTIONS` sets with this number."""
+    return number * _UNITS_MS[option] + (0 if option.endswith(b"AT") else now_ms)
+
+
+def invalid_deadline(args: list[bytes]) -> CommandFailed:
+    """The error for a deadline that is out of range."""
+    return CommandFailed(b"ERR invalid expire time in '%b' command" % args[0].lower())
+
+
+def option_pairs(words: list[bytes], *allowed: bytes) -> Iterator[tuple[bytes, bytes]]:
+    """Each option in upper case with its value. Raises BadSyntax when it reaches one that is unknown or has none."""
+    for place in range(0, len(words), 2):
+        option = words[place].upper()
+        if option not in allowed or place + 1 == len(words):
+            raise BadSyntax
+        yield option, words[place + 1]
+
+
+@record
+class MultiPop:
+    """The arguments of LMPOP or ZMPOP: keys, whether to take from the beginning, and the number of members."""
+
+    keys: list[bytes]
+    from_start: bool
+    count: int
+
+
+def parse_multi_pop(words: list[bytes], start: bytes, end: bytes) -> MultiPop:
+    """Parse `numkeys key … (start | end) [COUNT count]`."""
+    keys_end = 1 + to_key_count(words[0])
+    count = 1
+    match [word.upper() for word in words[keys_end:]]:
+        case [side] if side in (start, end):
+            pass
+        case [side, b"COUNT", number, *more] if side in (start, end):
+            count = to_integer(number, b"ERR count should be greater than 0", minimum=1)
+            if more:
+                raise BadSyntax
+        case _:
+            raise BadSyntax
+    return MultiPop(words[1:keys_end], side == start, count)

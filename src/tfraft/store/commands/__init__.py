@@ -1,0 +1,43 @@
+"""The handlers of all commands, with one module per type or topic. `store/command.py` explains their declarations."""
+
+from tfraft.store import registry
+from tfraft.store.commands import (
+    bitmaps,
+    databases,
+    digest,
+    expiry,
+    geo,
+    hash_expiry,
+    hashes,
+    hyperloglogs,
+    keys,
+    lcs,
+    lists,
+    objects,
+    scripts,
+    sets,
+    sort,
+    sorted_set_algebra,
+    sorted_set_ranges,
+    sorted_sets,
+    stream_groups,
+    stream_info,
+    stream_reads,
+    streams,
+    strings,
+    transactions,
+    waiting,
+)
+from tfraft.store.compat import locks
+
+# In the order of the help.
+for _module in (
+    *(strings, bitmaps, lcs),
+    *(keys, expiry, databases, sort, objects),
+    *(hashes, hash_expiry, sets, lists),
+    *(sorted_sets, sorted_set_ranges, sorted_set_algebra),
+    *(streams, stream_reads, stream_groups, stream_info),
+    *(geo, hyperloglogs, scripts),
+    *(transactions, waiting, digest, locks),
+):
+    registry.register(_module.command)

@@ -1,0 +1,328 @@
+"""The commands for the bits of strings. Bit 0 is the highest bit of the first byte; bits after the end are 0.
+
+Strings are converted to large integers, whose shifts and masks are as fast as reading the bytes.
+"""
+
+from functools import reduce
+from itertools import islice
+from operator import and_, or_, xor
+from typing import Final, Literal, get_args
+
+from tfraft.record import record
+from tfraft.store import replies
+from tfraft.store.arguments import to_integer
+from tfraft.store.command import Declarations, KeyPositions, options_since
+from tfraft.store.commands.strings import string_at
+from tfraft.store.database import Database
+from tfraft.store.failures import BadSyntax, CommandFailed, NotAnInteger
+from tfraft.store.numbers import parse_integer
+from tfraft.store.types.values import MAX_VALUE_BYTES
+
+command = Declarations("string", categories="@bitmap")
+
+_BAD_OFFSET: Final = b"ERR bit offset is not an integer or out of range"
+_OPERATIONS: Final = {b"AND": and_, b"OR": or_, b"XOR": xor}
+_NEW_OPERATIONS: Final = frozenset((b"DIFF", b"DIFF1", b"ANDOR", b"ONE"))
+"""The operations of Redis 8.2."""
+_UNITS: Final = {b"BYTE": 8, b"BIT": 1}
+
+
+def _parse_offset(text: bytes, width: int = 1, unit: int = 1) -> int:
+    """The offset of `width` bits, given in multiples of `unit`. They must be within the maximum length of a string."""
+    offset = unit * to_integer(text, _BAD_OFFSET, minimum=0)
+    if offset + width > 8 * MAX_VALUE_BYTES:
+        raise CommandFailed(_BAD_OFFSET)
+    return offset
+
+
+@command(
+    "SETBIT key offset value", since=1, arity=4, flags="write denyoom", access="RW access update", example="seen 7 1"
+)
+def setbit(database: Database, args: list[bytes]) -> bytes:
+    """Set a bit of a string to 0 or 1. Returns its previous value."""
+    offset = _parse_offset(args[2])
+    if args[3] not in (b"0", b"1"):
+        raise CommandFailed(b"ERR bit is not an integer or out of range")
+    value = string_at(database, args[1]) or b""
+    place, mask = offset // 8, 0x80 >> offset % 8
+    changed = bytearray(value.ljust(place + 1, b"\0"))
+    before = bool(changed[place] & mask)
+    changed[place] = changed[place] | mask if args[3] == b"1" else changed[place] & ~mask
+    if changed != value:
+        database.put_back(args[1], bytes(changed))
+    return replies.integer(before)
+
+
+@command("GETBIT key offset", since=1, arity=3, flags="readonly fast", example="seen 7")
+def getbit(database: Database, args: list[bytes]) -> bytes:
+    """Return a bit of a string."""
+    offset = _parse_offset(args[2])
+    value = string_at(database, args[1]) or b""
+    byte = value[offset // 8 : offset // 8 + 1]
+    return replies.integer(byte[0] >> (7 - offset % 8) & 1 if byte else 0)
+
+
+@command("BITCOUNT key [start end [BYTE | BIT]]", since=1, arity=-2, flags="readonly", example="seen")
+def bitcount(database: Database, args: list[bytes]) -> bytes:
+    """Return the number of bits that are 1 in a string."""
+    value = string_at(database, args[1])
+    if not value:
+        return replies.integer(0)
+    start, last, unit = _places(args[2:])
+    if len(args) not in (2, 4, 5):
+        raise BadSyntax
+    if start is None or last is None:
+        raise NotAnInteger
+    if last < start < 0:
+        return replies.integer(0)  # Both would be moved to the first byte, and include it.
+    if unit is None:
+        raise BadSyntax
+    bits, _ = _part(value, *_bounds(value, start, last, unit))
+    return replies.integer(bits.bit_count())
+
+
+@command("BITPOS key bit [start [end [BYTE | BIT]]]", since=1, arity=-3, flags="readonly", example="seen 1")
+def bitpos(database: Database, args: list[bytes]) -> bytes:
+    """Return the position of the first bit that is 0 or 1, or -1 if there is none.
+
+    If no end is given, the string counts as followed by zeros."""
+    bit = to_integer(args[2])
+    if bit not in (0, 1):
+        raise CommandFailed(b"ERR The bit argument must be 1 or 0.")
+    value = string_at(database, args[1])
+    if value is None:
+        return replies.integer(-bit)
+    start, last, unit = _places(args[3:])
+    if start is None:
+        raise NotAnInteger
+    if unit is None or len(args) > 6:
+        raise BadSyntax
+    if last is None:
+        raise NotAnInteger
+    bounds = _bounds(value, start, last, unit)
+    bits, width = _part(value, *bounds)
+    if not bit:
+        bits ^= (1 << width) - 1
+    if bits:
+        return replies.integer(bounds[0] + width - bits.bit_length())
+    goes_on = not bit and width and len(args) < 5
+    return replies.integer(8 * len(value) if goes_on else -1)
+
+
+def _places(words: list[bytes]) -> tuple[int | None, int | None, int | None]:
+    """Parse [start [end [BYTE | BIT]]]: two positions and the number of bits per unit. Invalid values are None."""
+    start = parse_integer(words[0]) if words else 0
+    last = parse_integer(words[1]) if len(words) > 1 else -1
+    return start, last, _UNITS.get(words[2].upper()) if len(words) > 2 else 8
+
+
+def _bounds(value: bytes, start: int, last: int, unit: int) -> tuple[int, int]:
+    """The first and the last bit of a range. Negative positions count from the end."""
+    length = 8 * len(value) // unit
+    start, last = (max(place + length, 0) if place < 0 else place for place in (start, last))
+    return start * unit, min(last, length - 1) * unit + unit - 1
+
+
+def _part(value: bytes, start: int, last: int) -> tuple[int, int]:
+    """The bits of a range as an integer, and their number."""
+    width = max(last + 1 - start, 0)
+    first_byte, end_byte = start // 8, last // 8 + 1
+    bits = int.from_bytes(value[first_byte:end_byte], "big") >> (8 * end_byte - 1 - last)
+    return bits & ((1 << width) - 1), width
+
+
+@command(
+    "BITOP (AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE) destination key [key …]",
+    since=1,
+    arity=-4,
+    flags="write denyoom",
+    keys=KeyPositions(first=2, last=-1, step=1),
+    access="OW update, RO access",
+    example="OR seen seen",
+    later_options=options_since(2, *_NEW_OPERATIONS, start=1, end=2),
+)
+def bitop(database: Database, args: list[bytes]) -> bytes:
+    """Store the result of a bitwise operation on strings. Returns its length."""
+    operation, destination, sources = args[1].upper(), args[2], args[3:]
+    if operation not in _OPERATIONS and operation not in _NEW_OPERATIONS and operation != b"NOT":
+        raise BadSyntax
+    if operation in (b"DIFF", b"DIFF1", b"ANDOR") and len(sources) < 2:
+        raise CommandFailed(b"ERR BITOP %b must be called with at least two source keys." % operation)
+    if operation == b"NOT" and len(sources) > 1:
+        raise CommandFailed(b"ERR BITOP NOT must be called with a single source key.")
+    values = [string_at(database, source) or b"" for source in sources]
+    length = max(map(len, values))
+    if not length:
+        database.remove(destination)
+        return replies.integer(0)
+    first, *others = (int.from_bytes(value.ljust(length, b"\0"), "big") for value in values)
+    if operation == b"NOT":
+        result = first ^ ((1 << 8 * length) - 1)
+    elif operation in _NEW_OPERATIONS:
+        result = _combine(operation, first, others)
+    else:
+        result = reduce(_OPERATIONS[operation], others, first)
+    database.put(destination, result.to_bytes(length, "big"))
+    return replies.integer(length)
+
+
+def _combine(operation: bytes, first: int, others: list[int]) -> int:
+    """The bits that are in `first` and in none of the others (DIFF), not in `first` but in any other (DIFF1), in
+    `first` and any other (ANDOR), or in exactly one (ONE)."""
+    if operation == b"ONE":
+        several = 0
+        for other in others:
+            several |= first & other
+            first |= other
+        return first & ~several
+    union = reduce(or_, others)
+    return {b"DIFF": first & ~union, b"DIFF1": union & ~first, b"ANDOR": first & union}[operation]
+
+
+# --- BITFIELD: integers of any width ---
+
+Overflow = Literal[b"WRAP", b"SAT", b"FAIL"]
+_ARGUMENTS: Final = {b"OVERFLOW": 1, b"GET": 2, b"SET": 3, b"INCRBY": 3}
+_MOST_BITS: Final = {b"i": 64, b"u": 63}
+_OVERFLOWS: Final[dict[bytes, Overflow]] = {word: word for word in get_args(Overflow)}
+
+
+@record
+class Field:
+    """An integer of `width` bits, starting at bit `offset`."""
+
+    offset: int
+    width: int
+    is_signed: bool
+
+    def read(self, data: bytes | bytearray) -> int:
+        """The value of the field. Bits after the end of `data` are 0."""
+        first, end = self._bytes()
+        bits = int.from_bytes(data[first:end].ljust(end - first, b"\0"), "big") >> (8 * end - self.offset - self.width)
+        number = bits & self._mask
+        return number - (1 << self.width) if self.is_signed and number >> (self.width - 1) else number
+
+    def write(self, data: bytearray, number: int) -> None:
+        """Set the field to the lowest bits of `number`. `data` must be long enough."""
+        first, end = self._bytes()
+        shift = 8 * end - self.offset - self.width
+        others = int.from_bytes(data[first:end], "big") & ~(self._mask << shift)
+        data[first:end] = (others | (number & self._mask) << shift).to_bytes(end - first, "big")
+
+    def fitted(self, number: int, overflow: Overflow) -> int | None:
+        """The value to write for `number`: adjusted if it does not fit, or None if the operation must fail."""
+        least = -(1 << (self.width - 1)) if self.is_signed else 0
+        most = least + self._mask
+        if least <= number <= most:
+            return number
+        if overflow == b"WRAP":
+            return (number - least & self._mask) + least
+        if overflow == b"SAT":
+            return most if number > most else least
+        return None
+
+    @property
+    def _mask(self) -> int:
+        return (1 << self.width) - 1
+
+    def _bytes(self) -> tuple[int, int]:
+        """The first byte that contains bits of the field, and the one after the last."""
+        return self.offset // 8, (self.offset + self.width + 7) // 8
+
+
+@record
+class _Operation:
+    """GET, SET or INCRBY. The last two have a number, and a rule for overflow."""
+
+    name: bytes
+    field: Field
+    number: int = 0
+    overflow: Overflow = b"WRAP"
+
+
+def _only_gets(args: list[bytes]) -> bool:
+    try:
+        return all(operation.name == b"GET" for operation in _parse_operations(args))
+    except CommandFailed:
+        return True
+
+
+@command(
+    "BITFIELD key "
+    "[GET type offset | [OVERFLOW (WRAP | SAT | FAIL)] (SET type offset value | INCRBY type offset increment) …]",
+    since=1,
+    arity=-2,
+    flags="write denyoom",
+    example="seen INCRBY u8 0 1",
+    access=lambda args: "RO access" if _only_gets(args) else "RW access update",
+    is_read=_only_gets,
+)
+def bitfield(database: Database, args: list[bytes]) -> bytes:
+    """Read, set and increment integers in the bits of a string, of types such as u8 or i16."""
+    operations = _parse_operations(args)
+    value = string_at(database, args[1]) or b""
+    writes = [operation.field for operation in operations if operation.name != b"GET"]
+    if not writes:
+        return replies.array([replies.integer(operation.field.read(value)) for operation in operations])
+    end = max((field.offset + field.width + 7) // 8 for field in writes)
+    data = bytearray(value.ljust(end, b"\0"))
+    results = [_execute(operation, data) for operation in operations]
+    if data != value:
+        database.put_back(args[1], bytes(data))
+    return replies.array([replies.NIL if number is None else replies.integer(number) for number in results])
+
+
+@command("BITFIELD_RO key [GET type offset …]", since=1, arity=-2, flags="readonly fast", example="seen GET u8 0")
+def bitfield_ro(database: Database, args: list[bytes]) -> bytes:
+    """Read integers in the bits of a string."""
+    if not _only_gets(args):
+        raise CommandFailed(b"ERR BITFIELD_RO only supports the GET subcommand")
+    return bitfield(database, args)
+
+
+def _execute(operation: _Operation, data: bytearray) -> int | None:
+    """Execute an operation and return its result; None if the number did not fit, and nothing was written."""
+    field, number = operation.field, operation.number
+    before = field.read(data)
+    if operation.name == b"GET":
+        return before
+    if operation.name == b"INCRBY":
+        number += before
+    elif not field.is_signed:
+        number %= 1 << 64  # As in Redis. Negative numbers are therefore too large.
+    fitted = field.fitted(number, operation.overflow)
+    if fitted is None:
+        return None
+    field.write(data, fitted)
+    return before if operation.name == b"SET" else fitted
+
+
+def _parse_operations(args: list[bytes]) -> list[_Operation]:
+    """All operations. They are parsed before the first one is executed, so that a syntax error changes nothing."""
+    operations: list[_Operation] = []
+    overflow: Overflow = b"WRAP"
+    words = iter(args[2:])
+    for word in words:
+        match word.upper(), [*islice(words, _ARGUMENTS.get(word.upper(), 0))]:
+            case b"OVERFLOW", [kind]:
+                if kind.upper() not in _OVERFLOWS:
+                    raise CommandFailed(b"ERR Invalid OVERFLOW type specified")
+                overflow = _OVERFLOWS[kind.upper()]
+            case b"GET", [kind, place]:
+                operations.append(_Operation(b"GET", _field(kind, place)))
+            case name, [kind, place, number]:
+                operations.append(_Operation(name, _field(kind, place), to_integer(number), overflow))
+            case _:
+                raise BadSyntax
+    return operations
+
+
+def _field(kind: bytes, place: bytes) -> Field:
+    """The field for a type such as u8 and an offset. An offset with # is multiplied by the width."""
+    width = parse_integer(kind[1:])
+    if width is None or not 1 <= width <= _MOST_BITS.get(kind[:1], 0):
+        raise CommandFailed(
+            b"ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is."
+        )
+    offset = _parse_offset(place.removeprefix(b"#"), width, unit=width if place.startswith(b"#") else 1)
+    return Field(offset, width, is_signed=kind[:1] == b"i")

@@ -1,0 +1,119 @@
+"""The commands for whole databases, and for several of them (see `selection`)."""
+
+from collections.abc import Iterable
+
+from tfraft.store import registry, replies
+from tfraft.store.command import Declarations
+from tfraft.store.commands.keys import SAME_OBJECT, move_key
+from tfraft.store.database import Database
+from tfraft.store.failures import BadSyntax, CommandFailed
+from tfraft.store.numbers import parse_integer
+from tfraft.store.selection import NOT_INSIDE, parse_database, selected
+
+command = Declarations("key")
+
+
+@command("DBSIZE", since=1, arity=1, flags="readonly fast", keys=None)
+def dbsize(database: Database, args: list[bytes]) -> bytes:
+    """Return the number of keys."""
+    return replies.integer(len(database))
+
+
+@command("FLUSHDB [ASYNC | SYNC]", since=1, arity=-1, flags="write frees", keys=None, categories="@dangerous @keyspace")
+def flushdb(database: Database, args: list[bytes]) -> bytes:
+    """Remove all keys of the database."""
+    return _flush([database], args)
+
+
+@command(
+    "FLUSHALL [ASYNC | SYNC]", since=1, arity=-1, flags="write frees", keys=None, categories="@dangerous @keyspace"
+)
+def flushall(database: Database, args: list[bytes]) -> bytes:
+    """Remove all keys of all databases."""
+    return _flush(database.shared.databases.values(), args)
+
+
+def _flush(databases: Iterable[Database], args: list[bytes]) -> bytes:
+    match [word.upper() for word in args[1:]]:
+        case [] | [b"ASYNC" | b"SYNC"]:
+            for database in databases:
+                database.clear()
+            return replies.OK
+        case _:
+            raise BadSyntax
+
+
+@command("MOVE key database", since=2, arity=3, flags="write fast", access="RW access update", example="greeting 1")
+def move(database: Database, args: list[bytes]) -> bytes:
+    """Move a key to another database. Returns 1 if it was moved, 0 if it does not exist or exists there."""
+    key, target = args[1], database.shared.database(parse_database(args[2]))
+    if target is database:
+        raise CommandFailed(SAME_OBJECT)
+    if database.get(key) is None or target.get(key) is not None:
+        return replies.integer(0)
+    database.shared.is_extended = True
+    move_key(database, key, target, key)
+    return replies.integer(1)
+
+
+@command(
+    "SWAPDB database database",
+    since=2,
+    arity=3,
+    flags="write fast",
+    keys=None,
+    categories="@dangerous @keyspace",
+    example="0 1",
+)
+def swapdb(database: Database, args: list[bytes]) -> bytes:
+    """Exchange the contents of two databases."""
+    for text, which in zip(args[1:], (b"first", b"second"), strict=True):
+        number = parse_integer(text)
+        if number is None or not -(1 << 31) <= number < 1 << 31:
+            raise CommandFailed(b"ERR invalid %b DB index" % which)
+    one, other = parse_database(args[1]), parse_database(args[2])
+    if one != other:
+        database.shared.swap(one, other)
+    return replies.OK
+
+
+def _reads_inside(args: list[bytes]) -> bool:
+    return args[2].upper() in NOT_INSIDE or registry.is_read(args[2:])
+
+
+@command(
+    "TF.IN database command [argument …]",
+    since=2,
+    arity=-3,
+    flags="write",
+    keys=None,
+    is_read=_reads_inside,
+    wraps=lambda args: [args[2:]],
+)
+def tf_in(database: Database, args: list[bytes]) -> bytes:
+    """Execute a command in another database."""
+    target, inner = selected(database, args)
+    if inner is args:
+        raise CommandFailed(b"ERR TF.IN takes the number of a database and a single command")
+    if target is not database.shared.first and not _reads_inside(args):
+        database.shared.is_extended = True
+    return registry.run(target, inner)
+
+
+@command("TF.KEYSPACE", since=1, arity=1, flags="readonly", keys=None)
+def tf_keyspace(database: Database, args: list[bytes]) -> bytes:
+    """Return the figures that INFO shows about the keyspace.
+
+    These are the number of keys, the number of keys with a deadline, their average remaining time to live in
+    milliseconds, and the number of keys that have expired in all databases. For each other database that has keys, its
+    number and the first three numbers follow."""
+    databases = database.shared.databases
+    counts = [*_counts(database), sum(other.expired for other in databases.values())]
+    for number, other in sorted(databases.items()):
+        if number and len(other):
+            counts += number, *_counts(other)
+    return replies.array([*map(replies.integer, counts)])
+
+
+def _counts(database: Database) -> tuple[int, int, int]:
+    return len(database), database.expiring, database.average_left_ms()

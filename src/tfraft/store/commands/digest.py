@@ -1,0 +1,123 @@
+"""TF.DIGEST: the checksum that Redis returns for DEBUG DIGEST, for comparing two datasets.
+
+It has the same value as in Redis, so that a copy can be compared with its original. It does not depend on the order of
+keys, fields and members.
+"""
+
+from collections.abc import Iterable, Iterator
+from functools import reduce
+from hashlib import sha1
+from operator import xor
+from typing import Final
+
+from tfraft.store import replies
+from tfraft.store.command import Declarations
+from tfraft.store.database import Database
+from tfraft.store.failures import CommandFailed
+from tfraft.store.types.expiring_hash import ExpiringHashValue
+from tfraft.store.types.list_value import ListValue
+from tfraft.store.types.sorted_set_value import SortedSetValue
+from tfraft.store.types.stream_ids import format_id
+from tfraft.store.types.stream_value import StreamValue
+from tfraft.store.types.values import HashValue, SetValue, Value
+
+command = Declarations("key")
+
+MOST_MEMBERS: Final = 50_000
+"""A digest of this many keys and members takes about 0.1 s, during which the server does nothing else."""
+
+_BYTES: Final = 20
+_STRING, _LIST, _SET, _SORTED_SET, _HASH = (number.to_bytes(4, "big") for number in range(5))
+_STREAM: Final = (6).to_bytes(4, "big")
+
+
+@command("TF.DIGEST [key …]", since=1, arity=-1, flags="readonly", keys=None)
+def tf_digest(database: Database, args: list[bytes]) -> bytes:
+    """Return the digest that DEBUG DIGEST replies with.
+
+    If keys are given, returns the digest of each value."""
+    if len(args) > 1:
+        named = [(key, database.get(key)) for key in args[1:]]
+        _check_size(_size(value for _, value in named))
+        return replies.array([_shown(_with_value(database, key, value, 0)) for key, value in named])
+    databases = database.shared.in_order()
+    _check_size(sum(len(each) for _, each in databases))
+    _check_size(sum(_size(value for _, value in each.items()) for _, each in databases))
+    total = 0
+    for number, each in databases:
+        if len(each):
+            total = _mixed(total, number.to_bytes(4, "big"))
+        for key, value in each.items():
+            total ^= _hash(_bytes_of(_with_value(each, key, value, _mixed(0, key))))
+    return _shown(total)
+
+
+def _check_size(size: int) -> None:
+    if size > MOST_MEMBERS:
+        raise CommandFailed(b"ERR there are more than %d keys and members" % MOST_MEMBERS)
+
+
+def _size(values: Iterable[Value | None]) -> int:
+    """The number of keys and members."""
+    return sum(1 if value is None or isinstance(value, bytes) else len(value) for value in values)
+
+
+def _with_value(database: Database, key: bytes, value: Value | None, number: int) -> int:
+    """Combine `number` with the type and contents of a value, and with whether the key has a deadline."""
+    match value:
+        case None:
+            return number
+        case bytes():
+            number = _mixed(_mixed(number, _STRING), value)
+        case SetValue():
+            number = reduce(xor, map(_hash, value), _mixed(number, _SET))
+        case HashValue():
+            number = reduce(xor, _hashes_of_fields(value), _mixed(number, _HASH))
+        case ListValue():
+            number = reduce(_mixed, value.items, _mixed(number, _LIST))
+        case SortedSetValue():
+            places = (_hash(_bytes_of(_mixed(_mixed(0, member), b"%.17g" % score))) for score, member in value.order)
+            number = reduce(xor, places, _mixed(number, _SORTED_SET))
+        case _:
+            assert isinstance(value, StreamValue), f"a type without a digest: {value.type_name!r}"
+            number = reduce(_mixed, _words_of(value), _mixed(number, _STREAM))
+    return number if database.deadline_of(key) is None else number ^ _hash(b"!!expire!!")
+
+
+def _hashes_of_fields(fields: HashValue) -> Iterator[int]:
+    deadline_of = fields.deadline_of if isinstance(fields, ExpiringHashValue) else _no_deadline
+    for name, content in fields.items():
+        number = _mixed(_mixed(0, name), content)
+        if deadline_of(name) is not None:
+            number ^= _hash(b"!!hexpire!!")
+        yield _hash(_bytes_of(number))
+
+
+def _no_deadline(name: bytes) -> None:
+    pass
+
+
+def _words_of(value: StreamValue) -> Iterator[bytes]:
+    """The ID of each entry, followed by its fields and their values."""
+    for entry_id, fields in value.entries:
+        yield format_id(entry_id).replace(b"-", b".")
+        words = replies.parse(fields)
+        assert isinstance(words, list)
+        yield from (word for word in words if isinstance(word, bytes))
+
+
+def _mixed(number: int, data: bytes) -> int:
+    """Combine `number` with `data`. The result depends on the order of the calls."""
+    return _hash(_bytes_of(number ^ _hash(data)))
+
+
+def _hash(data: bytes) -> int:
+    return int.from_bytes(sha1(data, usedforsecurity=False).digest(), "big")
+
+
+def _bytes_of(number: int) -> bytes:
+    return number.to_bytes(_BYTES, "big")
+
+
+def _shown(number: int) -> bytes:
+    return replies.simple(b"%040x" % number)

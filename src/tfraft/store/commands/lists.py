@@ -1,0 +1,528 @@
+"""The commands for lists. Those that can wait, such as BLPOP, return nil if there are no items (see `waiting`)."""
+
+from functools import partial
+from itertools import chain, islice
+from typing import Final
+
+from tfraft.record import record
+from tfraft.store import replies
+from tfraft.store.arguments import MultiPop, option_pairs, parse_multi_pop, to_count, to_integer
+from tfraft.store.command import (
+    ALL_BUT_LAST,
+    AS_NULL_ARRAY,
+    COUNTED_AFTER_TIMEOUT,
+    COUNTED_KEYS,
+    TWO_KEYS,
+    Declarations,
+    Wait,
+)
+from tfraft.store.commands.waiting import parse_timeout, wait_for_any, wait_for_counted, words_in
+from tfraft.store.database import Database
+from tfraft.store.failures import BadSyntax, CommandFailed, NoSuchKey, WrongType
+from tfraft.store.numbers import MAX_INTEGER
+from tfraft.store.types.chunks import release
+from tfraft.store.types.list_value import ListValue
+from tfraft.store.types.values import Value
+
+command = Declarations("list")
+
+_SIDES: Final = {b"LEFT": True, b"RIGHT": False}
+_AFTER: Final = {b"BEFORE": 0, b"AFTER": 1}
+_FREED_AT_ONCE: Final = 5_000
+
+
+def _list_at(database: Database, key: bytes) -> ListValue:
+    """The list at `key`, read-only; empty if the key does not exist."""
+    return _as_list(database.get(key))
+
+
+def _list_for_change(database: Database, key: bytes) -> ListValue:
+    """Like `_list_at`, but it may be changed in place. Store it after changes."""
+    return _as_list(database.for_change(key))
+
+
+def _as_list(value: Value | None) -> ListValue:
+    if value is None:
+        return ListValue()
+    if not isinstance(value, ListValue):
+        raise WrongType
+    return value
+
+
+def _put_back(database: Database, key: bytes, value: ListValue) -> None:
+    """Store a list after changes in place; remove the key if the list is empty."""
+    if value:
+        database.put_back(key, value)
+    else:
+        database.remove(key)
+
+
+def _is_left(side: bytes) -> bool:
+    if side.upper() not in _SIDES:
+        raise BadSyntax
+    return _SIDES[side.upper()]
+
+
+# --- The ends ---
+
+
+@command(
+    "LPUSH list item [item …]", since=2, arity=-3, flags="write denyoom fast", access="RW insert", example="tasks write"
+)
+def lpush(database: Database, args: list[bytes]) -> bytes:
+    """Add items one after another at the beginning of a list. Returns its new length."""
+    return _push(database, args[1], args[2:], at_left=True)
+
+
+@command(
+    "RPUSH list item [item …]",
+    since=2,
+    arity=-3,
+    flags="write denyoom fast",
+    access="RW insert",
+    example="tasks test ship",
+)
+def rpush(database: Database, args: list[bytes]) -> bytes:
+    """Add items at the end of a list. Returns its new length."""
+    return _push(database, args[1], args[2:], at_left=False)
+
+
+@command(
+    "LPUSHX list item [item …]", since=2, arity=-3, flags="write denyoom fast", access="RW insert", example="tasks plan"
+)
+def lpushx(database: Database, args: list[bytes]) -> bytes:
+    """The same as LPUSH, but only if the list exists. Returns its new length, or 0."""
+    return replies.integer(0) if database.get(args[1]) is None else lpush(database, args)
+
+
+@command(
+    "RPUSHX list item [item …]", since=2, arity=-3, flags="write denyoom fast", access="RW insert", example="tasks rest"
+)
+def rpushx(database: Database, args: list[bytes]) -> bytes:
+    """The same as RPUSH, but only if the list exists. Returns its new length, or 0."""
+    return replies.integer(0) if database.get(args[1]) is None else rpush(database, args)
+
+
+def _push(database: Database, key: bytes, items: list[bytes], at_left: bool) -> bytes:
+    """Add items one after another at one end of a list, which is created if necessary. Returns the new length."""
+    present = database.for_change(key)
+    value = _as_list(present)
+    add = value.items.append_left if at_left else value.items.append
+    for item in items:
+        add(item)
+    if present is None:
+        database.create(key, value)
+    else:
+        database.put_back(key, value)
+    return replies.integer(len(value.items))
+
+
+@command(
+    "LPOP list [count]",
+    since=2,
+    arity=-2,
+    max_args=2,
+    flags="write fast frees",
+    access="RW access delete",
+    example="tasks",
+    in_resp2=AS_NULL_ARRAY,
+    in_resp2_from=2,
+)
+def lpop(database: Database, args: list[bytes]) -> bytes:
+    """Remove and return the first item of a list or, with a count, several."""
+    return _pop(database, args, at_left=True)
+
+
+@command(
+    "RPOP list [count]",
+    since=2,
+    arity=-2,
+    max_args=2,
+    flags="write fast frees",
+    access="RW access delete",
+    example="tasks",
+    in_resp2=AS_NULL_ARRAY,
+    in_resp2_from=2,
+)
+def rpop(database: Database, args: list[bytes]) -> bytes:
+    """Remove and return the last item of a list or, with a count, several."""
+    return _pop(database, args, at_left=False)
+
+
+def _pop(database: Database, args: list[bytes], at_left: bool) -> bytes:
+    count = to_count(args[2]) if len(args) > 2 else None
+    items = _take(database, args[1], 1 if count is None else count, at_left)
+    if items is None:
+        return replies.NIL
+    return replies.bulk(items[0]) if count is None else replies.bulks(items)
+
+
+def _take(database: Database, key: bytes, count: int, at_left: bool) -> list[bytes] | None:
+    """Remove up to `count` items from one end of a list, and return them in this order; None if there is no key."""
+    present = database.for_change(key)
+    if present is None:
+        return None
+    items = _as_list(present).items
+    if not count:
+        return []
+    if count == 1:
+        taken = [items.pop_left() if at_left else items.pop()]
+    elif at_left:
+        taken = [*chain.from_iterable(items.delete(0, min(count, len(items))))]
+    else:
+        taken = [*chain.from_iterable(items.delete(max(len(items) - count, 0), len(items)))][::-1]
+    if len(items):
+        database.put_back(key, present)
+    else:
+        database.remove(key)
+    return taken
+
+
+@command(
+    "LMPOP numkeys list [list …] (LEFT | RIGHT) [COUNT count]",
+    since=2,
+    arity=-4,
+    flags="write movablekeys frees",
+    keys=COUNTED_KEYS,
+    access="RW access delete",
+    example="2 urgent tasks LEFT COUNT 10",
+    in_resp2=AS_NULL_ARRAY,
+)
+def lmpop(database: Database, args: list[bytes]) -> bytes:
+    """Remove items from the first list that exists, and return them with its key."""
+    return _pop_first(database, parse_multi_pop(args[1:], b"LEFT", b"RIGHT"))
+
+
+def _pop_first(database: Database, wanted: MultiPop) -> bytes:
+    """The key of the first list that exists, and the items taken from it; nil if there is none."""
+    for key in wanted.keys:
+        if items := _take(database, key, wanted.count, wanted.from_start):
+            return replies.array([replies.bulk(key), replies.bulks(items)])
+    return replies.NIL
+
+
+@command(
+    "LMOVE source destination (LEFT | RIGHT) (LEFT | RIGHT)",
+    since=2,
+    arity=5,
+    flags="write denyoom",
+    keys=TWO_KEYS,
+    access="RW access delete, RW insert",
+    example="tasks active LEFT RIGHT",
+)
+def lmove(database: Database, args: list[bytes]) -> bytes:
+    """Move an item from one end of a list to one end of another, and return it."""
+    return _move(database, args[1], args[2], _is_left(args[3]), _is_left(args[4]))
+
+
+@command(
+    "RPOPLPUSH source destination",
+    since=2,
+    arity=3,
+    flags="write denyoom",
+    keys=TWO_KEYS,
+    access="RW access delete, RW insert",
+    example="tasks active",
+)
+def rpoplpush(database: Database, args: list[bytes]) -> bytes:
+    """Move the last item of a list to the beginning of another, and return it."""
+    return _move(database, args[1], args[2], from_left=False, to_left=True)
+
+
+def _move(database: Database, source: bytes, destination: bytes, from_left: bool, to_left: bool) -> bytes:
+    """Move an item between the ends of two lists, which may be the same. Returns it, or nil if there is none."""
+    if not _list_at(database, source):
+        return replies.NIL  # As in Redis, even if the destination has another type.
+    _list_at(database, destination)  # Checks the type before anything changes.
+    value = _list_for_change(database, source)
+    item = value.items.pop_left() if from_left else value.items.pop()
+    if source != destination:
+        _put_back(database, source, value)
+    _push(database, destination, [item], to_left)
+    return replies.bulk(item)
+
+
+# --- Indexes and ranges ---
+
+
+@command("LLEN list", since=2, arity=2, flags="readonly fast", access="RO", example="tasks")
+def llen(database: Database, args: list[bytes]) -> bytes:
+    """Return the number of items in a list."""
+    return replies.integer(len(_list_at(database, args[1])))
+
+
+@command("LINDEX list index", since=2, arity=3, flags="readonly", example="tasks 0")
+def lindex(database: Database, args: list[bytes]) -> bytes:
+    """Return an item of a list by its index from 0. Negative indexes count from the end."""
+    value = _list_at(database, args[1])
+    index = _index(value, args[2]) if value else None
+    return replies.NIL if index is None else replies.bulk(value.items[index])
+
+
+@command("LSET list index item", since=2, arity=4, flags="write denyoom", access="RW update", example="tasks 0 review")
+def lset(database: Database, args: list[bytes]) -> bytes:
+    """Replace an item of a list by its index."""
+    _, key, number, item = args
+    present = _list_at(database, key)
+    if not present:
+        raise NoSuchKey
+    index = _index(present, number)
+    if index is None:
+        raise CommandFailed(b"ERR index out of range")
+    value = _list_for_change(database, key)
+    value.items[index] = item
+    database.put_back(key, value)
+    return replies.OK
+
+
+def _index(value: ListValue, word: bytes) -> int | None:
+    """The index that the word stands for, from 0 on; None if there is no such item."""
+    number = to_integer(word)
+    index = number if number >= 0 else number + len(value)
+    return index if 0 <= index < len(value) else None
+
+
+@command("LRANGE list start stop", since=2, arity=4, flags="readonly", example="tasks 0 -1")
+def lrange(database: Database, args: list[bytes]) -> bytes:
+    """Return the items of a list from one index to another. Negative indexes count from the end."""
+    start, stop = to_integer(args[2]), to_integer(args[3])
+    value = _list_at(database, args[1])
+    start, end = _limits(start, stop, len(value))
+    return replies.bulks(list(islice(value.items.items_from(start), end - start)))
+
+
+@command("LTRIM list start stop", since=2, arity=4, flags="write frees", access="RW delete", example="tasks 0 99")
+def ltrim(database: Database, args: list[bytes]) -> bytes:
+    """Remove all items of a list but those from one index to another."""
+    start, stop = to_integer(args[2]), to_integer(args[3])
+    key = args[1]
+    present = _list_at(database, key)
+    start, end = _limits(start, stop, len(present))
+    if start == end:
+        database.remove(key)
+    else:  # Even if nothing is removed, the key gets a new version, as in Redis.
+        value = _list_for_change(database, key)
+        _delete(database, value, end, len(value))
+        _delete(database, value, 0, start)
+        database.put_back(key, value)
+    return replies.OK
+
+
+def _limits(start: int, stop: int, length: int) -> tuple[int, int]:
+    """The first index, and the one after the last. They are equal if nothing is in the range."""
+    first = max(start + length, 0) if start < 0 else start
+    end = min(stop + length if stop < 0 else stop, length - 1) + 1
+    return (first, end) if first < end else (0, 0)
+
+
+def _delete(database: Database, value: ListValue, start: int, end: int) -> None:
+    """Remove the items from `start` to before `end`. The memory of many items is freed in steps."""
+    removed = value.items.delete(start, end)
+    if end - start > _FREED_AT_ONCE:
+        database.free(release(removed))
+
+
+# --- Searching ---
+
+
+@command(
+    "LINSERT list (BEFORE | AFTER) pivot item",
+    since=2,
+    arity=5,
+    flags="write denyoom",
+    access="RW insert",
+    example="tasks BEFORE ship document",
+)
+def linsert(database: Database, args: list[bytes]) -> bytes:
+    """Insert an item before or after another one. Returns the new length, or -1 if there is no pivot."""
+    _, key, where, pivot, item = args
+    after = _AFTER.get(where.upper())
+    if after is None:
+        raise BadSyntax
+    present = _list_at(database, key)
+    index = next(present.items.indexes_of(pivot), None)
+    if index is None:
+        return replies.integer(-1 if present else 0)
+    value = _list_for_change(database, key)
+    value.items.insert(index + after, item)
+    database.put_back(key, value)
+    return replies.integer(len(value))
+
+
+@command("LREM list count item", since=2, arity=4, flags="write frees", access="RW delete", example="tasks 0 test")
+def lrem(database: Database, args: list[bytes]) -> bytes:
+    """Remove items that equal the given one: the first ones up to the count, the last ones if it is negative, or all if
+    it is 0. Returns their number."""
+    _, key, number, item = args
+    count = to_integer(number)
+    present = _list_at(database, key)
+    if next(present.items.indexes_of(item), None) is None:
+        return replies.integer(0)
+    value = _list_for_change(database, key)
+    removed = value.items.remove(item, abs(count) or len(value), from_end=count < 0)
+    _put_back(database, key, value)
+    return replies.integer(removed)
+
+
+@record
+class _Search:
+    """The options of LPOS. `count` is None if only one index is requested, and 0 for all."""
+
+    rank: int = 1
+    count: int | None = None
+    max_length: int = 0
+
+
+@command(
+    "LPOS list item [RANK rank] [COUNT count] [MAXLEN length]",
+    since=2,
+    arity=-3,
+    flags="readonly",
+    example="tasks ship",
+)
+def lpos(database: Database, args: list[bytes]) -> bytes:
+    """Return the index of an item in a list or, with COUNT, several."""
+    search = _parse_search(args[3:])
+    found = _search(_list_at(database, args[1]), args[2], search)
+    if search.count is not None:
+        return replies.integers(found)
+    return replies.integer(found[0]) if found else replies.NIL
+
+
+def _parse_search(options: list[bytes]) -> _Search:
+    """If an option is repeated, the last one counts."""
+    numbers = {}
+    for name, text in option_pairs(options, b"RANK", b"COUNT", b"MAXLEN"):
+        numbers[name] = to_integer(text) if name == b"RANK" else to_integer(text, b"ERR %b can't be negative" % name, 0)
+        if numbers.get(b"RANK") == 0:
+            raise CommandFailed(
+                b"ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative "
+                b"to start from the end of the list"
+            )
+    return _Search(numbers.get(b"RANK", 1), numbers.get(b"COUNT"), numbers.get(b"MAXLEN", 0))
+
+
+def _search(value: ListValue, item: bytes, search: _Search) -> list[int]:
+    from_end = search.rank < 0
+    # Redis cannot negate the smallest integer, and then returns the first match.
+    skipped = abs(search.rank) - 1 if abs(search.rank) <= MAX_INTEGER else 0
+    length = len(value)
+    compared = min(search.max_length or length, length)
+    found: list[int] = []
+    for number, index in enumerate(value.items.indexes_of(item, from_end)):
+        if (length - 1 - index if from_end else index) >= compared:
+            break
+        if number >= skipped:
+            found.append(index)
+            if len(found) == (1 if search.count is None else search.count):
+                break
+    return found
+
+
+# --- Waiting for items ---
+
+
+def _push_back(args: list[bytes], reply: bytes, at_left: bool) -> list[bytes]:
+    """The command that pushes the items in the reply back to the same end of their list."""
+    key, *items = words_in(reply)
+    return [b"LPUSH" if at_left else b"RPUSH", key, *reversed(items)]
+
+
+def _wait_for_source(args: list[bytes]) -> Wait:
+    return Wait(args[1:2], parse_timeout(args[-1]), ListValue.type_name)
+
+
+@command(
+    "BLPOP list [list …] timeout",
+    since=2,
+    arity=-3,
+    flags="write noscript blocking frees",
+    keys=ALL_BUT_LAST,
+    access="RW access delete",
+    example="urgent tasks 5",
+    in_resp2=AS_NULL_ARRAY,
+    wait=wait_for_any(ListValue.type_name),
+    undo=partial(_push_back, at_left=True),
+)
+def blpop(database: Database, args: list[bytes]) -> bytes:
+    """Remove the first item of the first list that exists, and return it with its key. Redis clients wait up to the
+    timeout in seconds, 0 means forever."""
+    return _pop_any(database, args, at_left=True)
+
+
+@command(
+    "BRPOP list [list …] timeout",
+    since=2,
+    arity=-3,
+    flags="write noscript blocking frees",
+    keys=ALL_BUT_LAST,
+    access="RW access delete",
+    example="urgent tasks 5",
+    in_resp2=AS_NULL_ARRAY,
+    wait=wait_for_any(ListValue.type_name),
+    undo=partial(_push_back, at_left=False),
+)
+def brpop(database: Database, args: list[bytes]) -> bytes:
+    """Remove the last item of the first list that exists, and return it with its key. Redis clients wait up to the
+    timeout in seconds, 0 means forever."""
+    return _pop_any(database, args, at_left=False)
+
+
+def _pop_any(database: Database, args: list[bytes], at_left: bool) -> bytes:
+    parse_timeout(args[-1])
+    for key in args[1:-1]:
+        if items := _take(database, key, 1, at_left):
+            return b"*2\r\n" + replies.bulk(key) + replies.bulk(items[0])
+    return replies.NIL
+
+
+@command(
+    "BLMOVE source destination (LEFT | RIGHT) (LEFT | RIGHT) timeout",
+    since=2,
+    arity=6,
+    flags="write denyoom noscript blocking",
+    keys=TWO_KEYS,
+    access="RW access delete, RW insert",
+    example="tasks active LEFT RIGHT 5",
+    wait=_wait_for_source,
+)
+def blmove(database: Database, args: list[bytes]) -> bytes:
+    """The same as LMOVE, but Redis clients wait for an item, as in BLPOP."""
+    from_left, to_left = _is_left(args[3]), _is_left(args[4])
+    parse_timeout(args[5])
+    return _move(database, args[1], args[2], from_left, to_left)
+
+
+@command(
+    "BRPOPLPUSH source destination timeout",
+    since=2,
+    arity=4,
+    flags="write denyoom noscript blocking",
+    keys=TWO_KEYS,
+    access="RW access delete, RW insert",
+    example="tasks active 5",
+    wait=_wait_for_source,
+)
+def brpoplpush(database: Database, args: list[bytes]) -> bytes:
+    """The same as RPOPLPUSH, but Redis clients wait for an item, as in BLPOP."""
+    parse_timeout(args[3])
+    return rpoplpush(database, args)
+
+
+@command(
+    "BLMPOP timeout numkeys list [list …] (LEFT | RIGHT) [COUNT count]",
+    since=2,
+    arity=-5,
+    flags="write blocking movablekeys frees",
+    keys=COUNTED_AFTER_TIMEOUT,
+    access="RW access delete",
+    example="5 2 urgent tasks LEFT COUNT 10",
+    in_resp2=AS_NULL_ARRAY,
+    wait=wait_for_counted(ListValue.type_name),
+    undo=lambda args, reply: _push_back(args, reply, parse_multi_pop(args[2:], b"LEFT", b"RIGHT").from_start),
+)
+def blmpop(database: Database, args: list[bytes]) -> bytes:
+    """The same as LMPOP, but Redis clients wait for an item, as in BLPOP."""
+    wanted = parse_multi_pop(args[2:], b"LEFT", b"RIGHT")
+    parse_timeout(args[1])
+    return _pop_first(database, wanted)

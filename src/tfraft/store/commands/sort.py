@@ -1,0 +1,185 @@
+"""SORT and SORT_RO: the members of a list, a set or a sorted set in order.
+
+With BY and GET, other keys contain the weights and the results. Sorting a million members takes more than a second,
+during which a server does nothing else.
+"""
+
+from itertools import pairwise
+from typing import Final
+
+from tfraft.record import record
+from tfraft.store import replies
+from tfraft.store.arguments import to_double, to_integer
+from tfraft.store.command import Declarations
+from tfraft.store.database import Database
+from tfraft.store.failures import BadSyntax, WrongType
+from tfraft.store.types.list_value import ListValue
+from tfraft.store.types.sorted_set_value import SortedSetValue
+from tfraft.store.types.values import HashValue, SetValue, Value
+
+command = Declarations("key", categories="@dangerous @list @set @sortedset")
+
+_FLAGS: Final = {b"ASC": ("is_descending", False), b"DESC": ("is_descending", True), b"ALPHA": ("is_alpha", True)}
+
+
+@record
+class _Options:
+    """`by` is the pattern of the keys with the weights; None for the members themselves. A negative `count` means all.
+
+    `destination` is the key to store the result in, if any."""
+
+    is_descending: bool
+    is_alpha: bool
+    by: bytes | None
+    patterns: list[bytes]
+    start: int
+    count: int
+    destination: bytes | None
+
+    @property
+    def keeps_order(self) -> bool:
+        """Whether the members are not sorted, because all weights would be the same."""
+        return self.by is not None and b"*" not in self.by
+
+
+def _source_and_destination(args: list[bytes]) -> list[bytes]:
+    """Only the last destination counts."""
+    return [args[1], *[key for option, key in pairwise(args[2:]) if option.upper() == b"STORE"][-1:]]
+
+
+@command(
+    "SORT key [BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA] [STORE destination]",
+    since=2,
+    arity=-2,
+    flags="write denyoom movablekeys",
+    access="RO access, OW update",
+    example="tasks ALPHA",
+    find_keys=_source_and_destination,
+)
+def sort(database: Database, args: list[bytes]) -> bytes:
+    """Return the members of a list, set or sorted set in order, or store them in a list."""
+    return _sort(database, args, may_store=True)
+
+
+@command(
+    "SORT_RO key [BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA]",
+    since=2,
+    arity=-2,
+    flags="readonly movablekeys reads_others",
+    example="tasks ALPHA",
+)
+def sort_ro(database: Database, args: list[bytes]) -> bytes:
+    """Return the members of a list, set or sorted set in order."""
+    return _sort(database, args, may_store=False)
+
+
+def _sort(database: Database, args: list[bytes], may_store: bool) -> bytes:
+    options = _parse_options(args[2:], may_store)
+    value = database.get(args[1])
+    members = _members_of(value)
+    if options.keeps_order and isinstance(value, SetValue) and options.destination is not None:
+        members.sort(reverse=options.is_descending)  # As in Redis, whose sets have no order of their own.
+    elif options.keeps_order and options.is_descending and not isinstance(value, SetValue):
+        members.reverse()
+    elif not options.keeps_order:
+        members = _sorted(database, members, options)
+    start = max(options.start, 0)
+    members = members[start : None if options.count < 0 else start + options.count]
+    results: list[bytes | None] = [*members]
+    if options.patterns:
+        results = [_look_up(database, pattern, member) for member in members for pattern in options.patterns]
+    if options.destination is not None:
+        return _store(database, options.destination, [result or b"" for result in results])
+    return replies.strings(results) if options.patterns else replies.bulks(members)
+
+
+def _parse_options(words: list[bytes], may_store: bool) -> _Options:
+    """The options. If one is repeated, the last one counts, but all GET patterns are used."""
+    flags = {"is_descending": False, "is_alpha": False}
+    values: dict[bytes, bytes] = {}
+    patterns: list[bytes] = []
+    limits = [0, -1]
+    rest = iter(words)
+    for word in rest:
+        name = word.upper()
+        if name in _FLAGS:
+            flag, value = _FLAGS[name]
+            flags[flag] = value
+            continue
+        arguments = [argument for _, argument in zip(range(2 if name == b"LIMIT" else 1), rest, strict=False)]
+        match name, arguments:
+            case b"LIMIT", [first, second]:
+                limits = [to_integer(first), to_integer(second)]
+            case b"GET", [pattern]:
+                patterns.append(pattern)
+            case b"BY", [pattern]:
+                values[name] = pattern
+            case b"STORE", [key] if may_store:
+                values[name] = key
+            case _:
+                raise BadSyntax
+    return _Options(
+        **flags,
+        by=values.get(b"BY"),
+        patterns=patterns,
+        start=limits[0],
+        count=limits[1],
+        destination=values.get(b"STORE"),
+    )
+
+
+def _members_of(value: Value | None) -> list[bytes]:
+    """The members in their own order."""
+    match value:
+        case None:
+            return []
+        case ListValue():
+            return list(value.items)
+        case SetValue():
+            return list(value)
+        case SortedSetValue():
+            return [member for _, member in value.order]
+        case _:
+            raise WrongType
+
+
+def _look_up(database: Database, pattern: bytes, member: bytes) -> bytes | None:
+    """The string at the key that results from replacing * in the pattern with the member, or the field after `->`."""
+    if pattern == b"#":
+        return member
+    before, star, after = pattern.partition(b"*")
+    if not star:
+        return None
+    rest, _, field = after.partition(b"->")
+    value = database.get(before + member + (rest if field else after))
+    if field:
+        return value.get(field) if isinstance(value, HashValue) else None
+    return value if isinstance(value, bytes) else None
+
+
+def _sorted(database: Database, members: list[bytes], options: _Options) -> list[bytes]:
+    weights: list[bytes | None] = [*members]
+    if options.by is not None:
+        weights = [_look_up(database, options.by, member) for member in members]
+    if options.is_alpha:
+        found = sorted(
+            zip(weights, members, strict=True),
+            key=lambda pair: (pair[0] is not None, pair[0] or b""),
+            reverse=options.is_descending,
+        )
+        return [member for _, member in found]
+    places = sorted(zip(map(_number, weights), members, strict=True))
+    return [member for _, member in (reversed(places) if options.is_descending else places)]
+
+
+def _number(weight: bytes | None) -> float:
+    """The number as C's strtod reads it, which ignores leading spaces and takes an empty text for 0."""
+    error = b"ERR One or more scores can't be converted into double"
+    return to_double(weight.lstrip(b" \t\n\v\f\r"), error) if weight else 0.0
+
+
+def _store(database: Database, key: bytes, items: list[bytes]) -> bytes:
+    database.remove(key)
+    if items:
+        database.create(key, ListValue(items))
+    return replies.integer(len(items))

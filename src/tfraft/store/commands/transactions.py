@@ -1,0 +1,161 @@
+"""The internal commands that execute others. `tfraft.store.transactions` describes TF.EXEC and TF.EACH."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Final
+
+import msgspec
+
+from tfraft.errors import CommandError
+from tfraft.store import codec, registry, replies
+from tfraft.store.command import ALL_KEYS, Declarations
+from tfraft.store.database import Database
+from tfraft.store.failures import CommandFailed
+from tfraft.store.numbers import parse_integer
+from tfraft.store.registry import COMMANDS
+from tfraft.store.selection import parse_database
+from tfraft.store.transactions import EACH, EXEC
+
+command = Declarations("key")
+
+MAX_EACH_BYTES = 256 * 1024 * 1024
+"""Maximum total size of the replies to a TF.EACH. Without it, a thousand short commands could request gigabytes."""
+_TOO_MUCH: Final = b"-BUSY too much is read at a time\r\n"
+_NESTED: Final = b"-ERR commands that are executed together cannot hold others that are\r\n"
+
+
+@command("TF.VERSIONS key [key …]", since=1, arity=-2, flags="readonly", keys=ALL_KEYS)
+def tf_versions(database: Database, args: list[bytes]) -> bytes:
+    """Return the versions of keys, for WATCH."""
+    return replies.integers(map(database.version_of, args[1:]))
+
+
+def _parse(args: list[bytes]) -> tuple[list[tuple[bytes, bytes]], list[list[bytes]]]:
+    """The watched keys of a transaction with their versions, and its commands."""
+    count = parse_integer(args[1])
+    if count is None or not 0 <= 2 * count <= len(args) - 2:
+        raise CommandFailed(b"ERR a transaction of %d words cannot have %a watched keys" % (len(args), args[1][:20]))
+    end = 2 + 2 * count
+    try:
+        commands = [codec.decode(encoded) for encoded in args[end:]]
+    except CommandError as error:
+        raise CommandFailed(b"ERR " + str(error).encode()) from None
+    if any(words[0].upper() in (EXEC, EACH) for words in commands):
+        raise CommandFailed(b"ERR a transaction cannot be in a transaction")
+    return list(zip(args[2:end:2], args[3:end:2], strict=True)), commands
+
+
+def _queued(args: list[bytes]) -> list[list[bytes]]:
+    """The commands of a transaction; none if it is invalid."""
+    try:
+        return _parse(args)[1]
+    except CommandFailed:
+        return []
+
+
+def _version_of_watched(args: list[bytes]) -> int:
+    """Keys in other databases can be watched since version 2."""
+    end = 2 + 2 * (parse_integer(args[1]) or 0) if len(args) > 1 else 0
+    return 2 if any(b"@" in version for version in args[3:end:2]) else 1
+
+
+@command(
+    "TF.EXEC number-of-watched [key version …] [command …]",
+    since=1,
+    arity=-2,
+    flags="write uses_time",
+    keys=None,
+    is_read=lambda args: all(map(registry.is_read, _queued(args))),
+    later_options=_version_of_watched,
+    wraps=_queued,
+)
+def tf_exec(database: Database, args: list[bytes]) -> bytes:
+    """Execute commands atomically, unless a watched key has changed."""
+    watched, commands = _parse(args)
+    if not all(_is_unchanged(database, key, version) for key, version in watched):
+        return replies.NIL
+    return replies.together(registry.run(database, words) for words in commands)
+
+
+def _is_unchanged(database: Database, key: bytes, version: bytes) -> bool:
+    """Whether the key has this version; the version of a key in another database is followed by `@` and its number."""
+    version, _, number = version.partition(b"@")
+    if number:
+        try:
+            database = database.shared.database(parse_database(number))
+        except CommandFailed:
+            return False
+    return version == b"%d" % database.version_of(key)
+
+
+def _combined(args: list[bytes]) -> Iterator[list[bytes]]:
+    """The commands of a TF.EACH that can be decoded."""
+    for encoded in args[1:]:
+        with suppress(CommandError):
+            yield codec.decode(encoded)
+
+
+@command("TF.EACH command [command …]", since=1, arity=-2, flags="write", keys=None, wraps=_combined)
+def tf_each(database: Database, args: list[bytes]) -> bytes:
+    """Execute commands of concurrent requests.
+
+    Nearly all writes of a busy cluster pass through here, on every server. Common commands avoid all other calls."""
+    answers = []
+    left = MAX_EACH_BYTES
+    database.executed += len(args) - 2  # The TF.EACH itself was counted as one.
+    for encoded in args[1:]:
+        database.draws = 0
+        try:
+            words = codec.words_in(encoded)
+        except msgspec.MsgspecError:
+            words = []
+        found = COMMANDS.get(words[0]) if words else None
+        if found is not None and (len(words) == found.min_args + 1 or found.takes(len(words) - 1)):
+            answer = found.run(database, words)
+        else:
+            answer = _execute_one(database, encoded, words)
+        left -= len(answer)
+        if left < 0:
+            left += len(answer)
+            answer = _TOO_MUCH
+        answers.append(answer)
+    return codec.encode(answers)
+
+
+def _execute_one(database: Database, encoded: bytes, words: list[bytes]) -> bytes:
+    """Execute any other part of a TF.EACH. `words` is empty if it cannot be decoded."""
+    try:
+        words = words or codec.decode(encoded)
+    except CommandError as error:
+        return replies.error(b"ERR " + str(error).encode())
+    return _NESTED if words[0].upper() == EACH else registry.run(database, words)
+
+
+@command("TF.REFUSE error", since=2, arity=2, flags="write", keys=None)
+def tf_refuse(database: Database, args: list[bytes]) -> bytes:
+    """Return an error.
+
+    It replaces the parts of a TF.EACH that are refused at the memory limit (see `freeing`)."""
+    raise CommandFailed(args[1])
+
+
+def _never_writes(args: list[bytes]) -> bool:
+    inner = registry.resolve(args[1:])
+    return isinstance(inner, bytes) or not inner.writes
+
+
+@command(
+    "TF.NULLARRAY command [argument …]",
+    since=2,
+    arity=-2,
+    flags="write",
+    keys=None,
+    is_read=_never_writes,
+    wraps=lambda args: [args[1:]],
+)
+def tf_nullarray(database: Database, args: list[bytes]) -> bytes:
+    """Execute a command that returns a null array in RESP2.
+
+    RESP3 has only one null, so the reply of the command itself does not show which of the two Redis would send."""
+    reply = registry.run(database, args[1:])
+    return replies.NULL_ARRAY if reply == replies.NIL else reply

@@ -1,0 +1,1 @@
+"""What only old log entries and old servers need."""

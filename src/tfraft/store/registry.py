@@ -1,0 +1,118 @@
+"""The table of all commands, and what is derived from it for a request: its command, its version and its size limits.
+
+The package `commands` fills the table. `tfraft.store` imports it, so the table is complete for all code outside.
+"""
+
+from operator import itemgetter
+from typing import Final
+
+from tfraft.errors import CommandError
+from tfraft.store import replies
+from tfraft.store.command import Command, Declarations
+from tfraft.store.database import Database
+from tfraft.store.types.values import MAX_KEY_BYTES, MAX_VALUE_BYTES
+
+MAX_COMMAND_BYTES = 2 * MAX_VALUE_BYTES
+SHORT_BYTES = min(MAX_KEY_BYTES, MAX_VALUE_BYTES)
+"""A command of at most this total size cannot exceed any limit."""
+
+_MAX_DEPTH: Final = 8
+"""Servers nest at most four wrappers."""
+
+COMMANDS: Final[dict[bytes, Command]] = {}
+"""All commands that clients may send, by name, in the order of the help."""
+ALL_COMMANDS: Final[dict[bytes, Command]] = {}
+"""The same, and the internal ones."""
+_ONE_WORD: Final[dict[bytes, Command]] = {}
+_TWO_WORDS: Final[dict[bytes, dict[bytes, Command]]] = {}
+
+
+def register(declarations: Declarations) -> None:
+    """Add the commands of a module."""
+    for command in declarations.commands:
+        name = command.name.encode()
+        assert name not in ALL_COMMANDS, f"{command.name} is declared twice"
+        ALL_COMMANDS[name] = command
+        if not command.internal:
+            COMMANDS[name] = command
+        first, _, second = name.partition(b" ")
+        table = _TWO_WORDS.setdefault(first, {}) if second else _ONE_WORD
+        table[second or first] = command
+
+
+def find(args: list[bytes]) -> Command | None:
+    """The command for `args`, a name in upper or lower case with arguments; None if there is none."""
+    name = args[0].upper()
+    command = _ONE_WORD.get(name)
+    if command is None and name in _TWO_WORDS and len(args) > 1:
+        return _TWO_WORDS[name].get(args[1].upper())
+    return command
+
+
+def resolve(args: list[bytes]) -> Command | bytes:
+    """The command to execute for `args`, or an error reply if the command or its number of arguments is invalid."""
+    command = _ONE_WORD.get(args[0]) or find(args)  # Saves the second call for names in upper case.
+    if command is None:
+        return _not_found(args)
+    count = len(args) - 1
+    # Most commands have the minimum number of arguments, which can be checked without a call.
+    return command if count == command.min_args or command.takes(count) else replies.wrong_arity(command.name)
+
+
+def run(database: Database, args: list[bytes]) -> bytes:
+    """Execute the command `args` and return its reply, which is an error if the command is invalid."""
+    command = resolve(args)
+    return command if isinstance(command, bytes) else command.run(database, args)
+
+
+def _not_found(args: list[bytes]) -> bytes:
+    if args[0].upper() not in _TWO_WORDS:
+        return replies.unknown_command(args)
+    return replies.unknown_subcommand(args) if len(args) > 1 else replies.wrong_arity(args[0].decode())
+
+
+def is_read(args: list[bytes]) -> bool:
+    """Whether the command only reads, or gets an error whatever the state."""
+    command = resolve(args)
+    return isinstance(command, bytes) or not command.is_write(args)
+
+
+def version_needed(args: list[bytes]) -> tuple[int, str]:
+    """The highest cluster version among the command `args` and all that it wraps, and the first command that needs it.
+
+    An unknown command needs version 1, and has an empty name. Scripts are not searched."""
+    return _version_needed(args, _MAX_DEPTH)
+
+
+def _version_needed(args: list[bytes], depth_left: int) -> tuple[int, str]:
+    command = ALL_COMMANDS.get(args[0]) or find(args)
+    if command is None:
+        return 1, ""
+    needed = [(command.version_for(args), command.name)]
+    if command.wraps is not None and command.takes(len(args) - 1):
+        if not depth_left:  # Searching on would take quadratic time.
+            return max(each.since for each in ALL_COMMANDS.values()), command.name
+        needed += (_version_needed(inner, depth_left - 1) for inner in command.wraps(args))
+    return max(needed, key=itemgetter(0))
+
+
+def check_limits(args: list[bytes], max_value_bytes: int = MAX_VALUE_BYTES) -> None:
+    """Raise CommandError, naming the limit, if a key, a value or the whole command is too long.
+
+    Call this only when a client sends a command. Entries in the log are applied whatever their size; otherwise, servers
+    with different limits would have different states."""
+    if sum(map(len, args)) <= min(MAX_KEY_BYTES, max_value_bytes):
+        return
+    command = find(args)
+    key_positions = command.key_positions(len(args)) if command else range(0)
+    for position, arg in enumerate(args):
+        if position in key_positions:
+            _check_length("a key", len(arg), MAX_KEY_BYTES)
+        else:
+            _check_length("a value", len(arg), max_value_bytes)
+    _check_length("a command", sum(map(len, args)), max(MAX_COMMAND_BYTES, 2 * max_value_bytes))
+
+
+def _check_length(what: str, length: int, limit: int) -> None:
+    if length > limit:
+        raise CommandError(f"{what} may have at most {limit:,} bytes, this one has {length:,}")

@@ -1,0 +1,151 @@
+"""The cursor and the options of scans, and the scan of the members of one value for HSCAN, SSCAN and ZSCAN.
+
+As with SCAN, members that exist during the whole scan are returned at least once. The cursor is therefore not a
+position among the members, which would shift when others are removed, but a position among the checksums of their
+names. Each call returns the members in the next range of checksums. As this depends only on the state and the command,
+a scan can continue on another server, and be part of a transaction.
+"""
+
+import re
+from collections.abc import Callable, Iterable, Mapping
+from typing import Final
+from zlib import crc32
+
+from tfraft.record import record
+from tfraft.store import replies
+from tfraft.store.arguments import to_integer
+from tfraft.store.database import Database
+from tfraft.store.failures import BadSyntax, CommandFailed
+from tfraft.store.glob import Glob, read_glob
+from tfraft.store.types.score_table import PARTS, ScoreTable
+
+SMALL: Final = 128
+"""Up to this many members are returned at once. Redis does the same for values in a compact encoding."""
+_MAX_CALLS: Final = 64
+"""Maximum number of calls for a scan. Each call checks all members, at 0.1 µs each, and so returns at least about 1/64
+of them, even if COUNT is lower."""
+LARGE: Final = 10_000
+"""Values with at least this many members are divided into these parts only once, until something changes."""
+_CHECKSUMS: Final = 1 << 32
+_PART: Final = _CHECKSUMS // _MAX_CALLS
+_CURSORS: Final = 1 << 64
+_USUAL_COUNT: Final = 10
+# The syntax of C's strtoul, except leading spaces, which Redis rejects. Redis ignores what follows a zero byte.
+_CURSOR: Final = re.compile(rb"(?P<sign>[+-]?)(?=[0-9])0*+(?P<digits>(?:[1-9][0-9]{0,19})?)")
+
+Members = Mapping[bytes, object]
+"""The members of a value: only the keys of the mapping are used."""
+
+
+@record
+class ScanOptions:
+    """The approximate number of names to examine, and the pattern and type of those to return."""
+
+    count: int = _USUAL_COUNT
+    glob: Glob | None = None
+    type_name: bytes | None = None
+    only_names: bool = False
+    """Whether HSCAN returns the fields without their values."""
+
+    def matching(self, names: Iterable[bytes]) -> Iterable[bytes]:
+        """The names that match the pattern, in their original order."""
+        return names if self.glob is None else filter(self.glob.matches, names)
+
+
+def parse_cursor(text: bytes) -> int:
+    """The cursor, an unsigned 64-bit integer."""
+    found = _CURSOR.fullmatch(text.partition(b"\0")[0] or b"0")
+    if found is None or (number := int(found["digits"] or b"0")) >= _CURSORS:
+        raise CommandFailed(b"ERR invalid cursor")
+    return -number % _CURSORS if found["sign"] == b"-" else number
+
+
+def parse_scan_options(words: list[bytes], takes_type: bool = False, takes_novalues: bool = False) -> ScanOptions:
+    """The options MATCH, COUNT and, if allowed, TYPE and NOVALUES. The last one counts if
+    repeated."""
+    count = _USUAL_COUNT
+    pattern: bytes | None = None
+    type_name: bytes | None = None
+    only_names = False
+    rest = iter(words)
+    for option in rest:
+        if option.upper() == b"NOVALUES":
+            if not takes_novalues:
+                raise CommandFailed(b"ERR NOVALUES option can only be used in HSCAN")
+            only_names = True
+            continue
+        match option.upper(), next(rest, None):
+            case _, None:
+                raise BadSyntax
+            case b"MATCH", word:
+                pattern = word
+            case b"TYPE", word if takes_type:
+                type_name = word
+            case b"COUNT", word:
+                count = to_integer(word)
+                if count < 1:
+                    raise BadSyntax
+            case _:
+                raise BadSyntax
+    return ScanOptions(count, None if pattern is None else read_glob(pattern), type_name, only_names)
+
+
+def scan_members(
+    database: Database,
+    args: list[bytes],
+    cursor: int,
+    members: Members,
+    words_of: Callable[[Iterable[bytes]], Iterable[bytes]] = iter,
+    takes_novalues: bool = False,
+) -> bytes:
+    """The part of `members` at `cursor`, and the cursor for the next call, 0 at the end.
+
+    `words_of` returns the reply for the names that were found, by default only the names. `takes_novalues` allows the
+    option NOVALUES, with which it is not called."""
+    # As in Redis, the options are not parsed without members.
+    options = parse_scan_options(args[3:], takes_novalues=takes_novalues) if members else ScanOptions()
+    if isinstance(members, ScoreTable):
+        next_cursor, names = _next_part_of_scores(members, cursor, options.count)
+    elif len(members) >= max(LARGE, _MAX_CALLS * options.count) and cursor % _PART == 0:
+        next_cursor, names = _next_sorted_part(database, args[1], members, cursor)
+    else:
+        next_cursor, names = _next_part(members, cursor, options.count)
+    names = options.matching(names)
+    words = list(names if options.only_names else words_of(names))
+    return replies.array([replies.bulk(b"%d" % next_cursor), replies.bulks(words)])
+
+
+def _next_sorted_part(database: Database, key: bytes, members: Members, cursor: int) -> tuple[int, Iterable[bytes]]:
+    """Like `_next_part`, for large values. Uses the parts stored by the previous call if the value has not changed."""
+    now = key, database.version_of(key)
+    if database.scanned is None or database.scanned[0] != now:
+        parts: list[list[bytes]] = [[] for _ in range(_MAX_CALLS)]
+        for name, checksum in zip(members, map(crc32, members), strict=True):
+            parts[checksum // _PART].append(name)
+        database.scanned = now, parts
+    number = cursor // _PART
+    if number >= _MAX_CALLS:
+        return 0, ()
+    names = database.scanned[1][number]
+    if number == _MAX_CALLS - 1:
+        database.scanned = None  # The scan is complete.
+        return 0, names
+    return cursor + _PART, names
+
+
+def _next_part_of_scores(scores: ScoreTable, cursor: int, count: int) -> tuple[int, Iterable[bytes]]:
+    """Like `_next_part`, without checking all members."""
+    if len(scores) <= max(SMALL, count):
+        return 0, scores
+    end = cursor + -(-_CHECKSUMS // min(len(scores) // count, PARTS))
+    return (end if end < _CHECKSUMS else 0), scores.between(cursor, end)
+
+
+def _next_part(members: Members, cursor: int, count: int) -> tuple[int, Iterable[bytes]]:
+    """The cursor for the next call, and about `count` names or more."""
+    if len(members) <= max(SMALL, count):
+        return 0, members
+    calls = min(len(members) // count, _MAX_CALLS)
+    end = cursor + -(-_CHECKSUMS // calls)
+    names = [name for name, checksum in zip(members, map(crc32, members), strict=True) if cursor <= checksum < end]
+    return (end if end < _CHECKSUMS else 0), names

@@ -1,0 +1,133 @@
+"""What is derived from the declaration of a command."""
+
+import pkgutil
+from importlib import import_module
+
+import pytest
+
+from tfraft.store import codec, commands, replies
+from tfraft.store.command import AS_TWIN, Declarations, is_twin
+from tfraft.store.database import Database
+from tfraft.store.failures import NoSuchKey
+from tfraft.store.registry import ALL_COMMANDS, COMMANDS, find, version_needed
+from tfraft.store.transactions import together, transaction, version_in
+
+
+def words(line):
+    return line.encode().split()
+
+
+def encoded(line):
+    return codec.encode(words(line))
+
+
+def test_a_declaration_gives_the_name_the_help_and_the_arity():
+    command = Declarations("list")
+
+    @command("LFIRST list [count]", since=3, arity=-2, max_args=2, flags="readonly fast uses_time", example="tasks")
+    def lfirst(database, args):
+        """Return the first item
+        of a list.
+
+        A note for maintainers."""
+
+    [made] = command.commands
+    assert (made.name, made.summary, made.example) == ("LFIRST", "Return the first item of a list.", "LFIRST tasks")
+    assert [count for count in range(5) if made.takes(count)] == [1, 2]
+    assert (made.writes, made.public_flags, made.categories) == (False, ("readonly", "fast"), "@list")
+
+
+def test_a_declaration_needs_a_version():
+    with pytest.raises(TypeError, match="since"):
+        Declarations("list")("LFIRST list", arity=2, flags="readonly")
+
+
+@pytest.mark.parametrize("flags", ["readonly fsat", "fast", "write readonly"])
+def test_a_declaration_with_invalid_flags_is_refused(flags):
+    with pytest.raises(AssertionError, match=flags):
+        Declarations("key")("TF.NEW", since=3, arity=1, flags=flags)
+
+
+def test_a_raised_error_becomes_the_reply():
+    command = Declarations("key")
+
+    @command("FAIL", since=3, arity=1, flags="readonly")
+    def fail(database, args):
+        raise NoSuchKey
+
+    assert command.commands[0].run(Database(), [b"FAIL"]) == b"-ERR no such key\r\n"
+
+
+def test_a_twin_is_internal_and_has_the_handler_and_version_of_its_command():
+    command = Declarations("key")
+
+    @command("WHICH", since=3, arity=1, flags="readonly", in_resp2=AS_TWIN)
+    def which(database, args):
+        return replies.boolean(is_twin(args))
+
+    plain, twin = command.commands
+    assert (plain.in_resp2, twin.name, twin.internal, twin.since) == (b"TF.WHICH", "TF.WHICH", True, 3)
+    assert (plain.run(Database(), [b"WHICH"]), twin.run(Database(), [b"tf.which"])) == (replies.FALSE, replies.TRUE)
+
+
+@pytest.mark.parametrize("name", [module.name for module in pkgutil.iter_modules(commands.__path__)])
+def test_the_commands_of_every_module_are_registered(name):
+    declared = import_module(f"{commands.__name__}.{name}").command.commands
+    assert [ALL_COMMANDS.get(command.name.encode()) for command in declared] == declared
+
+
+@pytest.mark.parametrize(
+    ("args", "needed"),
+    [
+        (words("get a"), (1, "GET")),
+        (words("LPUSH a b"), (2, "LPUSH")),
+        (words("xgroup destroy a b"), (2, "XGROUP DESTROY")),
+        (words("SET a IFEQ"), (1, "SET")),
+        (words("SET a b ifeq c"), (2, "SET")),
+        (words("HSCAN a 0 NOVALUES"), (2, "HSCAN")),
+        (words("TF.HRANDFIELD a"), (1, "TF.HRANDFIELD")),
+        (words("TF.ZRANGE a 0 1"), (2, "TF.ZRANGE")),
+        (words("NOSUCH a"), (1, "")),
+        (words("TF.IN 1 GET a"), (2, "TF.IN")),
+        (words("TF.IN 1"), (2, "TF.IN")),
+        (codec.decode(together([encoded("SET a b"), b"garbage"])), (1, "TF.EACH")),
+        (codec.decode(together([encoded("SET a b"), encoded("LPOP a"), encoded("RPOP a")])), (2, "LPOP")),
+        (transaction([(b"a@b", 7)], [encoded("SET a b")]), (1, "TF.EXEC")),
+        (transaction([(b"a", version_in(1, 7))], []), (2, "TF.EXEC")),
+        (transaction([], [encoded("COPY a b DB 1")]), (2, "COPY")),
+        (words("TF.EXEC"), (1, "TF.EXEC")),
+        (words("TF.EXEC x"), (1, "TF.EXEC")),
+    ],
+)
+def test_a_command_needs_the_highest_version_among_itself_and_what_it_wraps(args, needed):
+    assert version_needed(args) == needed
+
+
+def test_the_version_of_a_new_command_is_found_inside_all_wrappers(monkeypatch):
+    monkeypatch.setattr(COMMANDS[b"BLPOP"], "since", 99)
+    queued = encoded("TF.IN 1 TF.NULLARRAY TF.WAIT BLPOP tasks 0 ticket")
+    assert version_needed(codec.decode(together([codec.encode(transaction([], [queued]))]))) == (99, "BLPOP")
+
+
+def test_wrappers_that_are_nested_too_deeply_need_the_newest_version(monkeypatch):
+    monkeypatch.setattr(COMMANDS[b"BLPOP"], "since", 99)
+    assert version_needed([b"TF.NULLARRAY"] * 100_000) == (99, "TF.NULLARRAY")
+
+
+@pytest.mark.parametrize(
+    ("line", "keys"),
+    [
+        ("SET a b", ["a: OW update"]),
+        ("SET a b get", ["a: RW access update"]),
+        ("BITFIELD a GET u8 0", ["a: RO access"]),
+        ("MSETEX 2 a 1 b 2 NX", ["a: OW update", "b: OW update"]),
+        ("LMPOP 9 a LEFT", []),
+        ("ZUNIONSTORE a 2 b c WEIGHTS 1 2", ["a: OW update", "b: RO access", "c: RO access"]),
+        ("SORT a STORE b STORE c", ["a: RO access", "c: OW update"]),
+        ("GEORADIUS a 0 0 1 km STORE b", ["a: RO access", "b: OW update"]),
+        ("EVAL script 1 a b", ["a: RW access update"]),
+    ],
+)
+def test_the_keys_of_a_call_are_found_with_their_access(line, keys):
+    found = find(words(line)).keys_with_access(words(line))
+    assert [f"{key.decode()}: {access}" for key, access in found] == keys
