@@ -11,8 +11,8 @@ from tfraft.resp.commands.table import CONNECTION_COMMANDS
 from tfraft.store.command import Command, Group
 from tfraft.store.registry import COMMANDS
 from tfraft.testing.chaos.faults import FAULTS
+from tfraft.testing.museum.bug_search import known
 from tfraft.testing.museum.registry import CHAPTERS
-from tfraft.testing.museum.search_results import known
 
 HEADINGS: Final[dict[Group, str]] = {
     "string": "Strings",

@@ -26,9 +26,9 @@ if TYPE_CHECKING:
     from tfraft.clusters.local.open import open_cluster
     from tfraft.clusters.local.processes import GrpcCluster, TcpCluster
     from tfraft.clusters.node_storage import STORE_CODEC
-    from tfraft.clusters.peers import peer_factory
     from tfraft.clusters.remote.connect import aconnect, connect
     from tfraft.clusters.trace.recording import Recording
+    from tfraft.clusters.transports import peer_factory
     from tfraft.core.config import IN_PROCESS, RaftConfig
     from tfraft.core.configuration import Configuration
     from tfraft.core.requests import (
@@ -144,7 +144,7 @@ _MODULES = {
     "tfraft.clusters.local.processes": ["GrpcCluster", "TcpCluster"],
     "tfraft.clusters.local.memory": ["MemoryCluster"],
     "tfraft.clusters.local.open": ["open_cluster"],
-    "tfraft.clusters.peers": ["peer_factory"],
+    "tfraft.clusters.transports": ["peer_factory"],
     "tfraft.clusters.trace.recording": ["Recording"],
     "tfraft.clusters.node_storage": ["STORE_CODEC"],
     "tfraft.core.config": ["IN_PROCESS", "RaftConfig"],

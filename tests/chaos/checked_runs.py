@@ -8,7 +8,7 @@ import uvloop
 
 from tests.support.recorder import DEADLINE_S
 from tfraft.testing.chaos.chaos_cluster import wait_until
-from tfraft.testing.chaos.history_check import linearizability_errors
+from tfraft.testing.chaos.checks import linearizability_errors
 from tfraft.testing.chaos.plan import ChaosPlan, ChaosResult
 from tfraft.testing.chaos.run import Scenario, run_scenario
 from tfraft.testing.chaos.run_recorder import RunRecorder

@@ -8,8 +8,8 @@ import pytest
 import uvloop
 
 from tests.chaos.checked_runs import short_and_long
+from tfraft.testing.chaos.checks import linearizability_errors
 from tfraft.testing.chaos.faults import FAULTS, split_by_availability
-from tfraft.testing.chaos.history_check import linearizability_errors
 from tfraft.testing.chaos.plan import ChaosPlan, disks_for, random_options
 from tfraft.testing.chaos.run import run_chaos
 from tfraft.testing.load.progress import NoProgress

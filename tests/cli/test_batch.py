@@ -11,10 +11,9 @@ import pytest
 
 from tests.cli.fake_cluster import FakeCluster
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.cli.prompt.batch import BatchStreams, run_batch
+from tfraft.cli.prompt.batch import MAX_LINE_BYTES, BatchStreams, lines, run_batch
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.cli.prompt.session import UserSession
-from tfraft.cli.prompt.stdin import MAX_LINE_BYTES, lines
 from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs.table import VERBS
 

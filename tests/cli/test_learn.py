@@ -10,7 +10,7 @@ from tests.course.solutions import answer, changed
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.course.steps import STEPS
-from tfraft.trace.trace_file import read_header
+from tfraft.trace.step import read_header
 
 
 @pytest.fixture(autouse=True)

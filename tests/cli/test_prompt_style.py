@@ -8,7 +8,7 @@ from prompt_toolkit.formatted_text import fragment_list_to_text
 from tests.cli.fake_cluster import FakeCluster
 from tests.cli.transcript import Shell
 from tfraft.cli.prompt import banner, style
-from tfraft.cli.prompt.argument_hints import missing_arguments
+from tfraft.cli.prompt.completion import missing_arguments
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.clusters.cluster import ClusterInfo, Member, NodeState
 from tfraft.node.status import Event, EventKind

@@ -12,7 +12,7 @@ import pytest
 
 from tfraft.cli.main import main
 from tfraft.cli.passwords import new_password, password_of
-from tfraft.cli.prompt.stdin import lines
+from tfraft.cli.prompt.batch import lines
 from tfraft.clusters.server.setting_sources import from_file
 from tfraft.errors import SettingError
 from tfraft.security.passwords import hash_password
@@ -21,7 +21,7 @@ from tfraft.security.users import User, read_users, write_users
 from tfraft.testing.judge.history_files import read_history
 from tfraft.testing.simulator.plan import draw_plan
 from tfraft.testing.simulator.replays import FORMAT, SavedFailure, read_replay
-from tfraft.trace.trace_file import read_header
+from tfraft.trace.step import read_header
 
 FORMS = {
     "with a byte order mark": lambda text: codecs.BOM_UTF8 + text.encode(),

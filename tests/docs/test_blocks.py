@@ -21,7 +21,7 @@ from tests.docs.blocks import BLOCKS, PAGES, the_block
 from tests.support.project import ROOT, SOURCE, source_files
 from tfraft.cli.app import app
 from tfraft.core.raft import Raft
-from tfraft.trace.trace_file import read_header
+from tfraft.trace.step import read_header
 
 SHOWN = {
     "README.md": ("n2★ t1> ",),

@@ -15,7 +15,7 @@ from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.configuration import ServerId
 from tfraft.errors import OutcomeUnknown, Refused, Unavailable
 from tfraft.store.replies import parse
-from tfraft.testing.chaos.state_comparison import state_at
+from tfraft.testing.chaos.checks import state_at
 
 Execute = Callable[[Sequence[bytes], float], Awaitable[bytes]]
 

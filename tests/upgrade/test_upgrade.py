@@ -9,7 +9,7 @@ import pytest
 from tests.support.server_processes import Site, eventually
 from tests.upgrade.keep import HERE
 from tfraft.adapters.network.wire import messages as wire
-from tfraft.trace.trace_file import read_header
+from tfraft.trace.step import read_header
 
 pytestmark = pytest.mark.process
 

@@ -4,7 +4,9 @@ from enum import StrEnum
 from functools import partial
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
+from tfraft.adapters.network.memory import MemoryNetwork
 from tfraft.core.configuration import ServerId
+from tfraft.errors import SettingError
 from tfraft.ports import PeerFactory
 
 
@@ -38,3 +40,26 @@ def connector_of(
     from tfraft.adapters.network.grpc import server as grpc_server
 
     return grpc_server.connector(cluster_id, own_id, credentials)
+
+
+def peer_factory(protocol: str, network: MemoryNetwork | None = None) -> PeerFactory:
+    """The factory of peers for `protocol`: `memory`, `TCP` or `RPC`, in any case. Only `memory` takes a `network`.
+
+        connect = peer_factory("TCP")
+        leader = connect("n1", "127.0.0.1:50051")
+
+    Over a MemoryNetwork the address may be empty: then the identifier is the address.
+    Raises SettingError for any other protocol, and if `network` is missing or does not apply."""
+    match protocol.lower(), network:
+        case "memory", MemoryNetwork():
+            return network.connect
+        case "memory", None:
+            raise SettingError('the peers of "memory" need a network: peer_factory("memory", network)')
+        case "tcp", None:
+            return client_of(Transport.TCP)
+        case "rpc", None:
+            return client_of(Transport.GRPC)
+        case (("tcp" | "rpc"), _):
+            raise SettingError(f"the peers of {protocol} use addresses, and accept no network")
+        case _:
+            raise SettingError(f'"{protocol}" is not a network. Choose memory, TCP or RPC')

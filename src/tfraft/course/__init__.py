@@ -5,11 +5,8 @@ student_api a server as the student sees it: the argument `me` of all functions
 student     the student's file: loads it, calls its functions, and records which line decided
 world       a cluster that performs one action at a time
 runs        runs of this cluster: scenes made for the step, random actions by seed, and the reduction of a failing run
-election    step 1: the rules; its scenes and hints are in election_scenes
-log         step 2: the rules; its scenes and hints are in log_scenes
-persistence step 3: the rules; its scenes and hints are in persistence_scenes
-snapshots   step 4: the rules; its scenes and hints are in snapshots_scenes
-membership  step 5: the rules; its scenes and hints are in membership_scenes
+election, log, persistence, snapshots, membership
+            the five steps, each with its rules, the scenes that show typical mistakes, and its hints
 steps       all steps in their order
 observers   record a run as sentences and as a trace
 check       checks a file with all of these, and explains the first mistake

@@ -3,7 +3,7 @@
 from pathlib import Path
 from typing import Final
 
-from tfraft.course import election_scenes, log_scenes, membership_scenes, persistence_scenes, snapshots_scenes
+from tfraft.course import election, log, membership, persistence, snapshots
 from tfraft.course.election import Election
 from tfraft.course.log import Replication
 from tfraft.course.membership import Membership
@@ -53,36 +53,36 @@ STEPS: Final = {
             "election",
             "servers vote for a leader, at most one in each term (§3.4)",
             Election,
-            election_scenes.SCENES,
-            election_scenes.HINTS,
+            election.SCENES,
+            election.HINTS,
         ),
         CourseStep(
             "log",
             "the leader's entries reach all servers, and are committed (§3.5, §3.6.2)",
             Replication,
-            log_scenes.SCENES,
-            log_scenes.HINTS,
+            log.SCENES,
+            log.HINTS,
         ),
         CourseStep(
             "persistence",
             "a server that stops and starts again keeps its promises (§3.8)",
             Persistence,
-            persistence_scenes.SCENES,
-            persistence_scenes.HINTS,
+            persistence.SCENES,
+            persistence.HINTS,
         ),
         CourseStep(
             "snapshots",
             "the state takes the place of old entries, and reaches those who need them (§5.1)",
             Snapshots,
-            snapshots_scenes.SCENES,
-            snapshots_scenes.HINTS,
+            snapshots.SCENES,
+            snapshots.HINTS,
         ),
         CourseStep(
             "membership",
             "servers are added and removed while the cluster works (chapter 4)",
             Membership,
-            membership_scenes.SCENES,
-            membership_scenes.HINTS,
+            membership.SCENES,
+            membership.HINTS,
         ),
     )
 }

@@ -1,11 +1,14 @@
 """The format of traces: a header and steps, each a JSON object on a single line (docs/trace.md)."""
 
+from pathlib import Path
 from typing import Any, Final, Literal
 
 import msgspec
 
 from tfraft.core.configuration import ServerId
+from tfraft.errors import SettingError
 from tfraft.record import inspected
+from tfraft.user_text import UTF16_MARKS, text_of
 
 VERSION: Final = 1
 """The version of the format. Readers ignore unknown keys and actions, and reject a higher version."""
@@ -14,6 +17,10 @@ Changes = dict[str, Any]
 """The fields of a node's state that have changed, by name."""
 
 DOWN: Final[Changes] = {"role": "down"}
+
+_ENCODER: Final = msgspec.json.Encoder()
+
+MAX_HEADER_BYTES: Final = 64 * 1024
 
 
 @inspected
@@ -110,9 +117,26 @@ class Step(msgspec.Struct, omit_defaults=True):
     """The number of routine steps that were omitted since the last one."""
 
 
-_ENCODER: Final = msgspec.json.Encoder()
-
-
 def line_of(value: Header | Step) -> bytes:
     """The value as a line of JSON, without a line break."""
     return _ENCODER.encode(value)
+
+
+def read_header(path: Path) -> Header:
+    """Read the first line of a trace file. Raises SettingError if it is not a trace, or of a newer version."""
+    try:
+        with path.open("rb") as file:
+            line = file.readline(MAX_HEADER_BYTES)
+    except OSError as error:
+        raise SettingError(f"{path} cannot be read: {error.strerror or error}") from None
+    try:
+        header = msgspec.json.decode(text_of(line), type=Header)
+    except ValueError:  # Raised by the UTF-8 decoder and by msgspec.
+        if line.startswith(UTF16_MARKS):
+            raise SettingError(f"{path} is in UTF-16: save it in UTF-8, as --trace writes it") from None
+        raise SettingError(f"{path} is not a trace: its first line is not a trace header") from None
+    if header.version > VERSION:
+        raise SettingError(
+            f"{path} is a trace of version {header.version} of a newer tf-raft; this version reads version {VERSION}"
+        )
+    return header

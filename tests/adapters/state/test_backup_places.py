@@ -175,7 +175,7 @@ def test_backup_is_written_into_a_pipe(tmp_path):
 
 
 def test_backup_into_a_pipe_without_a_reader_fails_after_a_timeout(tmp_path, monkeypatch):
-    monkeypatch.setattr("tfraft.adapters.state.backup_streams.READER_PATIENCE_S", 0.0)
+    monkeypatch.setattr("tfraft.adapters.state.backup_places.READER_PATIENCE_S", 0.0)
     os.mkfifo(tmp_path / "pipe")
     with pytest.raises(StorageFailed, match=r"could not be written to .*pipe: its reader has closed it"):
         LocalFile(tmp_path / "pipe").create()

@@ -12,11 +12,10 @@ from tests.support.hosted import Hosted
 from tests.support.state_runs import contents
 from tfraft.adapters.network.grpc.server import connector
 from tfraft.adapters.state.memory import MemoryDisk
-from tfraft.adapters.state.new_cluster import NewCluster
+from tfraft.adapters.state.new_cluster import NewCluster, change_cluster_id
 from tfraft.adapters.state.segments_on_disk import METADATA_NAME
 from tfraft.adapters.state.wal import WalStateManager
 from tfraft.adapters.state.wal_check import read_saves
-from tfraft.adapters.state.wal_cluster_id import change_cluster_id
 from tfraft.clusters.cluster_file import StateKind
 from tfraft.clusters.data import recover
 from tfraft.clusters.data.recover import Recovered, Recovery, Remains

@@ -23,7 +23,7 @@ from tfraft.clusters.local.open import open_cluster
 from tfraft.clusters.local.ports import HOST, LAST_PORT, Ports, user_of
 from tfraft.clusters.local.processes import GrpcCluster, ProcessCluster, TcpCluster
 from tfraft.clusters.node_storage import STORE_CODEC, state_file
-from tfraft.clusters.peers import peer_factory
+from tfraft.clusters.transports import peer_factory
 from tfraft.errors import CorruptState, SettingError
 from tfraft.node.settings import NodeSettings
 from tfraft.node.status import Event, EventKind

@@ -13,8 +13,7 @@ from tfraft.clusters.trace.feed import Feed, TraceBatch
 from tfraft.clusters.trace.history import StepHistory
 from tfraft.clusters.trace.recording import Recording
 from tfraft.node.status import Event, EventKind
-from tfraft.trace.step import LogChange, Step, TracedMessage, line_of
-from tfraft.trace.trace_file import read_header
+from tfraft.trace.step import LogChange, Step, TracedMessage, line_of, read_header
 from tfraft.trace.traced_raft import TracedRaft
 
 

@@ -3,7 +3,7 @@
 import hiredis
 import pytest
 
-from tfraft.testing.chaos.history_check import linearizability_errors
+from tfraft.testing.chaos.checks import linearizability_errors
 from tfraft.testing.chaos.operations import ChaosOperation, padded, without_padding
 from tfraft.testing.chaos.reply_outcome import Execution, outcome_of
 from tfraft.testing.chaos.run_recorder import RunRecorder

@@ -7,8 +7,8 @@ import os
 import sys
 
 from tfraft.cli.commands.museum import row, search_all
+from tfraft.testing.museum.bug_search import MAX_SEEDS, write
 from tfraft.testing.museum.registry import EXHIBITS
-from tfraft.testing.museum.search_results import MAX_SEEDS, write
 
 
 def main() -> int:

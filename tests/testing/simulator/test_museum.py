@@ -4,10 +4,9 @@ from inspect import getattr_static
 
 import pytest
 
-from tfraft.testing.museum.bug_search import search_by_script, search_by_seeds
+from tfraft.testing.museum.bug_search import known, search_by_script, search_by_seeds
 from tfraft.testing.museum.registry import EXHIBITS
 from tfraft.testing.museum.script import BugScript
-from tfraft.testing.museum.search_results import known
 from tfraft.testing.simulator.checks.read_checker import ReadChecker
 
 SCRIPTS = list({id(exhibit.script): exhibit.script for exhibit in EXHIBITS.values()}.values())

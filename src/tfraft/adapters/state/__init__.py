@@ -1,10 +1,11 @@
 """Persistent state: term, vote, log (Figure 3.1) and snapshots (ch. 5), in memory or on disk.
 
 memory                  all state in an object; lost when the process ends
-json, document          state in a human-readable file
+json                    state in a human-readable file
 wal                     state in a write-ahead log; its docstring lists the parts
 wal_check, new_cluster  offline tools: check a log, recover from a lost quorum
 snapshots               snapshot files, used with either
-bases, replay           shared: a base as JSON, and the state that results from a series of saves
+backup_file             the format of backups, which backup_places writes to files and URLs
+base_json, replay       shared: a base as JSON, and the state that results from a series of saves
 files, lock             atomic file replacement, and exclusive access
 """

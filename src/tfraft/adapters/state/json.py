@@ -1,4 +1,4 @@
-"""State in a human-readable JSON file, `<directory>/<server_id>.json`, in the format of `document`.
+"""State in a human-readable JSON file, `<directory>/<server_id>.json`, in the format of `json_format`.
 
 Each save rewrites the whole file, so its cost grows with the log. Intended for learning and for small clusters.
 """

@@ -20,11 +20,10 @@ from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters.user_paths import as_argument
 from tfraft.errors import SettingError
 from tfraft.terminal.streams import print_to_stderr
+from tfraft.testing.chaos.checks import linearizability_errors
 from tfraft.testing.chaos.faults import FAULTS, selected_faults, split_by_availability
-from tfraft.testing.chaos.history_check import linearizability_errors
-from tfraft.testing.chaos.html_report import page_of
 from tfraft.testing.chaos.plan import ChaosPlan, ChaosResult, disks_for, random_options
-from tfraft.testing.chaos.report import document_of, lines_of
+from tfraft.testing.chaos.report import document_of, lines_of, page_of
 from tfraft.testing.chaos.run import run_chaos
 from tfraft.testing.judge.history_files import write_history
 from tfraft.testing.load.progress import progress_on_stderr

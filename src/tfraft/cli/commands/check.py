@@ -16,11 +16,11 @@ from tfraft.errors import SettingError
 from tfraft.testing.judge.explanation import Explanation, explain
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.judge.history_files import read_history
-from tfraft.testing.judge.html_report import page_of
 from tfraft.testing.judge.jepsen import KINDS
 from tfraft.testing.judge.json_lines import line_of
 from tfraft.testing.judge.linearizability import Verdict, judge
 from tfraft.testing.judge.operation_text import command_text, reply_text
+from tfraft.testing.judge.timeline import page_of
 
 EPILOG = """
 \b

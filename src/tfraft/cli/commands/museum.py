@@ -15,10 +15,9 @@ from tfraft.cli.options import AsJson, above_0, command_option
 from tfraft.cli.output.results import print_line, print_result
 from tfraft.errors import SettingError
 from tfraft.terminal.streams import print_to_stderr
-from tfraft.testing.museum.demonstration import ExhibitResult, story_by_script, story_by_seeds
+from tfraft.testing.museum.bug_search import ExhibitResult, Known, known, look_for, story_by_script, story_by_seeds
 from tfraft.testing.museum.exhibit import Exhibit
 from tfraft.testing.museum.registry import CHAPTERS, EXHIBITS, exhibit_named
-from tfraft.testing.museum.search_results import Known, known, look_for
 from tfraft.testing.simulator.campaign import forked_workers
 from tfraft.testing.simulator.trace import Trace
 

@@ -12,7 +12,7 @@ from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.dashboard.page_server import TracePageServer
 from tfraft.errors import SettingError
 from tfraft.terminal.escapes import safe
-from tfraft.trace.trace_file import read_header
+from tfraft.trace.step import read_header
 
 EPILOG = """
 \b

@@ -107,8 +107,7 @@ def serve(settings: ServeSettings) -> ExitCode:
 @asynccontextmanager
 async def _run_dashboard_and_trace(settings: ServeSettings, node: "RaftNode", guards: "Guards") -> AsyncIterator[None]:
     """Run the dashboard and the trace of this server during the block, if they are enabled."""
-    from tfraft.clusters.trace.recording import Recording
-    from tfraft.clusters.trace.single_node import SingleNode
+    from tfraft.clusters.trace.recording import Recording, SingleNode
     from tfraft.dashboard.cluster_view import ClusterOfNode
     from tfraft.dashboard.page_server import ClusterPageServer
 

@@ -13,8 +13,7 @@ from prompt_toolkit.output import ColorDepth, Output
 from prompt_toolkit.shortcuts import CompleteStyle
 
 from tfraft.cli.prompt import style
-from tfraft.cli.prompt.argument_hints import UsageHint
-from tfraft.cli.prompt.completion import LineCompleter
+from tfraft.cli.prompt.completion import LineCompleter, UsageHint
 from tfraft.cli.prompt.session import Result, UserSession
 from tfraft.cli.prompt.verbs.election_progress import event_lines, now_s
 from tfraft.cli.signals import Signals

@@ -11,10 +11,9 @@ from tfraft.cli import state_files
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.json_lines import JsonOutput
 from tfraft.cli.output.terminal import TerminalOutput
-from tfraft.cli.prompt.batch import BatchStreams, run_batch
+from tfraft.cli.prompt.batch import BatchStreams, lines, run_batch
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.cli.prompt.session import UserSession
-from tfraft.cli.prompt.stdin import lines
 from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs.table import VERBS
 from tfraft.cli.signals import Signals

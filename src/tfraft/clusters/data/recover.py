@@ -16,11 +16,10 @@ from typing import Final, Self
 from uuid import uuid4
 
 from tfraft.adapters.state.files import Files, as_data_error, replace_file
-from tfraft.adapters.state.new_cluster import NewCluster, force_new_cluster
+from tfraft.adapters.state.new_cluster import NewCluster, change_cluster_id, force_new_cluster
 from tfraft.adapters.state.segment import CorruptLog
 from tfraft.adapters.state.segments_on_disk import LogFiles
 from tfraft.adapters.state.wal_check import LogReport, read_log, verify
-from tfraft.adapters.state.wal_cluster_id import change_cluster_id
 from tfraft.adapters.state.wal_truncation import truncate_at_damage
 from tfraft.clusters.local.data_directory import CLUSTER_FILE
 from tfraft.clusters.server.server_directory import SERVER_FILE, ServerDirectory, ServerFile

@@ -6,13 +6,19 @@ async with MemoryCluster(3) as cluster, Recording(cluster, "demo.trace"):
 
 import asyncio
 import os
+from collections.abc import Callable, Sequence
 from functools import partial
 from io import FileIO
 from pathlib import Path
 from types import TracebackType
 from typing import Self
 
+from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.trace.feed import Feed, Watchable
+from tfraft.node.node import RaftNode
+from tfraft.node.status import Event
+from tfraft.trace.traced_raft import OnStep
+from tfraft.trace.watch import watch
 
 
 class Recording:
@@ -51,3 +57,23 @@ class Recording:
 def _private_file(path: Path) -> FileIO:
     """An empty file that only its owner can read, since a trace contains values of clients."""
     return open(path, "wb", buffering=0, opener=partial(os.open, mode=0o600))
+
+
+class SingleNode:
+    """Implements `Watchable` for a running node of this process."""
+
+    def __init__(self, node: RaftNode, address: str) -> None:
+        self._node = node
+        self._address = address
+
+    @property
+    def members(self) -> Sequence[Member]:
+        """The node itself."""
+        return [Member(self._node.server_id, self._address, NodeState.RUNNING)]
+
+    def observe(self, on_event: Callable[[Event], None]) -> None:
+        """Does nothing: the steps of the node include its events."""
+
+    def watch(self, on_step: OnStep) -> Callable[[], None]:
+        """Pass each step to `on_step`, until the returned function is called."""
+        return watch(self._node, on_step)

@@ -10,13 +10,13 @@ from typing import Any, Final
 
 from tfraft.errors import Unavailable
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster, wait_until
+from tfraft.testing.chaos.checks import differences
 from tfraft.testing.chaos.clients import client_of
 from tfraft.testing.chaos.nemesis import Nemesis
 from tfraft.testing.chaos.operations import ChaosOperation, reads_of_epoch
 from tfraft.testing.chaos.plan import RECOVERY_S, ChaosPlan, ChaosResult
 from tfraft.testing.chaos.reply_outcome import Execution, outcome_of
 from tfraft.testing.chaos.run_recorder import RunRecorder
-from tfraft.testing.chaos.state_comparison import differences
 from tfraft.testing.load.progress import ProgressDisplay
 from tfraft.testing.load.redis_connection import RedisConnection, connect
 from tfraft.testing.load.workload import packed

@@ -14,7 +14,7 @@
     linearization       an order that explains the replies
     counterexample, explanation
                         a few operations that contradict each other, and the replies that would have been possible
-    operation_text, timeline, html_report
+    operation_text, timeline
                         shows operations as text and as a drawing
 
 Use `linearizability.judge`, or the command `tf-raft check`.

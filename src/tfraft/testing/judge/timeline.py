@@ -1,4 +1,4 @@
-"""Draws operations over time as SVG: a row for each client, and the order that explains the answers.
+"""Draws a violation of linearizability as HTML: a row for each client, and the order that explains the answers.
 
 Only the order of events matters, so every request, linearization point and answer has its own column. The distance of
 the columns depends on the width of the texts between them, not on time.
@@ -12,10 +12,12 @@ from typing import Final
 
 from tfraft.record import record
 from tfraft.terminal.escapes import safe
+from tfraft.testing.judge.explanation import Explanation, linearize
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.judge.linearization import Linearization
 from tfraft.testing.judge.models import COMMANDS
 from tfraft.testing.judge.operation_text import command_text, reply_text
+from tfraft.testing.report.html_document import html
 
 _ROW: Final = 36
 _BAR: Final = 22
@@ -32,6 +34,11 @@ svg.timeline rect { fill-opacity: .15; stroke: var(--a); } svg.timeline rect.b {
 svg.timeline rect.bad { stroke: var(--bad); stroke-width: 3; } svg.timeline rect.open { stroke-dasharray: 5 4; }
 svg.timeline polyline { stroke: var(--c); stroke-width: 1; stroke-opacity: .6; }
 """
+
+MAX_CONTRADICTING: Final = 300
+"""The maximum number of contradictory operations that are drawn, the latest ones."""
+MAX_CONTEXT: Final = 60
+"""The maximum number of all operations on the same keys that are drawn."""
 
 
 @record
@@ -132,3 +139,30 @@ def _ticks(positions: Sequence[float], times: Sequence[float], y: int) -> Iterat
 def _svg(width: float, height: int, parts: Iterable[str], label: str) -> str:
     size = f'viewBox="0 0 {width:.0f} {height}" style="width: {width:.0f}px; height: {height}px"'
     return f'<svg class="timeline" {size} role="img" aria-label="{escape(label)}">\n{chr(10).join(parts)}\n</svg>'
+
+
+def page_of(name: str, explanation: Explanation, history: Sequence[Operation]) -> str:
+    """The page for a history file. `history` has all known operations on the same keys up to the impossible answer."""
+    operation, counterexample = explanation.operation, explanation.counterexample
+    parts = [
+        f"<h1>{escape(safe(name))} is not linearizable</h1>",
+        f'<p class="bad">{escape(safe(explanation.sentence))}.</p>',
+        "<p>Each bar is an operation, from request to reply. A bar with an open end has no reply. "
+        "The dots are the moments at which a single correct server could have executed them, and the line shows their "
+        "order. There is no such moment for the red operation.</p>",
+        timeline("The contradiction", last_of(counterexample, MAX_CONTRADICTING), explanation.linearization, operation),
+        f'<p class="faint">{len(counterexample) - MAX_CONTRADICTING:,} earlier operations are not shown.</p>'
+        if len(counterexample) > MAX_CONTRADICTING
+        else "",
+    ]
+    if len(history) > len(counterexample):
+        linearization = linearize([one for one in history if one is not operation])
+        parts.append(
+            timeline("All operations on the same keys", last_of(history, MAX_CONTEXT), linearization, operation)
+        )
+    return html(f"{name} is not linearizable", parts)
+
+
+def last_of(operations: Sequence[Operation], most: int) -> list[Operation]:
+    """The last operations; the history is ordered by the time of the request."""
+    return list(operations[-most:])

@@ -4,8 +4,7 @@
     scripted_cluster    a simulated cluster that is controlled by a script
     script, disk_scripts
                         the scripts that reproduce the bugs
-    bug_search, search_results, demonstration
-                        searches for a bug, stores the results, and shows the shortest run with the bug
+    bug_search          searches for a bug, stores the results, and shows the shortest run with the bug
     all other modules   one chapter each
 
 The command is `tf-raft museum`. A bug that is not found reveals a gap in the simulator.

@@ -1,13 +1,32 @@
-"""Searches for a bug, with random seeds or with its script."""
+"""Has the simulator search for a bug, and shows the shortest run with it.
 
-from collections.abc import Iterable
+`make museum` writes the results of a search for all bugs to `found.json`: for each, the number of seeds that were
+needed, and the broken rule. The website shows them.
+"""
 
-from tfraft.record import record
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from functools import cache
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from tfraft.node.status import Event
+from tfraft.record import inspected, record
 from tfraft.testing.museum.exhibit import Exhibit
-from tfraft.testing.simulator.plan import Plan, draw_plan
+from tfraft.testing.museum.registry import EXHIBITS
+from tfraft.testing.museum.scripted_cluster import StoryLine
+from tfraft.testing.simulator.plan import Plan, PlannedFault, draw_plan
 from tfraft.testing.simulator.seeds import SeedResult, run_plan
+from tfraft.testing.simulator.shrink import shrink
+from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation
+
+MAX_SEEDS: Final = 100
+"""A bug that is not found by this many seeds is only reproduced by its script."""
+_FILE: Final = Path(__file__).with_name("found.json")
 
 
 @record
@@ -38,3 +57,102 @@ def search_by_script(exhibit: Exhibit) -> Violation | None:
     """Run the script of the bug, and return the violation."""
     with exhibit.on_show():
         return exhibit.script.play()
+
+
+@inspected
+@record
+class Known:
+    """The number of seeds, 0 if none has found the bug; the number of their events; and the broken rule."""
+
+    seeds: int
+    events: int
+    rule: str
+
+
+@cache
+def known() -> dict[str, Known]:
+    """The stored results by name of the exhibit."""
+    return msgspec.json.decode(_FILE.read_bytes(), type=dict[str, Known])
+
+
+def look_for(name: str, most_seeds: int = MAX_SEEDS) -> Known:
+    """Search for a bug again, with the seeds 0, 1, 2 …, and then with its script."""
+    exhibit = EXHIBITS[name]
+    finding = search_by_seeds(exhibit, range(most_seeds))
+    if finding is not None:
+        return Known(finding.runs, finding.events, finding.violation.rule)
+    violation = search_by_script(exhibit)
+    return Known(0, 0, "" if violation is None else violation.rule)
+
+
+def write(found: dict[str, Known]) -> None:
+    """Store the results."""
+    in_order = {name: found[name] for name in EXHIBITS if name in found}
+    _FILE.write_bytes(msgspec.json.format(msgspec.json.encode(in_order), indent=1) + b"\n")
+    known.cache_clear()
+
+
+@record
+class ExhibitResult:
+    """The effect of a bug. `runs` is the number of seeds, 0 for a script; `plan` is the reduced plan of the last one.
+
+    `truth` is the violation of the same run with the correct code. If there is one, the code or the checks are
+    wrong."""
+
+    violation: Violation
+    lines: list[StoryLine]
+    truth: Violation | None
+    runs: int = 0
+    plan: Plan | None = None
+
+
+def story_by_seeds(exhibit: Exhibit, seeds: Iterable[int], shrink_runs: int, trace: Trace) -> ExhibitResult | None:
+    """Find the bug with random seeds, and reduce the failing run. Returns None if no seed finds it."""
+    finding = search_by_seeds(exhibit, seeds)
+    if finding is None:
+        return None
+    with exhibit.on_show():
+        least = shrink(finding.plan, finding.report, shrink_runs)
+        with recorded_events() as lines:
+            violation = run_plan(least.plan, trace).violation
+    assert violation is not None, "the same plan gives the same run"
+    lines += [StoryLine(at_s, sentence_of(fault)) for at_s, fault in least.report.injected]
+    return ExhibitResult(violation, in_order(lines), run_plan(least.plan, Trace()).violation, finding.runs, least.plan)
+
+
+def story_by_script(exhibit: Exhibit, trace: Trace) -> ExhibitResult | None:
+    """Run the script of the bug. Returns None if there is no violation."""
+    with exhibit.on_show(), recorded_events() as lines:
+        violation = exhibit.script.play(lines, trace)
+    return None if violation is None else ExhibitResult(violation, in_order(lines), exhibit.script.play())
+
+
+def in_order(lines: list[StoryLine]) -> list[StoryLine]:
+    """The sentences in order of time, without repetitions."""
+    lines = sorted(lines, key=lambda line: line.at_s)
+    return [
+        line for line, before in zip(lines, [None, *lines], strict=False) if before is None or line.text != before.text
+    ]
+
+
+@contextmanager
+def recorded_events() -> Iterator[list[StoryLine]]:
+    """Collects all events that nodes report within the block."""
+    lines: list[StoryLine] = []
+    hear = SimulatedHost._on_event
+
+    def record_and_handle(self: SimulatedHost, event: Event) -> None:
+        if self._loop.now:  # Leave out the start of the cluster, which is always the same.
+            lines.append(StoryLine(self._loop.now, event.text, event.section))
+        hear(self, event)
+
+    SimulatedHost._on_event = record_and_handle  # type: ignore[method-assign]
+    try:
+        yield lines
+    finally:
+        SimulatedHost._on_event = hear  # type: ignore[method-assign]
+
+
+def sentence_of(fault: PlannedFault) -> str:
+    """A fault as a sentence."""
+    return f"fault: {fault.kind}, {' '.join(fault.targets)}, for {fault.duration_s:.2f} s"

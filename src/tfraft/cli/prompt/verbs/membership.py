@@ -1,4 +1,4 @@
-"""ADD, REMOVE and UPDATE change one server at a time (§4.1), CHANGE several in one step (§4.3)."""
+"""ADD, REMOVE and UPDATE change one server at a time (§4.1), CHANGE several (§4.3), and TRANSFER the leader (§3.10)."""
 
 from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs import election_progress
@@ -6,7 +6,7 @@ from tfraft.cli.prompt.verbs.nodes import node_named
 from tfraft.clusters import health
 from tfraft.clusters.answer_check import raise_unless_ok
 from tfraft.clusters.health import Quorum
-from tfraft.core.requests import UpdateServer
+from tfraft.core.requests import TransferLeadership, UpdateServer
 from tfraft.errors import CommandError
 from tfraft.terminal.escapes import safe
 
@@ -69,3 +69,13 @@ def _voters(quorum: Quorum) -> str:
     count = len(quorum.voters)
     text = f"{count} voters, quorum {quorum.majority}"
     return f"{text}." if count % 2 else f"{text}: this tolerates no more failures than {count - 1}."
+
+
+async def transfer(context: Context, args: list[str]) -> None:
+    """Transfer leadership. The target is first brought up to date and then elected at once, so no request fails."""
+    target = node_named(context, args[0]).server_id if args else ""
+    answer = await context.cluster.ask(TransferLeadership(target), context.timeout_s)
+    raise_unless_ok(answer, "leadership was not transferred")
+    now = context.cluster.leader
+    leader = target or answer.leader_hint or (now[0] if now else "another node")
+    context.output.say(answer.reason if answer.reason else f"{leader} leads now (§3.10).")

@@ -1,7 +1,7 @@
 """The table of verbs, used by the prompt, HELP and TAB completion."""
 
 from tfraft.cli.prompt.verb import Context, Verb
-from tfraft.cli.prompt.verbs import consistency, doctor, faults, help, log, membership, status, transfer, why
+from tfraft.cli.prompt.verbs import consistency, doctor, faults, help, log, membership, status, why
 from tfraft.errors import CommandError
 from tfraft.trace.sections import TERMS
 
@@ -97,7 +97,7 @@ _ALL = (
         "TRANSFER [node]",
         "Transfer leadership to another node; by default to the most up-to-date one.",
         "TRANSFER n2",
-        transfer.transfer,
+        membership.transfer,
         max_args=1,
         takes_nodes=True,
     ),

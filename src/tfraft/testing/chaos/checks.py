@@ -1,12 +1,15 @@
-"""Checks whether all servers have exactly the same state, both in the store and in the sessions."""
+"""The checks after a run: all servers have exactly the same state, and the history is linearizable."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
+from tfraft.testing.judge.explanation import explain
+from tfraft.testing.judge.history import Operation
+from tfraft.testing.judge.linearizability import judge
 
 
 async def state_at(address: str) -> tuple[int, str]:
@@ -34,3 +37,11 @@ async def differences(addresses: Mapping[ServerId, str]) -> list[str]:
         if digest != expected:
             messages.append(f"{other} and {server_id} have different states at index {index}")
     return messages
+
+
+def linearizability_errors(operations: Sequence[Operation]) -> list[str]:
+    """A sentence for the first impossible answer, or one that says that the history could not be decided."""
+    verdict = judge(operations)
+    if verdict.impossible:
+        return [explain(verdict.impossible).sentence]
+    return [f"{verdict.undecided} parts of the history need too many steps to be checked"] if verdict.undecided else []
