@@ -91,7 +91,7 @@ simulate: $(DEV_READY) ## run the long simulator campaign
 	@$(BIN)/python -m pytest tests/simulator -m campaign -n $(WORKERS) --timeout=0 $(ARGS)
 
 museum: $(DEV_READY) ## search for every bug of the museum again
-	@$(BIN)/python -m tests.testing.simulator.museum_search
+	@$(BIN)/python -m tests.testing.museum.museum_search
 
 mutants: $(DEV_READY) ## insert small bugs in core/ and node/, and list those that no test detects
 	@$(BIN)/python -m tests.mutants $(ARGS)

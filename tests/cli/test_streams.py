@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.test_data_commands import monday, no_variables, server
+from tests.cli.commands.test_data_commands import monday, no_variables, server
 from tests.cli.test_main import restored_logging
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.test_commands import no_variables, tf_raft
+from tests.cli.commands.test_commands import no_variables, tf_raft
 from tests.cli.test_main import restored_logging
 from tests.cli.transcript import Shell, lines
 from tests.clusters.stored import FOUNDING, LOG, stored
