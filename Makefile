@@ -88,7 +88,7 @@ site: $(DEV_READY) ## build the documentation with a cluster that runs in the br
 	@echo "build/site is complete: copy it to any web server."
 
 simulate: $(DEV_READY) ## run the long simulator campaign
-	@$(BIN)/python -m pytest tests/simulator -m campaign -n $(WORKERS) --timeout=0 $(ARGS)
+	@$(BIN)/python -m pytest tests/testing/simulator -m campaign -n $(WORKERS) --timeout=0 $(ARGS)
 
 museum: $(DEV_READY) ## search for every bug of the museum again
 	@$(BIN)/python -m tests.testing.museum.museum_search

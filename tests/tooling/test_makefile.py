@@ -1,6 +1,7 @@
 """The Makefile installs the project once, then adds no output; if it cannot install it, one line has the reason."""
 
 import os
+import re
 import stat
 import subprocess
 import sys
@@ -127,3 +128,9 @@ def test_make_help_lists_each_public_target(tree: Path) -> None:
     phony = next(line for line in makefile.splitlines() if line.startswith(".PHONY:")).split()[1:]
     listed = {line.split()[1] for line in make(tree, "help").stdout.splitlines()}
     assert listed == set(phony) - {"FORCE"}
+
+
+def test_each_folder_of_tests_that_a_target_runs_exists():
+    folders = re.findall(r"pytest (tests/\S+)", (ROOT / "Makefile").read_text(encoding="utf-8"))
+    assert folders
+    assert [folder for folder in folders if not (ROOT / folder).is_dir()] == []
