@@ -10,8 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from tests.docs.blocks import the_block
 from tests.support.project import ROOT, SOURCE
 from tests.support.recorder import DEADLINE_S
+from tfraft import __version__
 
 pytestmark = [pytest.mark.slow, pytest.mark.process]
 
@@ -92,3 +94,11 @@ def test_wheel_contains_all_files_of_the_dashboard(dashboard: str) -> None:
             assert answer.read() == path.read_bytes()
     with urllib.request.urlopen(dashboard) as answer:
         assert b"<title>" in answer.read()
+
+
+def test_commands_of_the_readme_install_the_program(tmp_path):
+    script = the_block("README.md", "python3 -m venv").typed({"~": str(tmp_path)}).line
+    environ = {**os.environ, "PATH": os.defpath}
+    script = f"{script}\ncommand -v tf-raft".replace("python3", sys.executable)
+    printed = subprocess.check_output(["sh", "-c", script], cwd=ROOT, env=environ, text=True, timeout=PATIENCE_S)
+    assert printed.splitlines()[-2:] == [f"tf-raft {__version__}", f"{tmp_path}/tf-raft-env/bin/tf-raft"]

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from tests.docs.blocks import PAGES
-from tests.support.project import ROOT
+from tests.support.project import ROOT, source_files
 from website.reference import GENERATED, current
 
 
@@ -37,3 +37,9 @@ def test_links_lead_to_existing_files_and_headings(page):
 def test_no_link_leads_to_a_page_that_needs_the_website():
     """The pages in website/ are complete only after Sphinx has built them."""
     assert [(page, path) for page in PAGES for path, _ in links_in(page) if path.startswith("website/")] == []
+
+
+def test_nothing_tells_users_to_install_tf_raft_from_an_index():
+    """It is not on PyPI."""
+    texts = {**PAGES, **{str(path): path.read_text(encoding="utf-8") for path in source_files()}}
+    assert [name for name, text in texts.items() if re.search(r"tf-raft\[|install '?tf-?raft", text)] == []

@@ -130,9 +130,7 @@ def test_password_in_a_backup_url_is_never_shown() -> None:
 
 def test_backup_url_without_fsspec_is_refused_with_the_install_command(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "fsspec.core", None)
-    told = (
-        r"s3://b/monday is a URL, and those need fsspec, which is not installed   \(pip install 'tf-raft\[backup\]'\)"
-    )
+    told = r"s3://b/monday is a URL, and those need fsspec, which is not installed   \(pip install fsspec\)"
     with pytest.raises(SettingError, match=told):
         place_of("s3://b/monday").create()
     with pytest.raises(SettingError, match=told):

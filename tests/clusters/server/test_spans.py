@@ -97,7 +97,7 @@ def test_server_exports_spans_to_the_endpoint_in_the_environment(tmp_path: Path)
 
 def test_missing_opentelemetry_is_reported_with_the_install_command(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "tfraft.clusters.server.spans", None)
-    with pytest.raises(SettingError, match=r"pip install 'tf-raft\[otel\]'"):
+    with pytest.raises(SettingError, match="pip install opentelemetry-sdk opentelemetry-exporter-otlp-proto-http"):
         telemetry("n1", CLUSTER, enabled=True)
 
 

@@ -89,7 +89,7 @@ def test_missing_dask_is_reported_with_the_install_command(
     monkeypatch.setitem(sys.modules, "distributed", None)
     assert simulate("--dask", "tcp://scheduler:8786") == ExitCode.USAGE
     [line] = capsys.readouterr().err.splitlines()
-    assert "pip install 'tf-raft[dask]'" in line
+    assert "pip install distributed" in line
 
 
 def test_unusable_dask_cluster_is_reported(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:

@@ -24,7 +24,8 @@ def telemetry(server_id: ServerId, cluster_id: str, *, enabled: bool) -> Traced:
         from tfraft.clusters.server.spans import create_provider, trace_writes
     except ImportError as error:
         raise SettingError(
-            f"otel needs packages that are not installed: pip install 'tf-raft[otel]'   ({error})"
+            "otel needs packages that are not installed: "
+            f"pip install opentelemetry-sdk opentelemetry-exporter-otlp-proto-http   ({error})"
         ) from None
     provider = create_provider(server_id)
 

@@ -23,7 +23,7 @@ def run_on_dask(scheduler: str, seeds: Iterable[int], run: Callable[[int], SeedR
         from distributed import Client
     except ImportError as error:
         raise SettingError(
-            f"--dask needs packages that are not installed: pip install 'tf-raft[dask]'   ({error})"
+            f"--dask needs packages that are not installed: pip install distributed   ({error})"
         ) from None
     try:
         client = Client(scheduler, timeout=PATIENCE_S, set_as_default=False)
