@@ -125,7 +125,7 @@ def test_state_in_memory_is_lost_despite_a_data_directory(
     data = str(tmp_path / "demo")
     first = run(b"SET a 1\n", network, "--data", data, "--state", "memory", environ=environ)
     assert first.stdout == b"OK\n"
-    assert b"Data was not stored." in first.stderr
+    assert b"Data was not kept." in first.stderr
     assert run(b"GET a\n", "--data", data, environ=environ).stdout == b"(nil)\n"
 
 

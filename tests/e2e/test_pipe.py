@@ -32,9 +32,9 @@ def test_successful_script_has_exit_code_0(environ: dict[str, str], tmp_path: Pa
     script.write_bytes(b"SET a 1\r\nGET a\r\nEXIT\r\nGET a\r\n")
     done = run(script, environ=environ)
     assert (done.stdout, done.returncode) == (b"OK\n1\n", 0)
-    assert done.stderr.decode().splitlines()[0] == "data       in memory only (--data DIR stores it)"
+    assert done.stderr.decode().splitlines()[0] == "data       deleted at the end (--data DIR keeps it)"
     assert re.fullmatch(
-        r"3 nodes stopped in \d+ ms\. Data was not stored\. "
+        r"3 nodes stopped in \d+ ms\. Data was not kept\. "
         r"Bye\.",
         done.stderr.decode().splitlines()[-1],
     )

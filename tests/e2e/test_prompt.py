@@ -44,7 +44,7 @@ def test_nine_commands_have_their_specified_replies(network: str, environ: dict[
         assert re.match(
             r"tf-raft \S+ — 3 (nodes in this process, memory network|processes, TCP on 127\.0\.0\.1:)", first[0]
         )
-        assert first[1] == "data       in memory only (--data DIR stores it)"
+        assert first[1] == "data       deleted at the end (--data DIR keeps it)"
         assert any(re.search(r"n\d became leader of term \d+ after \d+ ms \(votes ", line) for line in first)
         assert {line: terminal.ask(line) for line in answers} == answers
         # Programs that control the prompt search for it as one string.
@@ -52,7 +52,7 @@ def test_nine_commands_have_their_specified_replies(network: str, environ: dict[
         terminal.send("EXIT\r")
         code, last = terminal.end()
     assert code == 0
-    assert re.fullmatch(r"3 nodes stopped in \d+ ms\. Data was not stored\. Bye\.", last[-1])
+    assert re.fullmatch(r"3 nodes stopped in \d+ ms\. Data was not kept\. Bye\.", last[-1])
 
 
 @BOTH

@@ -32,7 +32,7 @@ LAST_FIRST_PORT = 65535 - 100
 EPILOG = """
 \b
 Examples:
-  tf-raft start                                  three nodes in this process, without storing data
+  tf-raft start                                  three nodes in this process, without keeping data
   tf-raft start TCP 5                            five processes on 127.0.0.1
   tf-raft start RPC 5                            five processes that communicate with gRPC
   tf-raft start memory 3 --data ./demo           stores data in ./demo; the same command continues with it

@@ -38,7 +38,7 @@ def addresses(members: Sequence[Member]) -> str:
 def data_line(info: ClusterInfo) -> str:
     """Whether data are kept, and the option that changes it or continues."""
     if info.data_dir is None:
-        return "data       in memory only (--data DIR stores it)"
+        return "data       deleted at the end (--data DIR keeps it)"
     return f"data       {info.data_dir} (next time:  tf-raft start --data {as_argument(info.data_dir)} )"
 
 
@@ -74,5 +74,5 @@ HINT = 'Type HELP, or try:  SET greeting "hello world"'
 
 def farewell(info: ClusterInfo, stopped: int, took_s: float) -> str:
     """The number of stopped nodes, and whether data were kept."""
-    kept = "Data was not stored." if info.data_dir is None else f"Data is stored in {info.data_dir}."
+    kept = "Data was not kept." if info.data_dir is None else f"Data is stored in {info.data_dir}."
     return f"{stopped} node{'s' * (stopped != 1)} stopped in {took_s * 1000:.0f} ms. {kept} Bye."
