@@ -6,6 +6,7 @@ import faulthandler
 import gc
 import os
 import signal
+from collections import Counter
 from collections.abc import Generator
 from itertools import count
 
@@ -66,6 +67,15 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         for item in items:
             if item.name.startswith(UNMEASURED):
                 item.add_marker(pytest.mark.skip(reason="coverage of the process disturbs it; run without"))
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Print one line per reason for skipping; `-rs` prints one per test."""
+    reasons = Counter(
+        report.longrepr[2].removeprefix("Skipped: ") for report in terminalreporter.stats.get("skipped", ())
+    )
+    for reason, tests in reasons.most_common():
+        terminalreporter.line(f"{tests} skipped: {reason}", yellow=True)
 
 
 @pytest.hookimpl(wrapper=True)
