@@ -4,16 +4,16 @@ from abc import abstractmethod
 from collections.abc import Sequence
 
 from tfraft.client.asynchronous import AsyncClient
-from tfraft.client.commands import Commands
 from tfraft.client.conversion import result_in, words_of
-from tfraft.client.request import Awaiting, Request, T
+from tfraft.client.request import Request, T
 from tfraft.client.retry_unknown import convert_reply
 from tfraft.client.routing import ClusterClient
+from tfraft.client.scans import AwaitedScans
 from tfraft.client.settings import CallSettings
 from tfraft.core.requests import Consistency
 
 
-class StoreCommands(Commands, Awaiting):
+class StoreCommands(AwaitedScans):
     """Typed methods on top of `execute`. Each raises what `execute` raises, and `CommandError` for an error reply."""
 
     @property
@@ -31,7 +31,17 @@ class StoreCommands(Commands, Awaiting):
     ) -> bytes:
         """Run one command of the store; returns its reply (RESP3 bytes)."""
 
+    def as_client(self) -> AsyncClient:
+        """A client of this cluster, for pipelines, transactions, read modes and timeouts.
+
+        It shares the connections of the cluster, so closing it has no effect."""
+        return AsyncClient(self.client, CallSettings(), _keep_open)
+
     async def send(self, request: Request[T]) -> T:
         if request.once is not None:
-            return await AsyncClient(self.client, CallSettings()).send(request)
+            return await self.as_client().send(request)
         return await convert_reply(self.execute(words_of(request.words)), lambda reply: request.read(result_in(reply)))
+
+
+async def _keep_open() -> None:
+    pass
