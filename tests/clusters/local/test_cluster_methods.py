@@ -17,6 +17,7 @@ from tests.support.cluster_lab import (
     run,
     until,
 )
+from tfraft.client.asynchronous import AsyncClient
 from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.local import managed_cluster
 from tfraft.clusters.local.memory import MemoryCluster
@@ -220,3 +221,19 @@ def test_node_stops_after_a_disk_failure_and_can_be_restarted(kind: str, tmp_pat
             await caught_up(cluster, node)
 
     run(main())
+
+
+def test_cluster_lacks_only_the_client_methods_that_the_docs_name():
+    missing = {name for name in dir(AsyncClient) if not name.startswith("_")} - set(dir(MemoryCluster))
+    settings = {"reading", "using", "with_deadline", "with_timeout"}
+    assert missing == {"pipeline", "transact", "transaction", "execute_command", "close", *settings}
+
+
+def test_cluster_sees_the_transaction_of_its_client_after_that_was_closed():
+    async def story():
+        async with MemoryCluster(3) as cluster:
+            async with cluster.as_client() as client, client.transaction() as transaction:
+                transaction.set("a", 1)
+            assert [key async for key in cluster.scan_iter()] == [b"a"]
+
+    run(story())
