@@ -4,7 +4,7 @@ from collections.abc import Callable
 from itertools import pairwise
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from tfraft.store import MAX_VALUE_BYTES, Store, codec, replies
@@ -37,6 +37,8 @@ FEW = st.lists(st.sampled_from(b"abc"), max_size=24).map(bytes)
 
 
 @given(FEW | st.binary(max_size=80), FEW | st.binary(max_size=80))
+@example(b"axb", b"ab")
+@example(b"ab", b"axb")
 def test_the_subsequence_is_that_of_the_textbook_algorithm(a: bytes, b: bytes) -> None:
     runs = list(common_runs(a, b))
     pairs = [(run.start_a + at, run.start_b + at) for run in runs for at in reversed(range(run.length))]

@@ -342,3 +342,7 @@ def test_scripts_cannot_wait(run):
     refused = run("""EVAL "return redis.call('BLPOP', 'l', 0)" 0""")
     assert refused.startswith(b"-ERR This Redis command is not allowed from script")
     assert run("""EVAL "return redis.call('BLMPOP', 0, 1, 'l', 'LEFT')" 0""") == replies.NIL
+
+
+def test_a_read_of_streams_with_invalid_arguments_does_not_wait():
+    assert COMMANDS[b"XREAD"].wait(b"XREAD BLOCK 0 STREAMS x".split()) is None

@@ -6,7 +6,7 @@ Further requests on the connection are processed afterwards.
 
 Like every write, the command is sent in the session of this node, so that it is executed once, even if the leader
 changes. The cluster remembers what was taken until this node confirms that the client has the reply, or that it has
-disconnected (see `store.deliveries`).
+disconnected (see `store.commands.waiting`).
 """
 
 import asyncio

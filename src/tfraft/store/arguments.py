@@ -1,10 +1,10 @@
 """Conversions of arguments and values that several types need. They raise CommandFailed with the error of Redis."""
 
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import Callable, Iterator
+from typing import Final, TypeVar
 
 from tfraft.record import record
-from tfraft.store.failures import BadSyntax, CommandFailed, NotAFloat, NotAnInteger
+from tfraft.store.failures import BadSyntax, CommandFailed, NotAFloat, NotAnInteger, WrongType
 from tfraft.store.numbers import (
     MAX_INTEGER,
     MIN_INTEGER,
@@ -14,11 +14,21 @@ from tfraft.store.numbers import (
     parse_float,
     parse_integer,
 )
+from tfraft.store.types.values import Value
+
+T = TypeVar("T")
 
 NOT_FINITE: Final = b"ERR increment would produce NaN or Infinity"
 _UNITS_MS: Final = {b"EX": 1000, b"PX": 1, b"EXAT": 1000, b"PXAT": 1}
 TIME_OPTIONS: Final = frozenset(_UNITS_MS)
 """The options that set a deadline."""
+
+
+def empty_if_missing(value: Value | None, kind: Callable[[], T]) -> T:
+    """For the value of a key that does not have the type `kind`: an empty one if there is none, otherwise WrongType."""
+    if value is not None:
+        raise WrongType
+    return kind()
 
 
 def to_integer(text: bytes, error: bytes = b"", minimum: int = MIN_INTEGER) -> int:
@@ -106,14 +116,11 @@ class MultiPop:
 def parse_multi_pop(words: list[bytes], start: bytes, end: bytes) -> MultiPop:
     """Parse `numkeys key … (start | end) [COUNT count]`."""
     keys_end = 1 + to_key_count(words[0])
-    count = 1
     match [word.upper() for word in words[keys_end:]]:
         case [side] if side in (start, end):
-            pass
+            return MultiPop(words[1:keys_end], side == start, 1)
         case [side, b"COUNT", number, *more] if side in (start, end):
             count = to_integer(number, b"ERR count should be greater than 0", minimum=1)
-            if more:
-                raise BadSyntax
-        case _:
-            raise BadSyntax
-    return MultiPop(words[1:keys_end], side == start, count)
+            if not more:
+                return MultiPop(words[1:keys_end], side == start, count)
+    raise BadSyntax

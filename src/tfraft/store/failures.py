@@ -1,4 +1,4 @@
-"""The errors that handlers and their helpers raise. `Command.run` catches them, and returns their `reply`."""
+"""The errors that handlers and their helpers raise. `Command.run` shows how they become replies."""
 
 from tfraft.store import replies
 from tfraft.store.replies import NOT_AN_INTEGER

@@ -36,6 +36,7 @@ def register(declarations: Declarations) -> None:
         if not command.internal:
             COMMANDS[name] = command
         first, _, second = name.partition(b" ")
+        assert second or first not in _TWO_WORDS, f"name the handler of {command.usage} after its first two words"
         table = _TWO_WORDS.setdefault(first, {}) if second else _ONE_WORD
         table[second or first] = command
 

@@ -81,10 +81,8 @@ def parse_scan_options(words: list[bytes], takes_type: bool = False, takes_noval
                 pattern = word
             case b"TYPE", word if takes_type:
                 type_name = word
-            case b"COUNT", word:
+            case b"COUNT", word if to_integer(word) > 0:
                 count = to_integer(word)
-                if count < 1:
-                    raise BadSyntax
             case _:
                 raise BadSyntax
     return ScanOptions(count, None if pattern is None else read_glob(pattern), type_name, only_names)

@@ -10,7 +10,7 @@ nothing else. Version 4 adds the other types and more kinds of rows:
     "" · number · nil           the rows that follow belong to the database with this number, not to the first one
     key · extension · deadline  with code 10: the deadlines of fields, after the fields of the hash
     SHA-1 · extension · nil     a cached script, with code 100 or, if it was stored by SCRIPT LOAD, 101
-    ticket · extension · deadline  what was taken for a waiting client, with code 102 (see `deliveries`)
+    ticket · extension · deadline  what was taken for a waiting client, with code 102 (see `Taken`)
 
 Its header contains the versions of the buckets for each database, not only for the first one.
 """

@@ -21,6 +21,7 @@ from tfraft.store.changes import OnChange, observe
 from tfraft.store.command import Command
 from tfraft.store.commands.waiting import put_back_late
 from tfraft.store.database import Database
+from tfraft.store.failures import CommandFailed
 from tfraft.store.fingerprint import Fingerprint, members_of
 from tfraft.store.numbers import MAX_INTEGER
 from tfraft.store.registry import COMMANDS, is_read, resolve
@@ -83,7 +84,10 @@ class Store:
         database = self._shared.first
         database.draws = 0
         database.executed += 1
-        return found.run(database, args)
+        try:  # Like `found.run`, whose call would add 6 % to a SET.
+            return found.handler(database, args)
+        except CommandFailed as failure:
+            return failure.reply
 
     def query(self, query: bytes) -> bytes:
         """Answer a read-only command. Other commands get an error, and change nothing."""
@@ -108,7 +112,9 @@ class Store:
         if found.writes and found.is_write(args):
             return replies.error(b"ERR %b writes, and a query may only read" % found.name.encode())
         try:
-            return found.run(self._shared.first, args)
+            return found.handler(shared.first, args)
+        except CommandFailed as failure:
+            return failure.reply
         except PackageMissing as error:
             return _refusal(error)
 

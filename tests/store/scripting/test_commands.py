@@ -88,3 +88,7 @@ def test_a_server_whose_interpreter_does_not_start_stops_instead_of_returning_an
             sessions.apply(command)
     finally:
         runtime._library.cache_clear()
+
+
+def test_script_debug_refuses_an_unknown_mode(store):
+    assert run(store, b"SCRIPT", b"DEBUG", b"MAYBE") == b"-ERR Use SCRIPT DEBUG YES/SYNC/NO\r\n"

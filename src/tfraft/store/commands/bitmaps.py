@@ -241,6 +241,7 @@ class _Operation:
 
 
 def _only_gets(args: list[bytes]) -> bool:
+    """Whether the operations change nothing: all of them are GET, or one is invalid."""
     try:
         return all(operation.name == b"GET" for operation in _parse_operations(args))
     except CommandFailed:
@@ -263,7 +264,7 @@ def bitfield(database: Database, args: list[bytes]) -> bytes:
     value = string_at(database, args[1]) or b""
     writes = [operation.field for operation in operations if operation.name != b"GET"]
     if not writes:
-        return replies.array([replies.integer(operation.field.read(value)) for operation in operations])
+        return replies.integers(operation.field.read(value) for operation in operations)
     end = max((field.offset + field.width + 7) // 8 for field in writes)
     data = bytearray(value.ljust(end, b"\0"))
     results = [_execute(operation, data) for operation in operations]

@@ -112,7 +112,7 @@ def tf_keyspace(database: Database, args: list[bytes]) -> bytes:
     for number, other in sorted(databases.items()):
         if number and len(other):
             counts += number, *_counts(other)
-    return replies.array([*map(replies.integer, counts)])
+    return replies.integers(counts)
 
 
 def _counts(database: Database) -> tuple[int, int, int]:

@@ -6,34 +6,28 @@ from itertools import chain
 
 from tfraft.errors import CommandError
 from tfraft.store import replies
-from tfraft.store.arguments import float_sum, integer_sum, to_integer, to_long_double
+from tfraft.store.arguments import empty_if_missing, float_sum, integer_sum, to_integer, to_long_double
 from tfraft.store.command import AS_TWIN, Declarations, is_twin, options_since
 from tfraft.store.database import Database
-from tfraft.store.failures import CommandFailed, WrongType
+from tfraft.store.failures import CommandFailed
 from tfraft.store.numbers import format_float, is_infinite
 from tfraft.store.sampling import one_of, parse_sample, sample_of
 from tfraft.store.scanning import parse_cursor, scan_members
-from tfraft.store.types.values import HashValue, Value
+from tfraft.store.types.values import HashValue
 
 command = Declarations("hash")
 
 
 def hash_at(database: Database, key: bytes) -> HashValue:
     """The hash at `key`, read-only; empty if the key does not exist."""
-    return _as_hash(database.get(key))
+    value = database.get(key)
+    return value if isinstance(value, HashValue) else empty_if_missing(value, HashValue)
 
 
 def hash_for_change(database: Database, key: bytes, names: Collection[bytes]) -> HashValue:
     """Like `hash_at`, but these fields may be changed in place. After adding fields, call `put_back`."""
-    return _as_hash(database.for_change(key, names))
-
-
-def _as_hash(value: Value | None) -> HashValue:
-    if value is None:
-        return HashValue()
-    if not isinstance(value, HashValue):
-        raise WrongType
-    return value
+    value = database.for_change(key, names)
+    return value if isinstance(value, HashValue) else empty_if_missing(value, HashValue)
 
 
 def parse_fields(words: list[bytes]) -> list[bytes]:

@@ -193,8 +193,7 @@ def restore(database: Database, args: list[bytes]) -> bytes:
 
 
 def _parse_restore_options(words: list[bytes]) -> set[bytes]:
-    """The options REPLACE and ABSTTL. IDLETIME and FREQ are only checked, since they are not
-    stored."""
+    """The options REPLACE and ABSTTL. IDLETIME and FREQ are only checked, since they are not stored."""
     options: set[bytes] = set()
     place = 0
     while place < len(words):

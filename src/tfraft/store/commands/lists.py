@@ -6,7 +6,7 @@ from typing import Final
 
 from tfraft.record import record
 from tfraft.store import replies
-from tfraft.store.arguments import MultiPop, option_pairs, parse_multi_pop, to_count, to_integer
+from tfraft.store.arguments import MultiPop, empty_if_missing, option_pairs, parse_multi_pop, to_count, to_integer
 from tfraft.store.command import (
     ALL_BUT_LAST,
     AS_NULL_ARRAY,
@@ -22,7 +22,6 @@ from tfraft.store.failures import BadSyntax, CommandFailed, NoSuchKey, WrongType
 from tfraft.store.numbers import MAX_INTEGER
 from tfraft.store.types.chunks import release
 from tfraft.store.types.list_value import ListValue
-from tfraft.store.types.values import Value
 
 command = Declarations("list")
 
@@ -33,20 +32,14 @@ _FREED_AT_ONCE: Final = 5_000
 
 def _list_at(database: Database, key: bytes) -> ListValue:
     """The list at `key`, read-only; empty if the key does not exist."""
-    return _as_list(database.get(key))
+    value = database.get(key)
+    return value if isinstance(value, ListValue) else empty_if_missing(value, ListValue)
 
 
 def _list_for_change(database: Database, key: bytes) -> ListValue:
     """Like `_list_at`, but it may be changed in place. Store it after changes."""
-    return _as_list(database.for_change(key))
-
-
-def _as_list(value: Value | None) -> ListValue:
-    if value is None:
-        return ListValue()
-    if not isinstance(value, ListValue):
-        raise WrongType
-    return value
+    value = database.for_change(key)
+    return value if isinstance(value, ListValue) else empty_if_missing(value, ListValue)
 
 
 def _put_back(database: Database, key: bytes, value: ListValue) -> None:
@@ -106,7 +99,7 @@ def rpushx(database: Database, args: list[bytes]) -> bytes:
 def _push(database: Database, key: bytes, items: list[bytes], at_left: bool) -> bytes:
     """Add items one after another at one end of a list, which is created if necessary. Returns the new length."""
     present = database.for_change(key)
-    value = _as_list(present)
+    value = present if isinstance(present, ListValue) else empty_if_missing(present, ListValue)
     add = value.items.append_left if at_left else value.items.append
     for item in items:
         add(item)
@@ -162,7 +155,9 @@ def _take(database: Database, key: bytes, count: int, at_left: bool) -> list[byt
     present = database.for_change(key)
     if present is None:
         return None
-    items = _as_list(present).items
+    if not isinstance(present, ListValue):
+        raise WrongType
+    items = present.items
     if not count:
         return []
     if count == 1:

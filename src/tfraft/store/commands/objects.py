@@ -139,8 +139,8 @@ def memory_help(database: Database, args: list[bytes]) -> bytes:
     return replies.subcommands(
         args[0],
         b"USAGE <key> [SAMPLES <count>]",
-        b"    Return the approximate memory usage of a key and its value in bytes, from SAMPLES members (5; 0 "
-        b"means all).",
+        b"    Return the approximate memory usage of a key and its value in bytes, from SAMPLES members "
+        b"(5; 0 means all).",
         b"HELP",
         b"    Prints this help.",
     )

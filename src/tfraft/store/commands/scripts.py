@@ -55,7 +55,7 @@ def _declared_keys(args: list[bytes]) -> list[bytes]:
 )
 def eval_(database: Database, args: list[bytes]) -> bytes:
     """Run a script in Lua."""
-    return _run(database, args, *_given(database, args[1]), only_reads=False)
+    return _run(database, args, by_sha=False, only_reads=False)
 
 
 @command(
@@ -71,7 +71,7 @@ def eval_(database: Database, args: list[bytes]) -> bytes:
 )
 def evalsha(database: Database, args: list[bytes]) -> bytes:
     """Run a stored script."""
-    return _run(database, args, *_stored(database, args[1]), only_reads=False)
+    return _run(database, args, by_sha=True, only_reads=False)
 
 
 @command(
@@ -85,7 +85,7 @@ def evalsha(database: Database, args: list[bytes]) -> bytes:
 )
 def eval_ro(database: Database, args: list[bytes]) -> bytes:
     """Run a script that only reads."""
-    return _run(database, args, *_given(database, args[1]), only_reads=True)
+    return _run(database, args, by_sha=False, only_reads=True)
 
 
 @command(
@@ -99,25 +99,15 @@ def eval_ro(database: Database, args: list[bytes]) -> bytes:
 )
 def evalsha_ro(database: Database, args: list[bytes]) -> bytes:
     """Run a stored script that only reads."""
-    return _run(database, args, *_stored(database, args[1]), only_reads=True)
+    return _run(database, args, by_sha=True, only_reads=True)
 
 
-def _given(database: Database, text: bytes) -> tuple[bytes, Script]:
-    """The SHA-1 of `text`, and the script."""
-    sha = _sha_of(text)
-    return sha, database.shared.scripts.get(sha) or Script(text, is_loaded=False)
-
-
-def _stored(database: Database, sha: bytes) -> tuple[bytes, Script | None]:
-    """The SHA-1 in lower case, and its script if there is one."""
+def _run(database: Database, args: list[bytes], by_sha: bool, only_reads: bool) -> bytes:
+    """Run the script in `args`, as text or by its SHA-1. If `only_reads`, nothing changes, and it is not stored."""
+    sha = args[1].lower() if by_sha else _sha_of(args[1])
     if len(sha) != _SHA_BYTES:
         raise CommandFailed(_NO_SCRIPT)
-    sha = sha.lower()
-    return sha, database.shared.scripts.get(sha)
-
-
-def _run(database: Database, args: list[bytes], sha: bytes, script: Script | None, only_reads: bool) -> bytes:
-    """Run `script` with the keys and arguments in `args`. If `only_reads`, nothing changes, and it is not stored."""
+    script = database.shared.scripts.get(sha) or (None if by_sha else Script(args[1], is_loaded=False))
     count = to_integer(args[2])
     if count < 0:
         raise CommandFailed(b"ERR Number of keys can't be negative")

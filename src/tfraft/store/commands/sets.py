@@ -4,33 +4,27 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from itertools import filterfalse, islice
 
 from tfraft.store import replies
-from tfraft.store.arguments import option_pairs, to_count, to_key_count, to_limit
+from tfraft.store.arguments import empty_if_missing, option_pairs, to_count, to_key_count, to_limit
 from tfraft.store.command import ALL_KEYS, COUNTED_KEYS, TWO_KEYS, Declarations
 from tfraft.store.database import Database
-from tfraft.store.failures import BadSyntax, CommandFailed, WrongType
+from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.sampling import one_of, parse_sample, sample_of, several_of
 from tfraft.store.scanning import parse_cursor, scan_members
-from tfraft.store.types.values import SetValue, Value
+from tfraft.store.types.values import SetValue
 
 command = Declarations("set")
 
 
 def _set_at(database: Database, key: bytes) -> SetValue:
     """The set at `key`, read-only; empty if the key does not exist."""
-    return _as_set(database.get(key))
+    value = database.get(key)
+    return value if isinstance(value, SetValue) else empty_if_missing(value, SetValue)
 
 
 def _set_for_change(database: Database, key: bytes, names: Collection[bytes]) -> SetValue:
     """Like `_set_at`, but these members may be changed in place. After adding members, call `put_back`."""
-    return _as_set(database.for_change(key, names))
-
-
-def _as_set(value: Value | None) -> SetValue:
-    if value is None:
-        return SetValue()
-    if not isinstance(value, SetValue):
-        raise WrongType
-    return value
+    value = database.for_change(key, names)
+    return value if isinstance(value, SetValue) else empty_if_missing(value, SetValue)
 
 
 def _set_reply(names: Collection[bytes]) -> bytes:

@@ -4,7 +4,7 @@ With BY and GET, other keys contain the weights and the results. Sorting a milli
 during which a server does nothing else.
 """
 
-from itertools import pairwise
+from itertools import islice, pairwise
 from typing import Final
 
 from tfraft.record import record
@@ -94,7 +94,7 @@ def _sort(database: Database, args: list[bytes], may_store: bool) -> bytes:
 
 
 def _parse_options(words: list[bytes], may_store: bool) -> _Options:
-    """The options. If one is repeated, the last one counts, but all GET patterns are used."""
+    """If an option is repeated, the last one counts, but all GET patterns are used."""
     flags = {"is_descending": False, "is_alpha": False}
     values: dict[bytes, bytes] = {}
     patterns: list[bytes] = []
@@ -106,7 +106,7 @@ def _parse_options(words: list[bytes], may_store: bool) -> _Options:
             flag, value = _FLAGS[name]
             flags[flag] = value
             continue
-        arguments = [argument for _, argument in zip(range(2 if name == b"LIMIT" else 1), rest, strict=False)]
+        arguments = [*islice(rest, 2 if name == b"LIMIT" else 1)]
         match name, arguments:
             case b"LIMIT", [first, second]:
                 limits = [to_integer(first), to_integer(second)]

@@ -8,7 +8,7 @@ from math import isnan
 from typing import Final
 
 from tfraft.store import replies
-from tfraft.store.arguments import MultiPop, parse_multi_pop, to_count, to_double
+from tfraft.store.arguments import MultiPop, empty_if_missing, parse_multi_pop, to_count, to_double
 from tfraft.store.command import (
     ALL_BUT_LAST,
     AS_NULL_ARRAY,
@@ -25,7 +25,6 @@ from tfraft.store.numbers import parse_double
 from tfraft.store.sampling import MAX_REPEATED, OUT_OF_RANGE, distinct_places, parse_sample
 from tfraft.store.scanning import parse_cursor, scan_members
 from tfraft.store.types.sorted_set_value import Place, SortedSetValue
-from tfraft.store.types.values import Value
 
 command = Declarations("sorted set")
 
@@ -35,20 +34,14 @@ _MAX_LISTED: Final = 1 << 62
 
 def sorted_set_at(database: Database, key: bytes) -> SortedSetValue:
     """The sorted set at `key`, read-only; empty if the key does not exist."""
-    return _as_sorted_set(database.get(key))
+    value = database.get(key)
+    return value if isinstance(value, SortedSetValue) else empty_if_missing(value, SortedSetValue)
 
 
 def sorted_set_for_change(database: Database, key: bytes) -> SortedSetValue:
     """Like `sorted_set_at`, but it may be changed in place. Call `keep` after changes."""
-    return _as_sorted_set(database.for_change(key))
-
-
-def _as_sorted_set(value: Value | None) -> SortedSetValue:
-    if value is None:
-        return SortedSetValue()
-    if not isinstance(value, SortedSetValue):
-        raise WrongType
-    return value
+    value = database.for_change(key)
+    return value if isinstance(value, SortedSetValue) else empty_if_missing(value, SortedSetValue)
 
 
 def keep(database: Database, key: bytes, value: SortedSetValue) -> None:

@@ -48,9 +48,7 @@ def _parse_read(args: list[bytes], is_in_group: bool) -> StreamRead:
             case b"COUNT", left if left:
                 count = max(to_integer(next(words)), 0) or None
             case b"BLOCK", left if left:
-                timeout_ms = to_integer(next(words), b"ERR timeout is not an integer or out of range")
-                if timeout_ms < 0:
-                    raise CommandFailed(b"ERR timeout is negative")
+                timeout_ms = _parse_timeout(next(words))
             case b"STREAMS", left if left:
                 if left % 2:
                     raise CommandFailed(
@@ -72,6 +70,13 @@ def _parse_read(args: list[bytes], is_in_group: bool) -> StreamRead:
             case _:
                 raise BadSyntax
     raise BadSyntax
+
+
+def _parse_timeout(text: bytes) -> int:
+    timeout_ms = to_integer(text, b"ERR timeout is not an integer or out of range")
+    if timeout_ms < 0:
+        raise CommandFailed(b"ERR timeout is negative")
+    return timeout_ms
 
 
 def _wait(args: list[bytes], is_in_group: bool) -> Wait | None:

@@ -75,7 +75,7 @@ def entries_reply(entries: Iterable[Entry]) -> bytes:
     return replies.array(list(map(entry_reply, entries)))
 
 
-# --- _Trimming: the options MAXLEN, MINID and LIMIT of XADD and XTRIM, which delete the oldest entries ---
+# --- Trimming: the options MAXLEN, MINID and LIMIT of XADD and XTRIM, which delete the oldest entries ---
 
 
 @record
@@ -99,7 +99,7 @@ class _TrimmingOptions:
         self._limit: int | None = None
 
     def read(self, args: Sequence[bytes], place: int) -> int:
-        """Read the option at `place`. Returns the place after it, the same place if it is another option."""
+        """Read the option at `place`. Returns the place after it, or the same place if it is another option."""
         name, left = args[place].upper(), len(args) - place - 1
         if left and name in (b"MAXLEN", b"MINID"):
             return self._read_strategy(args, name, place + 1)

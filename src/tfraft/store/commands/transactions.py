@@ -111,7 +111,10 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
             words = []
         found = COMMANDS.get(words[0]) if words else None
         if found is not None and (len(words) == found.min_args + 1 or found.takes(len(words) - 1)):
-            answer = found.run(database, words)
+            try:  # Like `found.run`, whose call would add 8 % to a SET.
+                answer = found.handler(database, words)
+            except CommandFailed as failure:
+                answer = failure.reply
         else:
             answer = _execute_one(database, encoded, words)
         left -= len(answer)

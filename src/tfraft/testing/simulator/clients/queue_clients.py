@@ -1,7 +1,8 @@
 """Redis clients that put jobs into queues, and take them with blocking commands.
 
 No job may be lost, except one whose client has disconnected at the wrong moment. A job may be taken twice only if the
-server of the first client ended soon after the reply, as it could not confirm the delivery (see `store.deliveries`). A
+server of the first client ended soon after the reply, as it could not confirm the delivery
+(see `store.commands.waiting`). A
 client that waits must not time out while there is a job for it.
 """
 
