@@ -57,15 +57,38 @@ FAILING_EXAMPLES = {"SCRIPT KILL", "RESTORE"}
 """No script is running, and a value for RESTORE is binary."""
 
 
-@pytest.mark.parametrize("command", COMMANDS.values(), ids=list(map(bytes.decode, COMMANDS)))
-def test_every_command_example_runs_and_writes_only_if_the_command_does(
-    store: Store, run: Run, command: Command
-) -> None:
+EVERY_COMMAND = pytest.mark.parametrize("command", COMMANDS.values(), ids=list(map(bytes.decode, COMMANDS)))
+
+
+@pytest.fixture
+def furnished(run: Run) -> None:
+    """The keys that the examples use."""
     for line in ("SET greeting 'hello world'", "HSET user name Ada site https://a.b/c", "SSET colours red Green"):
         run(line)
     run("RPUSH tasks write test")
     run("XGROUP CREATE events workers 0 MKSTREAM")
+    run("ZADD scores 1 ann 2 joe")
     run(COMMANDS[b"SCRIPT LOAD"].example)
+
+
+@EVERY_COMMAND
+@pytest.mark.usefixtures("furnished")
+def test_no_command_example_changes_a_snapshot_in_progress(store: Store, run: Run, command: Command) -> None:
+    """A handler must get a value from `for_change` before it changes the value in place."""
+    before = store.digest()
+    snapshot = store.snapshot()
+    first = next(snapshot)
+    run(command.example)
+    restored = Store()
+    restored.restore([first, *snapshot])
+    assert restored.digest() == before
+
+
+@EVERY_COMMAND
+@pytest.mark.usefixtures("furnished")
+def test_every_command_example_runs_and_writes_only_if_the_command_does(
+    store: Store, run: Run, command: Command
+) -> None:
     before = store.digest()
     assert run(command.example).startswith(b"-") == (command.name in FAILING_EXAMPLES)
     assert command.writes or store.digest() == before

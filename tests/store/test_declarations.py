@@ -2,6 +2,7 @@
 
 import pkgutil
 from importlib import import_module
+from pathlib import Path
 
 import pytest
 
@@ -9,7 +10,7 @@ from tfraft.store import codec, commands, replies
 from tfraft.store.command import AS_TWIN, Declarations, is_twin
 from tfraft.store.database import Database
 from tfraft.store.failures import NoSuchKey
-from tfraft.store.registry import ALL_COMMANDS, COMMANDS, find, version_needed
+from tfraft.store.registry import ALL_COMMANDS, COMMANDS, find, register, version_needed
 from tfraft.store.transactions import together, transaction, version_in
 
 
@@ -40,6 +41,23 @@ def test_a_declaration_gives_the_name_the_help_and_the_arity():
 def test_a_declaration_needs_a_version():
     with pytest.raises(TypeError, match="since"):
         Declarations("list")("LFIRST list", arity=2, flags="readonly")
+
+
+def test_released_cluster_versions_have_exactly_the_commands_of_their_releases():
+    """Fails if a new command has the `since` of an old one. Each paragraph of the file has those of one version."""
+    paragraphs = Path(__file__).with_name("released_commands.txt").read_text().split("\n\n")
+    released = {name: version for version, text in enumerate(paragraphs, start=1) for name in text.split()}
+    declared = {command.name.replace(" ", "|"): command.since for command in ALL_COMMANDS.values()}
+    assert {name: since for name, since in declared.items() if since <= len(paragraphs)} == released
+
+
+def test_a_subcommand_whose_handler_has_another_name_is_refused(monkeypatch):
+    monkeypatch.setattr("tfraft.store.registry.ALL_COMMANDS", {})
+    monkeypatch.setattr("tfraft.store.registry.COMMANDS", {})
+    command = Declarations("key")
+    command("OBJECT AGE key", since=3, arity=3, flags="readonly")(lambda database, args: replies.NIL)
+    with pytest.raises(AssertionError, match="name the handler of OBJECT AGE key after its first two words"):
+        register(command)
 
 
 @pytest.mark.parametrize("flags", ["readonly fsat", "fast", "write readonly"])

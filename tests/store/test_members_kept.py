@@ -75,11 +75,6 @@ def test_a_snapshot_in_progress_does_not_contain_the_change(store: Store, run: R
     assert restored.digest() == digest
 
 
-def test_these_tests_cover_all_writing_commands_for_hashes_and_sets() -> None:
-    writing = {name for name, command in COMMANDS.items() if command.writes and command.group in ("hash", "set")}
-    assert writing - {b"HPERSIST"} == {words(line)[0] for line in (*ON_HASHES, *ON_SETS, *STORING)}
-
-
 def test_queries_do_not_change_hashes_and_sets(store: Store, run: Run) -> None:
     for line in BEFORE:
         run(line)
