@@ -2,8 +2,6 @@
 
 import os
 import re
-import shutil
-from textwrap import dedent
 
 import pytest
 from playwright.async_api import expect
@@ -11,7 +9,7 @@ from playwright.async_api import expect
 from tests.dashboard.browser import Browser
 from tests.dashboard.chromium import browsing, run
 from tests.e2e.terminal import Terminal
-from tests.support.project import ROOT, SOURCE
+from tests.support.contributing import changed_package
 
 pytestmark = [pytest.mark.process, pytest.mark.slow]
 
@@ -20,19 +18,7 @@ LIMIT_S = 120
 
 @pytest.fixture(scope="module")
 def changed_source(tmp_path_factory):
-    """A directory with the package after the steps of "Adding a fault", each of which names a file and has a diff."""
-    directory = tmp_path_factory.mktemp("source")
-    shutil.copytree(SOURCE, directory / "tfraft")
-    section = (ROOT / "CONTRIBUTING.md").read_text().split("## Adding a fault")[1].split("\n## ")[0]
-    steps = re.findall(r"`src/(\S+)`.*?\n( +```diff\n.*?```)", section, re.DOTALL)
-    assert len(steps) == 2
-    for name, block in steps:
-        lines = dedent(block).splitlines()[1:-1]
-        old, new = ("".join(f"{line[1:]}\n" for line in lines if line[0] != sign) for sign in "+-")
-        text = (directory / name).read_text()
-        assert text.count(old) == 1, f"the diff does not fit {name}"
-        (directory / name).write_text(text.replace(old, new))
-    return directory
+    return changed_package(tmp_path_factory.mktemp("source"), "Adding a fault", files=2)
 
 
 @pytest.fixture
