@@ -106,6 +106,7 @@ redis: $(DEV_READY) ## run the long comparison with a real Redis
 	@$(BIN)/python -m pytest tests/differential -m campaign --timeout=0 $(ARGS)
 
 programs: $(DEV_READY) ## run Celery, RQ and other programs for Redis while leaders are killed; ARGS="celery rq" for some
+	@$(if $(ARGS),,$(BIN)/python -m pytest tests/programs -m campaign --timeout=0)
 	@$(BIN)/python -m tests.programs $(ARGS)
 
 fuzz: $(DEV_READY) ## fuzz the parsers of files and messages for two minutes

@@ -46,7 +46,7 @@ def test_no_block_is_of_a_kind_that_nobody_tries() -> None:
     """A new one fails here until a test tries it. Those of the tutorial are all played."""
     # What stands in `{only} tab` is no example, but a paragraph of the site that has the page without a server.
     languages = {block.language for block in BLOCKS} - {"{only} tab"}
-    assert languages == {"console", "diff", "json", "python", "sh", "text", "toml"}
+    assert languages == {"console", "diff", "js", "json", "python", "sh", "text", "toml"}
     assert 2 * len(BLOCKS) == sum(text.count("```") for text in PAGES.values())
     shown = [
         block for block in BLOCKS if block.language == "text" or (block.language == "console" and block.typed().seen)
@@ -61,9 +61,9 @@ def test_no_block_is_of_a_kind_that_nobody_tries() -> None:
 def test_code_in_a_page_is_that_of_a_file_of_ours() -> None:
     """The examples run in `tests/examples`, the source everywhere. A part of a file may be indented less in a page."""
     programs = ROOT / "tests" / "programs" / "jobs"
-    paths = [*source_files(), *(ROOT / "examples").glob("*.py"), programs / "common.py"]
+    paths = [*source_files(), *(ROOT / "examples").glob("*.py"), *programs.glob("*.*")]
     files = [without_indentation(path.read_text(encoding="utf-8")) for path in paths]
-    code = [block for block in BLOCKS if block.language == "python" and block.page != "docs/architecture.md"]
+    code = [block for block in BLOCKS if block.language in ("python", "js") and block.page != "docs/architecture.md"]
     assert [block for block in code if not any(without_indentation(block.text).strip() in text for text in files)] == []
 
 

@@ -3,11 +3,11 @@
 import asyncio
 import sys
 
-from arq import create_pool
-from arq.connections import RedisSettings
-from common import MASTER, SENTINELS, done, produce
+from arq import ArqRedis
+from common import OPTIONS, SENTINELS, done, produce
+from redis.asyncio import Sentinel
 
-SETTINGS = RedisSettings(host=SENTINELS, sentinel=True, sentinel_master=MASTER, conn_timeout=15, conn_retries=20)
+pool = Sentinel(SENTINELS, sentinel_kwargs=OPTIONS, **OPTIONS).master_for("mymaster", redis_class=ArqRedis)
 
 
 async def job(context, number):
@@ -19,7 +19,7 @@ class WorkerSettings:
     """The settings of the worker."""
 
     functions = (job,)
-    redis_settings = SETTINGS
+    redis_pool = pool
     job_completion_wait = 1
     job_timeout = 20
     poll_delay = 0.1
@@ -27,5 +27,4 @@ class WorkerSettings:
 
 if __name__ == "__main__":
     loop = asyncio.new_event_loop()
-    pool = loop.run_until_complete(create_pool(SETTINGS))
     produce(lambda number: loop.run_until_complete(pool.enqueue_job("job", number)), int(sys.argv[1]))

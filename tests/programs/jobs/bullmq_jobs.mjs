@@ -1,16 +1,19 @@
 // BullMQ: `node bullmq_jobs.mjs work` starts a worker.
 
-import { appendFileSync } from "node:fs";
+import { appendFileSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 
 // Its packages are in the folder MODULES.
 const { Queue, Worker } = createRequire(`${process.env.MODULES}/`)("bullmq");
 
-const sentinels = process.env.SENTINELS.split(",").map((address) => {
-  const [host, port] = address.split(":");
-  return { host, port: Number(port) };
-});
-const connection = { sentinels, name: "mymaster", maxRetriesPerRequest: null };
+const { SENTINELS, REDIS_USER: username, REDIS_PASSWORD: password, REDIS_CA } = process.env;
+const sentinels = SENTINELS.split(",").map((one) => ({ host: one.split(":")[0], port: Number(one.split(":")[1]) }));
+const tls = REDIS_CA && { ca: readFileSync(REDIS_CA) };
+const connection = {
+  ...{ sentinels, name: "mymaster", maxRetriesPerRequest: null },
+  ...{ username, password, sentinelUsername: username, sentinelPassword: password },
+  ...(tls && { tls, sentinelTLS: tls, enableTLSForSentinelMode: true }),
+};
 
 if (process.argv[2] === "work") {
   const worker = new Worker("jobs", async (job) => appendFileSync(process.env.DONE, `${job.data}\n`), {

@@ -1,21 +1,22 @@
 """Celery: `celery -A celery_jobs worker`."""
 
+import ssl
 import sys
+from urllib.parse import quote
 
 from celery import Celery
-from common import MASTER, SENTINELS, done, produce
+from common import OPTIONS, SENTINELS, done, produce
 
-URL = ";".join(f"sentinel://{host}:{port}" for host, port in SENTINELS)
-app = Celery("jobs", broker=URL, backend=URL)
-options = {"master_name": MASTER, "visibility_timeout": 15}
-app.conf.update(
-    broker_transport_options=options,
-    result_backend_transport_options=options,
-    task_acks_late=True,
-    task_reject_on_worker_lost=True,
-    worker_prefetch_multiplier=4,
-    broker_connection_retry_on_startup=True,
-)
+login = f"{OPTIONS['username']}:{quote(OPTIONS['password'], safe='')}@" if "username" in OPTIONS else ""
+url = ";".join(f"sentinel://{login}{host}:{port}" for host, port in SENTINELS)
+options = {"master_name": "mymaster", "sentinel_kwargs": OPTIONS}
+app = Celery("jobs", broker=url, backend=url)
+app.conf.update(broker_transport_options=options, result_backend_transport_options=options, task_acks_late=True)
+if "ssl" in OPTIONS:
+    tls = {"ssl_ca_certs": OPTIONS["ssl_ca_certs"], "ssl_cert_reqs": ssl.CERT_REQUIRED}
+    app.conf.update(broker_use_ssl=tls, redis_backend_use_ssl=tls)
+
+options["visibility_timeout"] = 15  # Otherwise a job whose acknowledgement was lost would delay the test by an hour.
 
 
 @app.task(name="job")
@@ -26,4 +27,7 @@ def job(number):
 
 
 if __name__ == "__main__":
-    produce(job.delay, int(sys.argv[1]))
+    if sys.argv[1] == "result":
+        print(job.delay(7).get(timeout=60))
+    else:
+        produce(job.delay, int(sys.argv[1]))

@@ -1,6 +1,7 @@
 """Shared by the programs in this folder, which run in a separate environment without tf-raft.
 
 SENTINELS   the servers of the cluster, which are also Redis Sentinels: host:port,…
+REDIS_USER, REDIS_PASSWORD, REDIS_CA   the login and the certificate authority, if the cluster needs them
 DONE        the file to which each executed job appends its number
 """
 
@@ -10,11 +11,16 @@ import time
 
 from redis.sentinel import Sentinel
 
-MASTER = "mymaster"
 MAX_ERRORS = 500
-SENTINELS = [(host, int(port)) for host, port in (one.split(":") for one in os.environ["SENTINELS"].split(","))]
 
-leader = Sentinel(SENTINELS, socket_timeout=15).master_for("mymaster")
+SENTINELS = [(host, int(port)) for host, port in (one.split(":") for one in os.environ["SENTINELS"].split(","))]
+OPTIONS = {"socket_timeout": 15}
+if "REDIS_USER" in os.environ:
+    OPTIONS |= {"username": os.environ["REDIS_USER"], "password": os.environ["REDIS_PASSWORD"]}
+if "REDIS_CA" in os.environ:
+    OPTIONS |= {"ssl": True, "ssl_ca_certs": os.environ["REDIS_CA"]}
+
+leader = Sentinel(SENTINELS, sentinel_kwargs=OPTIONS, **OPTIONS).master_for("mymaster")
 
 
 def done(number):

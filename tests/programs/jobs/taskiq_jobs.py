@@ -3,10 +3,10 @@
 import asyncio
 import sys
 
-from common import MASTER, SENTINELS, done, produce
+from common import OPTIONS, SENTINELS, done, produce
 from taskiq_redis import RedisStreamSentinelBroker
 
-broker = RedisStreamSentinelBroker(sentinels=SENTINELS, master_name=MASTER)
+broker = RedisStreamSentinelBroker(SENTINELS, "mymaster", sentinel_kwargs=OPTIONS, **OPTIONS)
 
 
 @broker.task
