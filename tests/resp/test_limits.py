@@ -1,6 +1,7 @@
 """Limits for single clients and for all together; clients above a limit are delayed or disconnected."""
 
 import asyncio
+import socket
 
 import pytest
 
@@ -220,3 +221,31 @@ async def test_a_used_port_is_refused_and_a_stopped_server_frees_its_port() -> N
         assert await client.read_until_closed() == b""
         with pytest.raises(ConnectionError):
             await one.client()
+
+
+TCP_REPAIR = 19
+"""A socket with this option of Linux is closed without a packet to the other side."""
+
+
+@pytest.mark.slow
+@on_both_loops
+async def test_a_client_that_has_vanished_is_disconnected():
+    async with lab(RespLimits(keepalive_s=1)) as one:
+        with socket.create_connection(("127.0.0.1", one.server.port)) as worker:
+            await eventually(lambda: one.server.state.clients)
+            try:
+                worker.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)
+            except OSError:
+                pytest.skip("only root on Linux can close a connection silently")
+        await eventually(lambda: not one.server.state.clients)
+
+
+@on_both_loops
+async def test_clients_have_keepalive_but_no_time_limit_for_reading():
+    async with lab() as one:
+        await (await one.client()).ask(request("PING"), b"+PONG\r\n")
+        (client,) = one.server.state.clients.values()
+        with socket.fromfd(client.identity.descriptor, socket.AF_INET, socket.SOCK_STREAM) as end:
+            assert end.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE)
+            options = (socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL, socket.TCP_KEEPCNT, socket.TCP_USER_TIMEOUT)
+            assert [end.getsockopt(socket.IPPROTO_TCP, option) for option in options] == [15, 5, 3, 0]

@@ -52,5 +52,7 @@ class RespLimits:
     """The same for the size of these commands."""
     max_queued_commands: int = 100_000
     """Maximum number of commands in a transaction."""
+    keepalive_s: int = 15
+    """Idle time before TCP keepalive probes; 0 disables them. A worker that vanished during BLPOP would take a job."""
     timeout_s: int = 0
     request_timeout_s: float = 60.0

@@ -6,7 +6,7 @@ from contextlib import suppress
 
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.adapters.network.access.handshake_limit import HandshakeLimit
-from tfraft.adapters.network.sockets import Listener, listen
+from tfraft.adapters.network.sockets import Listener, enable_keepalive, listen
 from tfraft.node.counters import Sample
 from tfraft.resp.commands.sentinel import LeaderWatch
 from tfraft.resp.connection import Connection
@@ -164,6 +164,8 @@ class _RegisteredConnection(Connection):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._connections.add(self)
+        if idle_s := self._server.limits.keepalive_s:
+            enable_keepalive(transport, idle_s)
         super().connection_made(transport)
 
     def connection_lost(self, exc: Exception | None) -> None:

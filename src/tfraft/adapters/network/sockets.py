@@ -75,17 +75,20 @@ async def connect_socket(host: str, port: int, timeout_s: float) -> socket.socke
     raise failure
 
 
-def enable_keepalive(transport: asyncio.Transport) -> None:
-    """Enable keepalive, to detect that the other machine or the network has failed.
+def enable_keepalive(transport: asyncio.BaseTransport, idle_s: int | None = None) -> None:
+    """Enable keepalive: an idle connection is closed within about twice `idle_s` if the other machine has vanished.
 
-    The connection is then closed within about twice `KEEPALIVE_IDLE_S`, even if no data are in transit."""
+    Without `idle_s`, the limit is `KEEPALIVE_IDLE_S`, and it also applies to data in transit. That would be wrong for
+    Redis clients, which may stop reading for a long time."""
     sock = transport.get_extra_info("socket")
     sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    unacknowledged_ms = 0 if idle_s else 2000 * KEEPALIVE_IDLE_S
+    idle_s = idle_s or KEEPALIVE_IDLE_S
     for name, value in (
-        ("TCP_KEEPIDLE", KEEPALIVE_IDLE_S),
-        ("TCP_KEEPINTVL", 1),
-        ("TCP_KEEPCNT", KEEPALIVE_IDLE_S),
-        ("TCP_USER_TIMEOUT", 2000 * KEEPALIVE_IDLE_S),
+        ("TCP_KEEPIDLE", idle_s),
+        ("TCP_KEEPINTVL", max(1, idle_s // 3)),
+        ("TCP_KEEPCNT", min(3, idle_s)),
+        ("TCP_USER_TIMEOUT", unacknowledged_ms),
     ):
         if hasattr(socket, name):  # Not every system has all of them.
             sock.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)

@@ -73,6 +73,7 @@ class OutputLimit:
 
 CHANGEABLE: Final[dict[str, Number | OutputLimit]] = {
     "maxclients": Number("max_clients", 1, 2**32 - 1),
+    "tcp-keepalive": Number("keepalive_s", 0, 32_767),
     "timeout": Number("timeout_s", 0, 2**31 - 1),
     "client-query-buffer-limit": Number("max_request_bytes", 1024 * 1024, _LARGEST, in_bytes=True),
     "client-output-buffer-limit": OutputLimit(),
@@ -100,6 +101,7 @@ OWN: Final[dict[str, Callable[[ServerState], object]]] = {
     "proto-max-bulk-len": lambda server: MAX_BULK_BYTES,
     "requirepass": lambda server: "",
     "save": lambda server: "",
+    "tcp-keepalive": lambda server: server.limits.keepalive_s,
     "timeout": lambda server: server.limits.timeout_s,
 }
 """Settings that describe this server. The log of the cluster is shown as the append-only file of Redis, synced before
@@ -141,7 +143,6 @@ REMEMBERED: Final = {
     "stop-writes-on-bgsave-error": "yes",
     "stream-node-max-bytes": "4096",
     "stream-node-max-entries": "100",
-    "tcp-keepalive": "300",
     "zset-max-listpack-entries": "128",
     "zset-max-listpack-value": "64",
 }
