@@ -8,7 +8,7 @@ import typer
 from tfraft.cli.options import AsJson
 from tfraft.cli.output.results import print_line, print_result
 from tfraft.cli.passwords import new_password
-from tfraft.clusters.server.user_file import edit_users
+from tfraft.clusters.server.user_file import edit_users, users_in
 from tfraft.errors import SettingError
 from tfraft.security.passwords import hash_password
 from tfraft.security.rank import ROLES
@@ -51,8 +51,10 @@ def add_command(
     checked_name(name)
     if role not in ROLES:
         raise SettingError(f"{role!r} is not a role. Choose {', '.join(ROLES)}")
+    users_in(Path(users))  # Report an unusable file before asking for the password.
+    user = User(name, ROLES[role], hash_password(new_password(name)))  # Not under the lock: typing may take long.
     with edit_users(Path(users)) as all_users:
-        all_users[name] = User(name, ROLES[role], hash_password(new_password(name)))
+        all_users[name] = user
     print_line(f"{name} may {role}: {users}")
     return 0
 

@@ -1,7 +1,9 @@
 """Changes the file of users atomically, readable only by its owner."""
 
+import fcntl
+import os
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from tfraft.adapters.state.files import Files, reason_of, replace_file, resolve_links
@@ -9,15 +11,39 @@ from tfraft.errors import SettingError
 from tfraft.security.users import User, read_users, write_users
 
 
-@contextmanager
-def edit_users(path: Path) -> Iterator[dict[str, User]]:
-    """The users in the file at `path`, by name; none if there is no such file. Changes that the block makes are written
-    at its end; if it raises, the file stays as it was. Raises `SettingError`."""
+def users_in(path: Path) -> dict[str, User]:
+    """The users in the file at `path`, by name; none if there is no such file. Raises `SettingError`."""
     if path.exists() and not path.is_file():  # Writing would replace a device, and reading a pipe would block.
         raise SettingError(f"{path} is not a regular file, which users need   (--users users.toml)")
-    users = read_users(path) if path.exists() else {}
-    yield users
+    return read_users(path) if path.exists() else {}
+
+
+@contextmanager
+def edit_users(path: Path) -> Iterator[dict[str, User]]:
+    """Like `users_in`, but changes that the block makes are written at its end; if it raises, the file stays as it was.
+
+    Other changes wait meanwhile."""
     try:
-        replace_file(Files(), resolve_links(path), write_users(users.values()))
+        target = resolve_links(path)
+        with _locked(target):
+            users = users_in(path)
+            yield users
+            replace_file(Files(), target, write_users(users.values()))
     except OSError as error:
         raise SettingError(f"{path} cannot be written: {reason_of(error)}") from None
+
+
+@contextmanager
+def _locked(path: Path) -> Iterator[None]:
+    """Lock the file, which other users cannot open, or its directory as long as there is no file."""
+    while True:
+        descriptor = os.open(path if path.exists() else path.parent, os.O_RDONLY | os.O_NONBLOCK)
+        try:
+            with suppress(OSError):  # Some network file systems have no such locks.
+                fcntl.flock(descriptor, fcntl.LOCK_EX)
+            # The previous holder has usually replaced the file: then lock the new one.
+            if os.path.samestat(os.fstat(descriptor), (path if path.exists() else path.parent).stat()):
+                yield
+                return
+        finally:
+            os.close(descriptor)
