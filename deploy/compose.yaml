@@ -8,9 +8,7 @@ name: tf-raft
 
 x-image: &image
   image: tf-raft
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  pull_policy: never
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]
@@ -21,7 +19,8 @@ x-server: &server
   depends_on:
     secrets:
       condition: service_completed_successfully
-  restart: on-failure
+  # Unlike on-failure, this also starts them after a reboot. A removed server exits each time: see docs/deploy.md.
+  restart: unless-stopped
   stop_grace_period: 15s
 
 x-settings: &settings
@@ -40,6 +39,10 @@ services:
   # Makes the certificates and a user with a password by chance, and ends. They stay until `down --volumes`.
   secrets:
     <<: *image
+    # Only this service builds the image: several builds of one tag at the same time can fail.
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
     network_mode: none
     working_dir: /etc/tf-raft
     entrypoint: [sh, -euc]
@@ -58,6 +61,8 @@ services:
       <<: *settings
       TFRAFT_ID: n1
       TFRAFT_ADVERTISE: n1:7001
+      # For Sentinel and cluster clients on this machine. If yours are containers in this network, delete these lines.
+      TFRAFT_RESP_ADVERTISE: 127.0.0.1:7379
       TFRAFT_TLS_CERT: /etc/tf-raft/n1.crt
       TFRAFT_TLS_KEY: /etc/tf-raft/n1.key
     volumes: ["n1:/var/lib/tf-raft", "secrets:/etc/tf-raft:ro"]
@@ -69,6 +74,7 @@ services:
       <<: *settings
       TFRAFT_ID: n2
       TFRAFT_ADVERTISE: n2:7001
+      TFRAFT_RESP_ADVERTISE: 127.0.0.1:7380
       TFRAFT_TLS_CERT: /etc/tf-raft/n2.crt
       TFRAFT_TLS_KEY: /etc/tf-raft/n2.key
     volumes: ["n2:/var/lib/tf-raft", "secrets:/etc/tf-raft:ro"]
@@ -80,6 +86,7 @@ services:
       <<: *settings
       TFRAFT_ID: n3
       TFRAFT_ADVERTISE: n3:7001
+      TFRAFT_RESP_ADVERTISE: 127.0.0.1:7381
       TFRAFT_TLS_CERT: /etc/tf-raft/n3.crt
       TFRAFT_TLS_KEY: /etc/tf-raft/n3.key
     volumes: ["n3:/var/lib/tf-raft", "secrets:/etc/tf-raft:ro"]

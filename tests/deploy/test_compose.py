@@ -3,9 +3,10 @@
 from pathlib import Path
 
 import pytest
+import yaml
 
 from tests.deploy.containers import Machine, needs_namespaces
-from tests.deploy.manifests import Compose, Image
+from tests.deploy.manifests import DEPLOY, Compose, Image
 from tests.support.server_processes import eventually
 
 PROBE = """
@@ -14,6 +15,14 @@ trust = ssl.create_default_context(cafile="/etc/tf-raft/ca.crt")
 urllib.request.urlopen("https://n1:7070/livez", context=trust, timeout=20)
 """
 """One service connects to another by its name."""
+SENTINEL = """
+import pathlib, redis
+password = pathlib.Path("/etc/tf-raft/admin.password").read_text().strip()
+access = {"username": "admin", "password": password, "ssl": True, "ssl_ca_certs": "/etc/tf-raft/ca.crt"}
+sentinel = redis.Sentinel([("n1", 6379)], sentinel_kwargs=access)
+print(sorted([sentinel.discover_master("mymaster"), *sentinel.discover_slaves("mymaster")]))
+"""
+SERVICES = yaml.safe_load((DEPLOY / "compose.yaml").read_text())["services"]
 
 
 @pytest.mark.slow
@@ -32,4 +41,16 @@ def test_three_services_form_a_healthy_cluster_that_works_from_each_of_them(tmp_
         assert (done.stdout, done.returncode) == ("OK\n1\n", 0), done.stderr
         assert nodes[2].run("tf-raft", "status").returncode == 0
         assert nodes[1].run("python", "-c", PROBE).returncode == 0
+        mapped = [port.split(":") for service in SERVICES.values() for port in service.get("ports", ())]
+        redis = [(host, int(outside)) for host, outside, inside in mapped if inside == "6379"]
+        eventually(lambda: nodes[1].run("python", "-c", SENTINEL).stdout == f"{redis}\n", "the mapped ports")
         assert [node.end() for node in nodes] == [0, 0, 0]
+
+
+def test_only_one_service_builds_the_image():
+    assert [name for name, service in SERVICES.items() if "build" in service] == ["secrets"]
+    assert {service["image"] for service in SERVICES.values()} == {"tf-raft"}
+
+
+def test_servers_start_again_after_a_reboot():
+    assert {SERVICES[name]["restart"] for name in ("n1", "n2", "n3")} == {"unless-stopped"}

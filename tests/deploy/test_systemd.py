@@ -37,9 +37,9 @@ def test_unit_and_environment_file_contain_all_required_settings() -> None:
     )
     settings = read_settings({}, variables, config=str(DEPLOY / "systemd" / "n1.toml"))
     assert settings.address in settings.founders
-    credentials = re.findall(r"^LoadCredential=([^:]+):", UNIT, re.MULTILINE)
+    # Not copies, as those of LoadCredential: the server must see changes.
     used = (settings.tls_ca, settings.tls_cert, settings.tls_key, settings.users)
-    assert [f"%d/{name}" for name in credentials] == list(used)
+    assert used == tuple(f"/etc/tf-raft/{name}" for name in ("ca.crt", "%i.crt", "%i.key", "users.toml"))
 
 
 def test_unit_allows_the_metrics_of_the_process():

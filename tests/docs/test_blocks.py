@@ -38,7 +38,7 @@ SHOWN = {
     "docs/trace.md": ("$ printf",),
 }
 """How the blocks begin that show what a program says: `test_shown.py` or the test of the page compares it."""
-ELSEWHERE = {"curl", "dask", "docker", "kubectl", "redis-cli", "systemctl"}
+ELSEWHERE = {"curl", "dask", "docker", "kubectl", "redis-cli", "systemctl", "useradd"}
 """Commands that not every machine has; their options are looked at where they are."""
 
 

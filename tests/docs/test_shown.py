@@ -51,7 +51,8 @@ def test_what_a_server_needs_is_put_in_its_place_as_the_page_says(tmp_path: Path
     (tmp_path / "etc" / "systemd" / "system").mkdir(parents=True)
     (tmp_path / "deploy").symlink_to(ROOT / "deploy")
     changes = {" /etc/": f" {tmp_path}/etc/", "systemctl": "true", "tf-raft user": "echo secret | tf-raft user"}
-    for beginning in ("$ tf-raft cert n1 --host 10", "install -d"):
+    changes |= {"useradd": "true", "-o tf-raft": f"-o {os.getuid()}"}
+    for beginning in ("$ tf-raft cert n1 --host 10", "useradd"):
         shell.run(the_block("docs/deploy.md", beginning).typed(changes), failure_is_told=False)
 
 
