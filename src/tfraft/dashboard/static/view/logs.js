@@ -56,7 +56,7 @@ export class LogView {
           make("span", { class: "cell key", "data-hue": 1, "data-state": "stored" }, "2"),
           "stored ",
           make("span", { class: "match-key" }),
-          "leader knows it there · number and colour are the term",
+          "acknowledged to the leader · number and colour are the term",
         ),
         this.older,
         this.newer,
