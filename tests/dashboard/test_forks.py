@@ -95,7 +95,7 @@ def test_number_of_forks_is_limited() -> None:
     async def scenario(cluster: MemoryCluster, url: str) -> None:
         places = [await fork_of(url) for _ in range(forks.MAX_FORKS + 1)]
         assert [(await Browser(place).get("/v1/status")).status for place in places] == [404, 200, 200, 200]
-        looking = [await listen(place) for place in places[1:]]
+        looking = [(await stream_of(place))[1] for place in places[1:]]
         heard = await Browser(url).post("/v1/forks", {})
         assert (heard.status, heard.document["detail"][:25]) == (409, "the limit is 3 forks, sin")
         looking[1].close()
@@ -111,13 +111,26 @@ def test_number_of_forks_is_limited() -> None:
     story(scenario)
 
 
-async def listen(place: str) -> asyncio.StreamWriter:
+async def stream_of(place: str) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
     """Follow the events of a fork, as an open page does."""
     host, path = place.removeprefix("http://").split("/", 1)
     reader, writer = await asyncio.open_connection(*host.split(":"))
     writer.write(f"GET /{path}v1/events HTTP/1.1\r\nHost: {host}\r\n\r\n".encode())
     await reader.readuntil(b"event: header")
-    return writer
+    return reader, writer
+
+
+def test_event_stream_of_a_fork_ends_with_the_dashboard() -> None:
+    """Otherwise the web server waits for it until its timeout, and then breaks it off."""
+
+    async def main() -> None:
+        async with client_of() as (_, url):
+            reader, writer = await stream_of(await fork_of(url))
+        rest = await reader.read()
+        writer.close()
+        assert rest.endswith(b"\r\n0\r\n\r\n"), "the last chunk has arrived"
+
+    run(main())
 
 
 def test_unused_fork_ends(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -121,7 +121,7 @@ class ForkDashboard:
 
     async def close(self) -> None:
         """Close the event streams and end the nodes."""
-        await self._view.close()
+        await self._view.end_streams()
         await self._cluster.__aexit__(None, None, None)
         self._end.cancel()
 
