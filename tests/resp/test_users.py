@@ -9,9 +9,9 @@ from tests.support.people import cheap, password_of, users, users_file
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.resp import login_gate
 from tfraft.resp import server as server_module
+from tfraft.resp.admission import required_rank
 from tfraft.resp.commands.declaration import ConnectionCommand
-from tfraft.resp.commands.table import CONNECTION_COMMANDS
-from tfraft.resp.permissions import REQUIRED_RANKS, required_rank
+from tfraft.resp.commands.registry import CONNECTION_COMMANDS
 from tfraft.security import users as users_module
 from tfraft.security.rank import Rank
 from tfraft.store.registry import COMMANDS
@@ -195,17 +195,17 @@ def test_a_client_that_does_not_log_in_is_disconnected_after_a_timeout(
     scenario()
 
 
-# --- The permission table -------------------------------------------------------------------------
+# --- The required ranks ---------------------------------------------------------------------------
 
 
 def own_commands() -> list[ConnectionCommand]:
     return [one for command in CONNECTION_COMMANDS.values() for one in (command, *command.subcommands.values())]
 
 
-def test_the_permission_table_contains_every_connection_command() -> None:
-    runnable = {command.name for command in own_commands() if command.run is not None}
-    assert runnable - REQUIRED_RANKS.keys() == set()
-    assert REQUIRED_RANKS.keys() - runnable == set()
+def test_exactly_the_commands_that_redis_allows_before_the_login_require_no_rank() -> None:
+    without_rank = {command.name for command in own_commands() if command.rank is Rank.UNAUTHENTICATED}
+    assert without_rank == {command.name for command in own_commands() if "no_auth" in command.flags}
+    assert without_rank == {"AUTH", "HELLO", "QUIT", "RESET"}
 
 
 def test_every_store_command_requires_permission_to_read_or_to_write() -> None:
@@ -215,11 +215,6 @@ def test_every_store_command_requires_permission_to_read_or_to_write() -> None:
         rank = required_rank(command, args)
         expected = Rank.WRITE if command.writes else Rank.READ
         assert rank is expected or (rank, command.is_read is None) == (Rank.READ, False), command.name
-
-
-def test_a_command_missing_from_the_permission_table_is_not_allowed_for_any_user() -> None:
-    new = ConnectionCommand("NEW", "NEW", "", "server", lambda caller, args: b"+OK\r\n")
-    assert required_rank(new, [b"new"]) is Rank.NODE
 
 
 async def logged_in(client: Client, name: str) -> Client:

@@ -17,7 +17,7 @@ from tfraft.cli.app import app
 from tfraft.clusters.server.settings import ServeSettings
 from tfraft.dashboard.metrics import METRICS
 from tfraft.dashboard.openapi import description
-from tfraft.resp.commands.table import CONNECTION_COMMANDS
+from tfraft.resp.commands.registry import CONNECTION_COMMANDS
 from tfraft.store.registry import COMMANDS
 
 HERE = Path(__file__).parent

@@ -17,11 +17,8 @@ from typing import Final
 
 from tfraft.errors import TfRaftError
 from tfraft.resp.authentication import Authentication
-from tfraft.resp.commands.declaration import ConnectionCommand, Order, find
-from tfraft.resp.commands.declaration import resolve as resolve_connection_command
-from tfraft.resp.commands.hello import parse_login
-from tfraft.resp.commands.table import CONNECTION_COMMANDS
-from tfraft.resp.permissions import required_rank
+from tfraft.resp.commands import registry
+from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.state import ClientPause, ClientState
 from tfraft.resp.store_commands import check
 from tfraft.resp.upgrade import UpgradeInProgress
@@ -35,10 +32,6 @@ AnyCommand = Command | ConnectionCommand
 Admitted = tuple[AnyCommand, list[bytes]]
 """The command to execute, and its arguments."""
 
-_WHILE_SUBSCRIBED = frozenset(
-    ["SUBSCRIBE", "UNSUBSCRIBE", "PSUBSCRIBE", "PUNSUBSCRIBE", "SSUBSCRIBE", "SUNSUBSCRIBE", "PING", "QUIT", "RESET"]
-)
-_GREETINGS = ("AUTH", "HELLO", "SELECT")
 _ONLY_THESE: Final = (
     b"ERR Can't execute '%b': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 )
@@ -68,10 +61,10 @@ def admit(client: ClientState, args: list[bytes]) -> Admitted | None:
     if pause is not None and _is_paused(client, pause, command, args):
         pause.blocked_ids.add(client.connection_id)
         return None
-    if client.subscriptions.are_any and client.in_resp2 and command.name not in _WHILE_SUBSCRIBED:
+    if client.subscriptions.are_any and client.in_resp2 and "while_subscribed" not in command.flags:
         raise Refused(replies.error(_ONLY_THESE % command.name.lower().encode()))
     if isinstance(command, ConnectionCommand):
-        if client.transaction is not None and not command.in_transaction and command.order in (Order.READ, Order.WRITE):
+        if client.transaction is not None and "no_multi" in command.flags:
             raise Refused(_NOT_IN_TRANSACTION)
     elif (command.name in EXTENSIONS or (not is_plain and command.name == "SET")) and (rule := version_rule(client)):
         return rule(command, args)
@@ -90,12 +83,12 @@ def _during_upgrade(upgrade: UpgradeInProgress, command: Command, args: list[byt
         return checked
     if checked.startswith(b"-"):
         raise Refused(checked)
-    return ConnectionCommand(command.name, "", "", "scripting", lambda client, args: checked, in_transaction=True), args
+    return ConnectionCommand(command.name, lambda client, args: checked, Rank.READ, ("not_queued",)), args
 
 
 def _resolve(args: list[bytes]) -> AnyCommand:
-    own = find(CONNECTION_COMMANDS, args)
-    found = check(args) if own is None else resolve_connection_command(own, args)
+    own = registry.find(args)
+    found = check(args) if own is None else registry.resolve(own, args)
     if isinstance(found, bytes):
         raise Refused(found)
     return found
@@ -106,7 +99,7 @@ def _is_authorized(client: ClientState, authentication: Authentication, command:
     if not isinstance(command, ConnectionCommand):
         if authentication.rank >= Rank.WRITE:  # No command of the store requires more.
             return True
-    elif (login := parse_login(args)) is not None:
+    elif command.login is not None and (login := command.login(args)) is not None:
         if client.transaction is not None:
             raise Refused(_NOT_IN_TRANSACTION, "AUTH")
         return authentication.is_checked(login)
@@ -118,11 +111,17 @@ def _is_authorized(client: ClientState, authentication: Authentication, command:
     raise Refused(replies.error(text.encode()), command.name)
 
 
+def required_rank(command: AnyCommand, args: list[bytes]) -> Rank:
+    """The minimum rank for `args`, a call of `command`, on a server that has users."""
+    if isinstance(command, ConnectionCommand):
+        return command.rank
+    return Rank.WRITE if command.is_write(args) else Rank.READ
+
+
 def _is_paused(client: ClientState, pause: ClientPause, command: AnyCommand, args: list[bytes]) -> bool:
-    """Whether `pause` holds the command back. Those that a client needs to connect and to end the pause are exempt."""
-    if command.name in _GREETINGS or command.name.startswith("CLIENT|"):
+    """Whether `pause` holds the command back."""
+    if "during_pause" in command.flags:
         return False
-    is_write = required_rank(command, args) is Rank.WRITE
-    if command.name == "EXEC" and client.transaction is not None:
-        is_write = not client.transaction.only_reads
-    return is_write or not pause.only_writes
+    if isinstance(command, ConnectionCommand) and command.is_write is not None:
+        return command.is_write(client) or not pause.only_writes
+    return required_rank(command, args) is Rank.WRITE or not pause.only_writes

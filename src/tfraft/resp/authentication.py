@@ -9,12 +9,12 @@ from tfraft.resp.reply_queue import ReplyQueue
 from tfraft.security.login import Login
 from tfraft.security.rank import Rank
 from tfraft.security.users import User, Users
-from tfraft.store import replies
+from tfraft.store.failures import CommandFailed
 
 DEFAULT_USER: Final = "default"
 """The user for AUTH with only a password, and for all connections if the server has no users."""
 
-WRONG_PASSWORD: Final = b"-WRONGPASS invalid username-password pair or user is disabled.\r\n"
+WRONG_PASSWORD: Final = b"WRONGPASS invalid username-password pair or user is disabled."
 
 
 class Authentication:
@@ -53,15 +53,14 @@ class Authentication:
             self._attempt.add_done_callback(self._checked)
         return self._attempt.done()
 
-    def log_in(self, login: Login) -> bytes:
-        """Log the connection in if the password is right, and return OK or the error reply. Requires `is_checked`."""
+    def log_in(self, login: Login) -> None:
+        """Log the connection in, or raise CommandFailed if the password is wrong. Requires `is_checked`."""
         attempt, self._attempt = self._attempt, None
         user = self._users.cached_login(login.name, login.password)
         if user is None:
             error = attempt.exception() if attempt is not None else None
-            return replies.error(b"BUSY " + str(error).encode()) if isinstance(error, Overloaded) else WRONG_PASSWORD
+            raise CommandFailed(b"BUSY " + str(error).encode() if isinstance(error, Overloaded) else WRONG_PASSWORD)
         self.user = user
-        return replies.OK
 
     def log_out(self) -> None:
         """Log the connection out."""

@@ -4,8 +4,8 @@ from functools import partial
 
 from tfraft.core.requests import ClientQuery
 from tfraft.resp.admission import AnyCommand, Refused, admit
-from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCommand, Order, answer_at_once, find
-from tfraft.resp.commands.table import CONNECTION_COMMANDS
+from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCommand, Order
+from tfraft.resp.commands.registry import find
 from tfraft.resp.pipelined_writes import execute_run
 from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction
 from tfraft.resp.store_commands import args_for_store
@@ -61,7 +61,7 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
 
 def _dispatch_connection_command(client: ClientState, command: ConnectionCommand, args: list[bytes]) -> bool:
     transaction = client.transaction
-    if transaction is not None and not command.in_transaction:
+    if transaction is not None and "not_queued" not in command.flags:
         _queue(client, transaction, args, command)
         return True
     queue = client.replies
@@ -71,13 +71,12 @@ def _dispatch_connection_command(client: ClientState, command: ConnectionCommand
         return False
     if command.is_due is not None and not command.is_due(client, args):
         return False
-    client.record_command(command.name, args)
+    _record(client, command, args)
     _answer(client, command, args)
     return True
 
 
 def _answer(client: ClientState, command: ConnectionCommand, args: list[bytes]) -> None:
-    assert command.run is not None, "a command without one has subcommands, and no other arity"
     result = command.run(client, args)
     if isinstance(result, bytes):
         if result is not NOTHING:
@@ -105,13 +104,13 @@ def _refuse(client: ClientState, args: list[bytes], error: bytes, name: str = ""
         client.server.log_foreign_protocol(client.identity.address)
         client.abort()
         return
-    known = find(CONNECTION_COMMANDS, args) or find_in_store(args)
+    known = find(args) or find_in_store(args)
     client.refuse(name or ("" if known is None else known.name), error)
 
 
 def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes], command: AnyCommand) -> None:
     if isinstance(command, ConnectionCommand):
-        queued = QueuedCommand(answer=partial(answer_at_once, command, client, args))
+        queued = QueuedCommand(answer=partial(command.run_at_once, client, args))
     else:
         queued = QueuedCommand(codec.encode(args_for_store(command, args, client.in_resp2, transaction.database)))
         writes = command.is_write(args)
@@ -126,5 +125,10 @@ def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes
         _refuse(client, args, TOO_LARGE)
         return
     transaction.commands.append(queued)
-    client.record_command(command.name, args)
+    _record(client, command, args)
     client.slot().fill(QUEUED)
+
+
+def _record(client: ClientState, command: AnyCommand, args: list[bytes]) -> None:
+    shown = command.redact(args) if isinstance(command, ConnectionCommand) else args
+    client.record_command(command.name, None if "unmonitored" in command.flags else shown)

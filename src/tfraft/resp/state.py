@@ -215,20 +215,6 @@ class Delay:
         self._on_end()
 
 
-_HIDDEN: Final = ("ACL", "CONFIG", "DEBUG", "MONITOR")
-"""Commands about the server itself are not shown."""
-_REDACTED: Final = b"(redacted)"
-
-
-def _without_password(args: list[bytes]) -> list[bytes]:
-    """`args` with the user name and password after AUTH redacted."""
-    for place, word in enumerate(args):
-        if word.upper() == b"AUTH" and args[0].upper() in (b"AUTH", b"HELLO"):
-            after = args[place + 1 : place + 3]
-            return [*args[: place + 1], *(_REDACTED for _ in after), *args[place + 3 :]]
-    return args
-
-
 class ClientState:
     """The state of one connection. `abort` closes it at once; `close` does so after all pending replies are sent."""
 
@@ -345,18 +331,14 @@ class ClientState:
         self.delay = None
         return True
 
-    def record_command(self, command: str, args: list[bytes]) -> None:
-        """Record that `command` with these `args` is executed now, or later with the queued transaction."""
+    def record_command(self, command: str, shown: list[bytes] | None) -> None:
+        """Record that `command` is executed now, or later with the queued transaction. Monitors get `shown`."""
         self.last_command = command
         self.server.statistics.calls[command] += 1
-        if self.server.subscribers.has_monitors and command.partition("|")[0] not in _HIDDEN:
-            self.send_to_monitors(_without_password(args))
-
-    def send_to_monitors(self, args: list[bytes]) -> None:
-        """Show all monitors that this client executes `args`."""
-        line = monitor_line(self.server.wall_clock_us(), self.database, self.identity.address, args)
-        for monitor in self.server.subscribers.clients(SubscriptionKind.MONITOR, ALL_COMMANDS):
-            monitor.replies.push(line)
+        if self.server.subscribers.has_monitors and shown is not None:
+            line = monitor_line(self.server.wall_clock_us(), self.database, self.identity.address, shown)
+            for monitor in self.server.subscribers.clients(SubscriptionKind.MONITOR, ALL_COMMANDS):
+                monitor.replies.push(line)
 
     def record_commands(self, commands: list[str]) -> None:
         """Like `record_command`, for several commands while there are no monitors."""

@@ -10,7 +10,7 @@ from tests.resp.resp_lab import STATUS, lab, on_both_loops, request, requests
 from tests.support.recorder import eventually
 from tfraft.resp.commands.clients import _LINES_PER_STEP, _join_in_steps, verbatim
 from tfraft.resp.commands.declaration import ConnectionCommand
-from tfraft.resp.commands.table import CONNECTION_COMMANDS
+from tfraft.resp.commands.registry import CONNECTION_COMMANDS
 from tfraft.store.registry import COMMANDS as STORE_COMMANDS
 
 NO_PASSWORD = (

@@ -1,1 +1,29 @@
-"""The commands that a connection answers itself, one file for each family."""
+"""The commands that a connection answers itself, with one module per topic. See `declaration` for how to add one."""
+
+from tfraft.resp.commands import (
+    absent,
+    basics,
+    client,
+    clients,
+    cluster,
+    config,
+    debug,
+    docs,
+    info,
+    login,
+    pubsub,
+    read_mode,
+    registry,
+    replication,
+    sentinel,
+    sessions,
+    tracking,
+    transactions,
+)
+
+# In the order of the reference.
+_MODULES = (
+    *(basics, login, client, clients, tracking, config, info, replication, cluster, sentinel, read_mode),
+    *(sessions, transactions, debug, pubsub, absent, docs),
+)
+registry.register(*(module.command for module in _MODULES))

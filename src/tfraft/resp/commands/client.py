@@ -1,48 +1,58 @@
 """CLIENT: reads and changes the properties of a connection."""
 
-from tfraft.resp.commands.clients import COMMANDS as OF_OTHERS
-from tfraft.resp.commands.declaration import NOTHING, ConnectionCommand, container
-from tfraft.resp.commands.hello import BAD_NAME, is_valid_name
-from tfraft.resp.commands.tracking import COMMANDS as OF_TRACKING
+from tfraft.resp.commands.declaration import NOTHING, Declarations
+from tfraft.resp.commands.login import check_name
 from tfraft.resp.state import ClientState, ReplyMode
+from tfraft.security.rank import Rank
 from tfraft.store import replies
-from tfraft.store.numbers import parse_integer
+from tfraft.store.failures import BadSyntax, CommandFailed
+
+command = Declarations("connection", "@connection")
+command.container("CLIENT", "A container for commands about client connections.", flags="during_pause", categories="")
 
 _LIBRARY = (b"LIB-NAME", b"LIB-VER")
-_ONLY_WRITES = {b"WRITE": True, b"ALL": False}
 
 
+@command("CLIENT ID", arity=2, flags="noscript loading stale", rank=Rank.READ)
 def get_id(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT ID: return the id of this connection, which is never used again."""
+    """Return the id of this connection.
+
+    It is never used again."""
     return replies.integer(client.connection_id)
 
 
+@command("CLIENT GETNAME", arity=2, flags="noscript loading stale", rank=Rank.READ)
 def getname(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT GETNAME: return the name, or nil."""
+    """Return the name of this connection."""
     return replies.bulk(client.name) if client.name else replies.NIL
 
 
+@command("CLIENT SETNAME name", arity=3, flags="noscript loading stale", rank=Rank.READ)
 def setname(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT SETNAME: set the name shown in CLIENT LIST; an empty one removes it."""
-    if not is_valid_name(args[2]):
-        return BAD_NAME
+    """Set the name of this connection.
+
+    CLIENT LIST shows it. An empty one removes it."""
+    check_name(args[2])
     client.name = args[2]
     return replies.OK
 
 
+@command(
+    "CLIENT SETINFO (LIB-NAME name | LIB-VER version)", arity=4, flags="noscript loading stale fast", rank=Rank.READ
+)
 def setinfo(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT SETINFO: set the name or version of the client library shown in CLIENT LIST."""
+    """Set the name or the version of the client library."""
     option = args[2].upper()
     if option not in _LIBRARY:
-        return replies.error(b"ERR Unrecognized option '%b'" % args[2])
-    if not is_valid_name(args[3]):
-        return replies.error(b"ERR %b cannot contain spaces, newlines or special characters." % option.lower())
+        raise CommandFailed(b"ERR Unrecognized option '%b'" % args[2])
+    check_name(args[3], option.lower())
     client.identity.library[option] = args[3]
     return replies.OK
 
 
+@command("CLIENT REPLY (ON | OFF | SKIP)", arity=3, flags="noscript loading stale", rank=Rank.READ)
 def reply(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT REPLY: turn replies on or off, or skip the next one."""
+    """Choose which commands get a reply."""
     match args[2].upper():
         case b"ON":
             client.reply_mode = ReplyMode.ON
@@ -53,96 +63,23 @@ def reply(client: ClientState, args: list[bytes]) -> bytes:
             if client.reply_mode is ReplyMode.ON:
                 client.reply_mode = ReplyMode.SKIP_NEXT
         case _:
-            return replies.SYNTAX_ERROR
+            raise BadSyntax
     return NOTHING
 
 
-def on_or_off(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT NO-EVICT, CLIENT NO-TOUCH: accepted without effect, since clients and keys are never evicted."""
-    return replies.OK if args[2].upper() in (b"ON", b"OFF") else replies.SYNTAX_ERROR
+@command("CLIENT NO-EVICT (ON | OFF)", arity=3, flags="admin noscript loading stale", rank=Rank.READ)
+def no_evict(client: ClientState, args: list[bytes]) -> bytes:
+    """No effect: clients are never evicted."""
+    return _on_or_off(args[2])
 
 
-def pause(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT PAUSE: delay all commands of clients, or only writes, for the given number of milliseconds."""
-    only_writes = _ONLY_WRITES.get(args[3].upper()) if len(args) > 3 else False
-    if only_writes is None:
-        return b"-ERR CLIENT PAUSE mode must be WRITE or ALL\r\n"
-    timeout_ms = parse_integer(args[2])
-    if timeout_ms is None:
-        return b"-ERR timeout is not an integer or out of range\r\n"
-    if timeout_ms < 0:
-        return b"-ERR timeout is negative\r\n"
-    client.server.pause_clients(timeout_ms / 1000, only_writes=only_writes)
+@command("CLIENT NO-TOUCH (ON | OFF)", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
+def no_touch(client: ClientState, args: list[bytes]) -> bytes:
+    """No effect: keys are never evicted."""
+    return _on_or_off(args[2])
+
+
+def _on_or_off(word: bytes) -> bytes:
+    if word.upper() not in (b"ON", b"OFF"):
+        raise BadSyntax
     return replies.OK
-
-
-def unpause(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT UNPAUSE: end the pause."""
-    client.server.resume_clients()
-    return replies.OK
-
-
-COMMANDS = (
-    container(
-        "CLIENT",
-        "A container for commands about client connections.",
-        "connection",
-        (
-            ConnectionCommand("CLIENT|ID", "CLIENT ID", "Return the id of this connection.", "connection", get_id),
-            ConnectionCommand(
-                "CLIENT|GETNAME", "CLIENT GETNAME", "Return the name of this connection.", "connection", getname
-            ),
-            ConnectionCommand(
-                "CLIENT|SETNAME", "CLIENT SETNAME name", "Set the name of this connection.", "connection", setname, 1, 1
-            ),
-            ConnectionCommand(
-                name="CLIENT|SETINFO",
-                usage="CLIENT SETINFO (LIB-NAME name | LIB-VER version)",
-                summary="Set the name or the version of the client library.",
-                group="connection",
-                run=setinfo,
-                min_args=2,
-                max_args=2,
-            ),
-            ConnectionCommand(
-                name="CLIENT|REPLY",
-                usage="CLIENT REPLY (ON | OFF | SKIP)",
-                summary="Choose which commands get a reply.",
-                group="connection",
-                run=reply,
-                min_args=1,
-                max_args=1,
-            ),
-            ConnectionCommand(
-                name="CLIENT|NO-EVICT",
-                usage="CLIENT NO-EVICT (ON | OFF)",
-                summary="No effect: clients are never evicted.",
-                group="connection",
-                run=on_or_off,
-                min_args=1,
-                max_args=1,
-            ),
-            ConnectionCommand(
-                name="CLIENT|NO-TOUCH",
-                usage="CLIENT NO-TOUCH (ON | OFF)",
-                summary="No effect: keys are never evicted.",
-                group="connection",
-                run=on_or_off,
-                min_args=1,
-                max_args=1,
-            ),
-            *OF_OTHERS,
-            ConnectionCommand(
-                name="CLIENT|PAUSE",
-                usage="CLIENT PAUSE milliseconds [WRITE | ALL]",
-                summary="Delay all commands of clients, or only writes.",
-                group="connection",
-                run=pause,
-                min_args=1,
-                max_args=2,
-            ),
-            ConnectionCommand("CLIENT|UNPAUSE", "CLIENT UNPAUSE", "End CLIENT PAUSE.", "connection", unpause),
-            *OF_TRACKING,
-        ),
-    ),
-)

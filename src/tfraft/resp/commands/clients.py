@@ -1,4 +1,4 @@
-"""CLIENT LIST, CLIENT INFO and CLIENT KILL: list and close connections."""
+"""The CLIENT subcommands that list, close, unblock and pause connections."""
 
 import asyncio
 import re
@@ -8,17 +8,21 @@ from itertools import islice
 from typing import Final
 
 from tfraft.resp.blocked_clients import TIMED_OUT, UNBLOCKED
-from tfraft.resp.commands.acl import names_of_users
-from tfraft.resp.commands.declaration import ConnectionCommand, DelayedReply
+from tfraft.resp.commands.declaration import Declarations, DelayedReply
+from tfraft.resp.commands.login import names_of_users
 from tfraft.resp.protocol.reading import size_of
 from tfraft.resp.pubsub import SubscriptionKind
 from tfraft.resp.state import ClientState
+from tfraft.security.rank import Rank
 from tfraft.store import replies
-from tfraft.store.numbers import parse_integer
-from tfraft.store.replies import NOT_AN_INTEGER
+from tfraft.store.arguments import to_integer
+from tfraft.store.failures import BadSyntax, CommandFailed
+
+command = Declarations("connection", "@connection")
 
 _ID = re.compile(rb"[1-9][0-9]{0,18}")
 _UNBLOCKED = {b"TIMEOUT": TIMED_OUT, b"ERROR": UNBLOCKED}
+_ONLY_WRITES = {b"WRITE": True, b"ALL": False}
 _LINES_PER_STEP: Final = 200
 _TYPES = (b"NORMAL", b"MASTER", b"REPLICA", b"SLAVE", b"PUBSUB")
 
@@ -31,26 +35,28 @@ def verbatim(text: str) -> bytes:
     return b"=%d\r\ntxt:%b\r\n" % (len(encoded) + 4, encoded)
 
 
+@command("CLIENT INFO", arity=2, flags="noscript loading stale", rank=Rank.READ)
 def info(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT INFO: return the line of CLIENT LIST for this connection."""
+    """Return information about this connection."""
     return verbatim(_line(client, args) + "\n")
 
 
+@command("CLIENT LIST [TYPE type | ID id …]", arity=-2, flags="admin noscript loading stale", rank=Rank.ADMIN)
 def list_(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
-    """CLIENT LIST: return one line for each connection, optionally only those of a type or with certain ids."""
+    """Return information about all connections."""
     shown: Iterable[ClientState] = client.server.clients.values()
     options = args[2:]
     if len(options) == 2 and options[0].upper() == b"TYPE":
         if options[1].upper() not in _TYPES:
-            return replies.error(b"ERR Unknown client type '%b'" % options[1])
+            raise CommandFailed(b"ERR Unknown client type '%b'" % options[1])
         shown = [one for one in shown if _has_type(one, options[1])]
     elif len(options) > 1 and options[0].upper() == b"ID":
         if not all(map(_ID.fullmatch, options[1:])):
-            return b"-ERR Invalid client ID\r\n"
+            raise CommandFailed(b"ERR Invalid client ID")
         found = (client.server.clients.get(int(option)) for option in options[1:])
         shown = [one for one in found if one is not None]
     elif options:
-        return replies.SYNTAX_ERROR
+        raise BadSyntax
     lines = (_line(one, args if one is client else ()) + "\n" for one in list(shown))
     return DelayedReply(partial(_join_in_steps, client.server.loop, lines), lambda: verbatim("".join(lines)))
 
@@ -118,41 +124,63 @@ def _has_type(client: ClientState, name: bytes) -> bool:
     return name.upper() == (b"PUBSUB" if "P" in _flags(client) else b"NORMAL")
 
 
-_BAD_AGE: Final = b"-ERR maxage is not an integer or out of range\r\n"
-_NO_AGE: Final = b"-ERR maxage should be greater than 0\r\n"
-
-
+@command("CLIENT KILL (address | option value …)", arity=-3, flags="admin noscript loading stale", rank=Rank.ADMIN)
 def kill(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT KILL: close the connection from an address, or all that match the filters, and return their number."""
+    """Close connections, selected by ID, TYPE, ADDR, LADDR, USER, MAXAGE, SKIPME.
+
+    With filters, it returns their number."""
     if len(args) == 3:
         address = args[2].decode(errors="replace")
         found = [one for one in client.server.clients.values() if one.identity.address == address]
         if not found:
-            return b"-ERR No such client\r\n"
+            raise CommandFailed(b"ERR No such client")
         _end(client, found)
         return replies.OK
     filters = _filters(client, args[2:])
-    if isinstance(filters, bytes):
-        return filters
     found = [one for one in client.server.clients.values() if all(chosen(one) for chosen in filters)]
     _end(client, found)
     return replies.integer(len(found))
 
 
+@command(
+    "CLIENT UNBLOCK id [TIMEOUT | ERROR]", arity=-3, max_args=3, flags="admin noscript loading stale", rank=Rank.ADMIN
+)
 def unblock(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT UNBLOCK: end the waiting of another client, with the reply of a timeout or an error. Returns 1 if it was
-    waiting, else 0."""
+    """End the waiting of another client in BLPOP and similar commands. Returns 1, or 0 if it did not wait."""
     reply = _UNBLOCKED.get(args[3].upper() if len(args) > 3 else b"TIMEOUT")
     if reply is None:
-        return b"-ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR\r\n"
-    number = parse_integer(args[2])
-    if number is None:
-        return NOT_AN_INTEGER
-    found = client.server.clients.get(number)
+        raise CommandFailed(b"ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
+    found = client.server.clients.get(to_integer(args[2]))
     if found is None or found.blocking is None or not found.blocking.is_blocked:
         return replies.integer(0)
     found.blocking.end(reply)
     return replies.integer(1)
+
+
+@command(
+    "CLIENT PAUSE milliseconds [WRITE | ALL]",
+    arity=-3,
+    max_args=3,
+    flags="admin noscript loading stale",
+    rank=Rank.ADMIN,
+)
+def pause(client: ClientState, args: list[bytes]) -> bytes:
+    """Delay all commands of clients, or only writes."""
+    only_writes = _ONLY_WRITES.get(args[3].upper()) if len(args) > 3 else False
+    if only_writes is None:
+        raise CommandFailed(b"ERR CLIENT PAUSE mode must be WRITE or ALL")
+    timeout_ms = to_integer(args[2], b"ERR timeout is not an integer or out of range")
+    if timeout_ms < 0:
+        raise CommandFailed(b"ERR timeout is negative")
+    client.server.pause_clients(timeout_ms / 1000, only_writes=only_writes)
+    return replies.OK
+
+
+@command("CLIENT UNPAUSE", arity=2, flags="admin noscript loading stale", rank=Rank.ADMIN)
+def unpause(client: ClientState, args: list[bytes]) -> bytes:
+    """End CLIENT PAUSE."""
+    client.server.resume_clients()
+    return replies.OK
 
 
 def _end(client: ClientState, found: list[ClientState]) -> None:
@@ -163,35 +191,32 @@ def _end(client: ClientState, found: list[ClientState]) -> None:
             one.abort()
 
 
-def _filters(client: ClientState, options: list[bytes]) -> list[Filter] | bytes:
-    """The filters for the connections to close, or the error reply."""
+def _filters(client: ClientState, options: list[bytes]) -> list[Filter]:
+    """The filters for the connections to close."""
     if len(options) % 2:
-        return replies.SYNTAX_ERROR
+        raise BadSyntax
     filters: list[Filter] = []
     may_end_caller = False
     for name, value in zip(options[::2], options[1::2], strict=True):
         if name.upper() == b"SKIPME":
             if value.upper() not in (b"YES", b"NO"):
-                return replies.SYNTAX_ERROR
+                raise BadSyntax
             may_end_caller = value.upper() == b"NO"
             continue
-        chosen = _filter(client, name.upper(), value)
-        if isinstance(chosen, bytes):
-            return chosen
-        filters.append(chosen)
+        filters.append(_filter(client, name.upper(), value))
     return filters if may_end_caller else [*filters, lambda one: one is not client]
 
 
-def _filter(client: ClientState, name: bytes, value: bytes) -> Filter | bytes:
+def _filter(client: ClientState, name: bytes, value: bytes) -> Filter:
     text = value.decode(errors="replace")
     match name:
         case b"ID":
             if not _ID.fullmatch(value):
-                return b"-ERR client-id should be greater than 0\r\n"
+                raise CommandFailed(b"ERR client-id should be greater than 0")
             return lambda one: one.connection_id == int(value)
         case b"TYPE":
             if value.upper() not in _TYPES:
-                return replies.error(b"ERR Unknown client type '%b'" % value)
+                raise CommandFailed(b"ERR Unknown client type '%b'" % value)
             return lambda one: _has_type(one, value)
         case b"ADDR":
             return lambda one: one.identity.address == text
@@ -199,44 +224,13 @@ def _filter(client: ClientState, name: bytes, value: bytes) -> Filter | bytes:
             return lambda one: one.identity.local_address == text
         case b"USER":
             if text not in names_of_users(client.server):
-                return replies.error(b"ERR No such user '%b'" % value)
+                raise CommandFailed(b"ERR No such user '%b'" % value)
             return lambda one: one.user_name == text
         case b"MAXAGE":
-            seconds = parse_integer(value)
-            if seconds is None or seconds < 1:
-                return _BAD_AGE if seconds is None else _NO_AGE
+            seconds = to_integer(value, b"ERR maxage is not an integer or out of range")
+            if seconds < 1:
+                raise CommandFailed(b"ERR maxage should be greater than 0")
             latest_s = client.server.loop.time() - seconds
             return lambda one: one.identity.connected_at_s <= latest_s
         case _:
-            return replies.SYNTAX_ERROR
-
-
-COMMANDS = (
-    ConnectionCommand("CLIENT|INFO", "CLIENT INFO", "Return information about this connection.", "connection", info),
-    ConnectionCommand(
-        name="CLIENT|LIST",
-        usage="CLIENT LIST [TYPE type | ID id …]",
-        summary="Return information about all connections.",
-        group="connection",
-        run=list_,
-        max_args=None,
-    ),
-    ConnectionCommand(
-        name="CLIENT|KILL",
-        usage="CLIENT KILL (address | option value …)",
-        summary="Close connections, selected by ID, TYPE, ADDR, LADDR, USER, MAXAGE, SKIPME.",
-        group="connection",
-        run=kill,
-        min_args=1,
-        max_args=None,
-    ),
-    ConnectionCommand(
-        name="CLIENT|UNBLOCK",
-        usage="CLIENT UNBLOCK id [TIMEOUT | ERROR]",
-        summary="End the waiting of another client in BLPOP and similar commands. Returns 1, or 0 if it did not wait.",
-        group="connection",
-        run=unblock,
-        min_args=1,
-        max_args=2,
-    ),
-)
+            raise BadSyntax

@@ -7,15 +7,18 @@ replicas. Servers that have no port for Redis clients or do not answer are left 
 import hashlib
 from binascii import crc_hqx
 from collections.abc import Callable, Mapping
-from functools import partial
 
 from tfraft.core.configuration import ServerId
 from tfraft.node.status import NodeStatus
 from tfraft.record import record
 from tfraft.resp.commands.clients import verbatim
-from tfraft.resp.commands.declaration import ConnectionCommand, DelayedReply, container
+from tfraft.resp.commands.declaration import Declarations, DelayedReply
 from tfraft.resp.state import ClientState
+from tfraft.security.rank import Rank
 from tfraft.store import replies
+
+command = Declarations("cluster")
+command.container("CLUSTER", "A container for Redis Cluster commands. The whole cluster is one shard.")
 
 _LAST_SLOT = 16383
 _EVERYWHERE = ("", "0.0.0.0", "::")
@@ -40,8 +43,9 @@ def node_id(server_id: str) -> str:
     return hashlib.sha1(server_id.encode(), usedforsecurity=False).hexdigest()
 
 
+@command("CLUSTER INFO", arity=2, flags="stale", rank=Rank.READ)
 def info(client: ClientState, args: list[bytes]) -> bytes:
-    """CLUSTER INFO: return whether there is a leader, the number of servers, and the term."""
+    """Return the state of the cluster."""
     status = client.server.gateway.status()
     lines = (
         f"cluster_state:{'ok' if status.leader_id else 'fail'}",
@@ -57,25 +61,48 @@ def info(client: ClientState, args: list[bytes]) -> bytes:
     return verbatim("".join(line + "\r\n" for line in lines))
 
 
+@command("CLUSTER MYID", arity=2, flags="stale", rank=Rank.READ)
 def my_id(client: ClientState, args: list[bytes]) -> bytes:
-    """CLUSTER MYID: return the node id of this server."""
+    """Return the id of this server."""
     return replies.bulk(node_id(client.server.gateway.status().server_id).encode())
 
 
+@command("CLUSTER MYSHARDID", arity=2, flags="stale", rank=Rank.READ)
 def my_shard_id(client: ClientState, args: list[bytes]) -> bytes:
-    """CLUSTER MYSHARDID: return the same id on every server, since they form one shard."""
+    """Return the id of the only shard."""
     return replies.bulk(node_id("").encode())
 
 
+@command("CLUSTER KEYSLOT key", arity=3, flags="stale", rank=Rank.READ)
 def keyslot(client: ClientState, args: list[bytes]) -> bytes:
-    """CLUSTER KEYSLOT: return the slot of a key in Redis. If the key has a hash tag in braces, only the tag counts."""
+    """Return the hash slot of a key.
+
+    If the key has a hash tag in braces, only the tag counts."""
     key = args[2]
     _, _, tag = key.partition(b"{")
     tag, brace, _ = tag.partition(b"}")
     return replies.integer(crc_hqx(tag if tag and brace else key, 0) & _LAST_SLOT)
 
 
-def reply_about_servers(show: Format, client: ClientState, args: list[bytes]) -> DelayedReply:
+@command("CLUSTER NODES", arity=2, flags="stale", rank=Rank.READ)
+def nodes(client: ClientState, args: list[bytes]) -> DelayedReply:
+    """Return the servers and their slots."""
+    return reply_about_servers(_nodes, client)
+
+
+@command("CLUSTER SLOTS", arity=2, flags="stale", rank=Rank.READ)
+def slots(client: ClientState, args: list[bytes]) -> DelayedReply:
+    """Return the slots and their servers."""
+    return reply_about_servers(_slots, client)
+
+
+@command("CLUSTER SHARDS", arity=2, flags="stale", rank=Rank.READ)
+def shards(client: ClientState, args: list[bytes]) -> DelayedReply:
+    """Return the shard."""
+    return reply_about_servers(_shards, client)
+
+
+def reply_about_servers(show: Format, client: ClientState) -> DelayedReply:
     """The reply that `show` creates for all servers, once their addresses are known."""
     server = client.server
     status = server.gateway.status()
@@ -162,49 +189,3 @@ def _address(client: ClientState) -> tuple[str, int]:
     if host in _EVERYWHERE:
         host = client.identity.local_address.rpartition(":")[0].strip("[]") or host
     return host, server.advertised.port
-
-
-COMMANDS = (
-    container(
-        "CLUSTER",
-        "A container for Redis Cluster commands. The whole cluster is one shard.",
-        "cluster",
-        (
-            ConnectionCommand("CLUSTER|INFO", "CLUSTER INFO", "Return the state of the cluster.", "cluster", info),
-            ConnectionCommand("CLUSTER|MYID", "CLUSTER MYID", "Return the id of this server.", "cluster", my_id),
-            ConnectionCommand(
-                "CLUSTER|MYSHARDID", "CLUSTER MYSHARDID", "Return the id of the only shard.", "cluster", my_shard_id
-            ),
-            ConnectionCommand(
-                "CLUSTER|KEYSLOT",
-                "CLUSTER KEYSLOT key",
-                "Return the hash slot of a key.",
-                "cluster",
-                keyslot,
-                min_args=1,
-                max_args=1,
-            ),
-            ConnectionCommand(
-                "CLUSTER|NODES",
-                "CLUSTER NODES",
-                "Return the servers and their slots.",
-                "cluster",
-                partial(reply_about_servers, _nodes),
-            ),
-            ConnectionCommand(
-                "CLUSTER|SLOTS",
-                "CLUSTER SLOTS",
-                "Return the slots and their servers.",
-                "cluster",
-                partial(reply_about_servers, _slots),
-            ),
-            ConnectionCommand(
-                "CLUSTER|SHARDS",
-                "CLUSTER SHARDS",
-                "Return the shard.",
-                "cluster",
-                partial(reply_about_servers, _shards),
-            ),
-        ),
-    ),
-)

@@ -7,20 +7,32 @@ from typing import Final
 
 from tfraft.core.requests import ClientQuery
 from tfraft.resp.commands.clients import verbatim
-from tfraft.resp.commands.declaration import ClusterReply, ConnectionCommand, Order, RunCommand, container
-from tfraft.resp.commands.reading import parse_seconds
+from tfraft.resp.commands.declaration import ClusterReply, Declarations, Order
+from tfraft.resp.commands.read_mode import parse_seconds
 from tfraft.resp.reply_queue import Then
 from tfraft.resp.state import ClientState
+from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
+from tfraft.store.failures import CommandFailed
 from tfraft.store.selection import in_database
+
+command = Declarations("server", "@server")
+command.container(
+    "DEBUG",
+    "A container for commands that the tests of client libraries use.",
+    flags="admin noscript loading stale unmonitored",
+    rank=Rank.ADMIN,
+    help_flags="noscript loading stale fast",
+    categories="",
+)
 
 MAX_SLEEP_S: Final = 60.0
 
-_NOT_A_TIME: Final = b"-ERR value is not a number of seconds from 0 on\r\n"
+_NOT_A_TIME: Final = b"ERR value is not a number of seconds from 0 on"
 _NO_SUCH_KEY: Final = b"-ERR no such key\r\n"
 _NO_SUCH_TYPE: Final = (
-    b"-ERR Wrong protocol type name. Please use one of the following: "
-    b"string|integer|double|null|array|set|map|attrib|verbatim|true|false|bignum\r\n"
+    b"ERR Wrong protocol type name. Please use one of the following: "
+    b"string|integer|double|null|array|set|map|attrib|verbatim|true|false|bignum"
 )
 
 _NUMBERS: Final = [replies.integer(number) for number in range(3)]
@@ -41,26 +53,34 @@ _EXAMPLES: Final = {
 }
 
 
-def has_slept(client: ClientState, args: list[bytes]) -> bool:
+def _has_slept(client: ClientState, args: list[bytes]) -> bool:
     """Whether the time of DEBUG SLEEP is over. It starts with the first call."""
     seconds = parse_seconds(args[2])
     return not seconds or client.has_waited(min(seconds, MAX_SLEEP_S))
 
 
+@command(
+    "DEBUG SLEEP seconds",
+    arity=3,
+    flags="noscript loading stale fast",
+    rank=Rank.ADMIN,
+    order=Order.LAST,
+    is_due=_has_slept,
+)
 def sleep(client: ClientState, args: list[bytes]) -> bytes:
-    """DEBUG SLEEP: reply after this connection has been idle for the given time. Does not wait within a transaction."""
-    return _NOT_A_TIME if parse_seconds(args[2]) is None else replies.OK
+    """Block this connection for up to 60 s. Other connections are not affected.
+
+    Within a transaction, it does not wait."""
+    if parse_seconds(args[2]) is None:
+        raise CommandFailed(_NOT_A_TIME)
+    return replies.OK
 
 
-def protocol(client: ClientState, args: list[bytes]) -> bytes:
-    """DEBUG PROTOCOL: return an example of the given reply type."""
-    name = args[2].lower()
-    before = b"" if client.in_resp2 or name != b"attrib" else _ATTRIBUTE
-    return before + _EXAMPLES[name] if name in _EXAMPLES else _NO_SUCH_TYPE
-
-
+@command("DEBUG OBJECT key", arity=3, flags="noscript loading stale fast no_multi", rank=Rank.ADMIN, order=Order.READ)
 def object_(client: ClientState, args: list[bytes]) -> ClusterReply:
-    """DEBUG OBJECT: return the encoding of a value in the format of Redis; the other fields are constant."""
+    """Return how Redis would encode a value.
+
+    The other fields of the reply are constant."""
     return _ask(client, [b"OBJECT", b"ENCODING", args[2]], _described)
 
 
@@ -73,64 +93,51 @@ def _described(reply: bytes) -> bytes:
     return replies.simple(b"Value at:0x0 refcount:1 encoding:%b lru:0 lru_seconds_idle:0" % encoding)
 
 
+@command("DEBUG DIGEST", arity=2, flags="noscript loading stale fast no_multi", rank=Rank.ADMIN, order=Order.READ)
 def digest(client: ClientState, args: list[bytes]) -> ClusterReply:
-    """DEBUG DIGEST and DEBUG DIGEST-VALUE: return the same digests as a Redis with the same keys."""
+    """Return a digest of all keys, equal to that of a Redis with the same data."""
+    return _ask(client, [b"TF.DIGEST"], lambda reply: reply)
+
+
+@command(
+    "DEBUG DIGEST-VALUE key [key …]",
+    arity=-3,
+    flags="noscript loading stale fast no_multi",
+    rank=Rank.ADMIN,
+    order=Order.READ,
+)
+def digest_value(client: ClientState, args: list[bytes]) -> ClusterReply:
+    """Return the digests of single values."""
     return _ask(client, [b"TF.DIGEST", *args[2:]], lambda reply: reply)
 
 
 def _ask(client: ClientState, query: list[bytes], then: Then) -> ClusterReply:
-    return ClusterReply(ClientQuery(codec.encode(in_database(client.database, query))), then, lambda: replies.NIL)
+    return ClusterReply(ClientQuery(codec.encode(in_database(client.database, query))), then)
 
 
-def without_effect(client: ClientState, args: list[bytes]) -> bytes:
-    """DEBUG RELOAD, DEBUG LOADAOF and DEBUG SET-ACTIVE-EXPIRE: return OK without effect."""
+@command("DEBUG RELOAD [option …]", arity=-2, flags="noscript loading stale fast", rank=Rank.ADMIN)
+def reload(client: ClientState, args: list[bytes]) -> bytes:
+    """No effect: all data is already on disk."""
     return replies.OK
 
 
-def _member(
-    usage: str, summary: str, run: RunCommand, least: int = 0, most: int | None = 0, order: Order = Order.FREE
-) -> ConnectionCommand:
-    name = "|".join(usage.split()[:2])
-    return ConnectionCommand(name, usage, summary, "server", run, least, most, order)
+@command("DEBUG LOADAOF", arity=2, flags="noscript loading stale fast", rank=Rank.ADMIN)
+def loadaof(client: ClientState, args: list[bytes]) -> bytes:
+    """No effect: all data is already on disk."""
+    return replies.OK
 
 
-_SLEEP = ConnectionCommand(
-    name="DEBUG|SLEEP",
-    usage="DEBUG SLEEP seconds",
-    summary="Block this connection for up to 60 s. Other connections are not affected.",
-    group="server",
-    run=sleep,
-    min_args=1,
-    max_args=1,
-    order=Order.LAST,
-    is_due=has_slept,
-)
-_OF_KEYS = (
-    _member("DEBUG OBJECT key", "Return how Redis would encode a value.", object_, 1, 1, Order.READ),
-    _member(
-        "DEBUG DIGEST",
-        "Return a digest of all keys, equal to that of a Redis with the same data.",
-        digest,
-        order=Order.READ,
-    ),
-    _member("DEBUG DIGEST-VALUE key [key …]", "Return the digests of single values.", digest, 1, None, Order.READ),
-)
-_WITHOUT_EFFECT = (
-    _member("DEBUG RELOAD [option …]", "No effect: all data is already on disk.", without_effect, 0, None),
-    _member("DEBUG LOADAOF", "No effect: all data is already on disk.", without_effect),
-    _member("DEBUG SET-ACTIVE-EXPIRE (0 | 1)", "No effect: expired keys are never returned.", without_effect, 1, 1),
-)
+@command("DEBUG SET-ACTIVE-EXPIRE (0 | 1)", arity=3, flags="noscript loading stale fast", rank=Rank.ADMIN)
+def set_active_expire(client: ClientState, args: list[bytes]) -> bytes:
+    """No effect: expired keys are never returned."""
+    return replies.OK
 
-COMMANDS = (
-    container(
-        "DEBUG",
-        "A container for commands that the tests of client libraries use.",
-        "server",
-        (
-            _SLEEP,
-            *_OF_KEYS,
-            *_WITHOUT_EFFECT,
-            _member("DEBUG PROTOCOL type", "Return a reply of this type.", protocol, 1, 1),
-        ),
-    ),
-)
+
+@command("DEBUG PROTOCOL type", arity=3, flags="noscript loading stale fast", rank=Rank.ADMIN)
+def protocol(client: ClientState, args: list[bytes]) -> bytes:
+    """Return a reply of this type."""
+    name = args[2].lower()
+    if name not in _EXAMPLES:
+        raise CommandFailed(_NO_SUCH_TYPE)
+    before = b"" if client.in_resp2 or name != b"attrib" else _ATTRIBUTE
+    return before + _EXAMPLES[name]

@@ -1,17 +1,48 @@
-"""Describes the commands that a connection answers itself: their arguments, when they may run, and what they return."""
+'''The declaration of a command that a connection answers itself. It reads like that of a store command.
+
+    command = Declarations("connection", "@connection")
+
+    @command("ECHO message", arity=2, flags="loading stale fast", rank=Rank.READ)
+    def echo(client: ClientState, args: list[bytes]) -> bytes:
+        """Return the message."""
+        return replies.bulk(args[1])
+
+The function is the handler. It gets all words of the command, and only a valid number of them. It returns a reply, or
+raises CommandFailed. The first paragraph of its docstring is the help for users.
+
+COMMAND, HELP, the reference page, and the rules in `admission` all derive from the declarations.
+'''
 
 from collections.abc import Callable, Mapping
 from dataclasses import field
 from enum import Enum
-from typing import Literal
+from typing import Final, Literal, TypedDict, TypeVar, Unpack
 
 from tfraft.core.requests import ClientCall
 from tfraft.record import record
 from tfraft.resp.reply_queue import Then
 from tfraft.resp.state import ClientState
+from tfraft.security.login import Login
+from tfraft.security.rank import Rank
 from tfraft.store import replies
+from tfraft.store.command import KeyPositions
+from tfraft.store.failures import CommandFailed
 
 Group = Literal["connection", "server", "transactions", "cluster", "generic", "pubsub", "scripting"]
+
+_PUBLIC_FLAGS: Final = frozenset(
+    ("write", "admin", "pubsub", "noscript", "loading", "stale", "skip_slowlog", "fast", "no_auth", "allow_busy")
+)
+"""The flags that COMMAND shows; they have no effect here. Client libraries depend on them, so they are those of Redis,
+in the same order."""
+_PRIVATE_FLAGS: Final = {
+    "while_subscribed": "is allowed for RESP2 subscribers, which would take other replies for messages",
+    "during_pause": "is not delayed by CLIENT PAUSE, as clients need it to connect or to end the pause",
+    "not_queued": "runs at once within a transaction",
+    "no_multi": "is refused within a transaction, as it must be if it needs the cluster as a read or a write",
+    "unmonitored": "is not shown by MONITOR, as it concerns the server itself",
+    "checks_arity": "gets any number of arguments, as it has its own error for a wrong one",
+}
 
 
 class Order(Enum):
@@ -31,7 +62,7 @@ class ClusterReply:
 
     request: ClientCall
     then: Then
-    at_once: Callable[[], bytes]
+    at_once: Callable[[], bytes] = lambda: replies.NIL
 
 
 @record
@@ -45,74 +76,151 @@ class DelayedReply:
 NOTHING = b""
 """Returned by commands that send no reply."""
 
-RunCommand = Callable[[ClientState, list[bytes]], bytes | ClusterReply | DelayedReply]
+Result = bytes | ClusterReply | DelayedReply
+Handler = Callable[[ClientState, list[bytes]], Result]
+_Handler = TypeVar("_Handler", bound=Handler)
+
+
+class Options(TypedDict, total=False):
+    """The optional arguments of a declaration. `ConnectionCommand` describes them."""
+
+    group: Group
+    categories: str
+    order: Order
+    keys: KeyPositions
+    is_due: Callable[[ClientState, list[bytes]], bool]
+    is_write: Callable[[ClientState], bool]
+    login: Callable[[list[bytes]], Login | None]
+    redact: Callable[[list[bytes]], list[bytes]]
 
 
 @record
 class ConnectionCommand:
-    """One command. Its `name` is one word, or two separated by a bar, as in CLIENT|ID.
-
-    `min_args` and `max_args` do not count the name; None means no limit. A command with `subcommands` has a `run` only
-    if it can be called without one. A command with `in_transaction` runs at once instead of being queued. With
-    `has_keys`, all arguments are keys. While `is_due` returns False, the command and all later ones wait; it is called
-    again each time the reply queue is processed."""
+    """A declared command."""
 
     name: str
-    usage: str
-    summary: str
-    group: Group
-    run: RunCommand | None = None
+    """One word, or two separated by a bar, as in CLIENT|ID."""
+    handler: Handler | None
+    """None for a container that cannot be called without a subcommand."""
+    rank: Rank
+    """The minimum rank, on a server that has users."""
+    flags: tuple[str, ...]
+    usage: str = ""
+    summary: str = ""
+    group: Group = "server"
+    categories: str = ""
+    """The ACL categories in COMMAND, apart from those that follow from the flags."""
     min_args: int = 0
-    max_args: int | None = 0
+    """Arguments are counted from the second word on, as in Redis."""
+    max_args: int | None = None
     order: Order = Order.FREE
-    in_transaction: bool = False
-    has_keys: bool = False
+    keys: KeyPositions | None = None
+    """With the flag `pubsub`, these are shard channels: cluster clients choose a server by them, as they do by keys."""
     subcommands: Mapping[bytes, "ConnectionCommand"] = field(default_factory=dict)
     is_due: Callable[[ClientState, list[bytes]], bool] | None = None
+    """While it returns False, the command and all later ones wait. It is called again each time the reply queue is
+    processed."""
+    is_write: Callable[[ClientState], bool] | None = None
+    """Whether CLIENT PAUSE WRITE delays the command. Without it, those with the rank for writing are delayed."""
+    login: Callable[[list[bytes]], Login | None] | None = None
+    """Returns the login in a call, if any. Its password is checked before the handler runs."""
+    redact: Callable[[list[bytes]], list[bytes]] = lambda args: args
+    """Returns a call without its secrets, for MONITOR."""
+
+    def run(self, client: ClientState, args: list[bytes]) -> Result:
+        """Execute the command, which must take this number of arguments. The reply may be an error."""
+        assert self.handler is not None, "a container without a handler takes at least one argument"
+        try:
+            return self.handler(client, args)
+        except CommandFailed as failure:
+            return failure.reply
+
+    def run_at_once(self, client: ClientState, args: list[bytes]) -> bytes:
+        """Like `run`, within a transaction, where the command cannot wait."""
+        result = self.run(client, args)
+        return (result or replies.OK) if isinstance(result, bytes) else result.at_once()
 
     def takes(self, count: int) -> bool:
         """Whether the command accepts this number of arguments."""
-        return self.min_args <= count and (self.max_args is None or count <= self.max_args)
+        fits = self.min_args <= count and (self.max_args is None or count <= self.max_args)
+        return fits or "checks_arity" in self.flags
 
     @property
-    def arity(self) -> int:
-        """The arity as Redis defines it: the number of arguments including the name, negative if there may be more."""
-        words = self.min_args + 1 + ("|" in self.name)
-        return words if self.max_args == self.min_args else -words
+    def public_flags(self) -> tuple[str, ...]:
+        """The flags that COMMAND shows."""
+        return tuple(flag for flag in self.flags if flag in _PUBLIC_FLAGS)
+
+    @property
+    def private_flags(self) -> tuple[str, ...]:
+        """The flags that only this server uses."""
+        return tuple(flag for flag in self.flags if flag in _PRIVATE_FLAGS)
 
 
-def answer_at_once(command: ConnectionCommand, client: ClientState, args: list[bytes]) -> bytes:
-    """The reply of the command within a transaction, where it cannot wait."""
-    assert command.run is not None, "resolve returns only commands with a run function"
-    result = command.run(client, args)
-    return (result or replies.OK) if isinstance(result, bytes) else result.at_once()
+class Declarations:
+    """The decorator that declares the commands of one module. They have `group` and `categories` by default."""
+
+    def __init__(self, group: Group, categories: str = "") -> None:
+        self._defaults: Options = {"group": group, "categories": categories}
+        self.commands: list[ConnectionCommand] = []
+        self.help_flags: dict[str, tuple[str, ...]] = {}
+        """The flags of the HELP of each container."""
+
+    def __call__(
+        self, usage: str, *, arity: int, flags: str, rank: Rank, max_args: int | None = None, **options: Unpack[Options]
+    ) -> Callable[[_Handler], _Handler]:
+        """Declare a command.
+
+        `usage` is the syntax. Its first word is the name, or its first two words if both are in upper case. `arity` is
+        the number of words including the name, as in Redis; if it is negative, it is the minimum. `flags` are words
+        from the tables above."""
+        name = "|".join(word for word in usage.split()[:2] if word[0].isupper())
+
+        def declare(handler: _Handler) -> _Handler:
+            command = ConnectionCommand(
+                name=name,
+                handler=handler,
+                rank=rank,
+                flags=_parse_flags(flags),
+                usage=usage,
+                summary=" ".join((handler.__doc__ or "").partition("\n\n")[0].split()),
+                min_args=abs(arity) - 1,
+                max_args=arity - 1 if arity > 0 else max_args,
+                **(self._defaults | options),
+            )
+            self.commands.append(command)
+            return handler
+
+        return declare
+
+    def container(
+        self,
+        name: str,
+        summary: str,
+        *,
+        flags: str = "",
+        rank: Rank = Rank.READ,
+        help_flags: str = "loading stale",
+        handler: Handler | None = None,
+        **options: Unpack[Options],
+    ) -> None:
+        """Declare a command whose subcommands may be declared in any module. They inherit its private flags.
+
+        It gets a HELP, which requires `rank`. With a `handler`, it can also be called without a subcommand."""
+        command = ConnectionCommand(
+            name=name,
+            handler=handler,
+            rank=rank,
+            flags=_parse_flags(flags),
+            usage=f"{name} subcommand",
+            summary=summary,
+            min_args=0 if handler else 1,
+            **(self._defaults | options),
+        )
+        self.commands.append(command)
+        self.help_flags[name] = _parse_flags(help_flags)
 
 
-def container(
-    name: str, summary: str, group: Group, members: tuple[ConnectionCommand, ...], run: RunCommand | None = None
-) -> ConnectionCommand:
-    """A command with subcommands, including a HELP that lists them."""
-    lines = [f"{name} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"]
-    for member in sorted(members, key=lambda member: member.name):
-        lines += [member.usage.removeprefix(name + " "), "    " + member.summary]
-    lines += ["HELP", "    Print this help."]
-    text = replies.array([replies.simple(line.replace("…", "...").encode()) for line in lines])
-    shown = ConnectionCommand(f"{name}|HELP", f"{name} HELP", "Print this help.", group, lambda client, args: text)
-    table = {member.name.partition("|")[2].encode(): member for member in (*members, shown)}
-    return ConnectionCommand(name, f"{name} subcommand", summary, group, run, 0 if run else 1, None, subcommands=table)
-
-
-def find(table: Mapping[bytes, ConnectionCommand], args: list[bytes]) -> ConnectionCommand | None:
-    """The command that `args` calls, in upper or lower case, without resolving subcommands."""
-    return table.get(args[0]) or table.get(args[0].upper())
-
-
-def resolve(command: ConnectionCommand, args: list[bytes]) -> ConnectionCommand | bytes:
-    """The command or subcommand to run for `args`, which starts with the name of `command`, or the error reply."""
-    count = len(args) - 1
-    if command.subcommands and count:
-        found = command.subcommands.get(args[1].upper())
-        if found is None:
-            return replies.unknown_subcommand(args)
-        command, count = found, count - 1
-    return command if command.takes(count) else replies.wrong_arity(command.name)
+def _parse_flags(flags: str) -> tuple[str, ...]:
+    words = tuple(flags.split())
+    assert set(words) <= {*_PUBLIC_FLAGS, *_PRIVATE_FLAGS}, f"unknown flag in {flags!r}"
+    return words

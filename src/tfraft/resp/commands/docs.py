@@ -1,30 +1,37 @@
 """COMMAND: describes all commands of connections and of the store, for client libraries and interactive clients."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from functools import cache
 from typing import Final
 
 from tfraft.record import record
-from tfraft.resp.commands.command_flags import all_categories, categories_of_command, flags_of_command
-from tfraft.resp.commands.declaration import ConnectionCommand, RunCommand, container, find
+from tfraft.resp.commands.declaration import ConnectionCommand, Declarations
+from tfraft.resp.commands.registry import CONNECTION_COMMANDS, find
 from tfraft.resp.state import ClientState
 from tfraft.resp.store_commands import check
+from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.command import Command
+from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.glob import compile_glob
 from tfraft.store.registry import COMMANDS as STORE_COMMANDS
 
-OwnCommands = Mapping[bytes, ConnectionCommand]
+command = Declarations("server", "@connection")
 
-_NO_KEYS: Final = b"-ERR The command has no key arguments\r\n"
-_INVALID: Final = b"-ERR Invalid command specified\r\n"
-_INVALID_COUNT: Final = b"-ERR Invalid number of arguments specified for command\r\n"
-_INVALID_ARGUMENTS: Final = b"-ERR Invalid arguments specified for command\r\n"
+
+_NO_KEYS: Final = b"ERR The command has no key arguments"
+_INVALID: Final = b"ERR Invalid command specified"
+_INVALID_COUNT: Final = b"ERR Invalid number of arguments specified for command"
+_INVALID_ARGUMENTS: Final = b"ERR Invalid arguments specified for command"
 _GROUPS: Final = {"key": "generic", "script": "scripting", "sorted set": "sorted-set"}
-_ARITIES: Final = {"exec": 1}
-"""EXEC accepts more arguments only to refuse them with its own error."""
-_KEYS_OF_CHANNELS: Final = {"spublish": (1, 1, 1), "ssubscribe": (1, -1, 1), "sunsubscribe": (1, -1, 1)}
-"""Cluster clients choose a server by the name of a shard channel, as they do by a key."""
+_CATEGORIES_OF_FLAG: Final = {
+    "write": "@write",
+    "readonly": "@read",
+    "admin": "@admin @dangerous",
+    "pubsub": "@pubsub",
+    "blocking": "@blocking",
+    "fast": "@fast",
+}
 
 
 @record
@@ -42,98 +49,97 @@ class CommandDocs:
     members: "tuple[CommandDocs, ...]" = ()
 
 
-def container_over(own: OwnCommands) -> ConnectionCommand:
-    """Create COMMAND, which describes the commands in `own` and those of the store."""
-
-    @cache  # Created at the first call, since the table is not complete before.
-    def entries() -> dict[str, CommandDocs]:
-        return _entries(own)
-
-    def all_(client: ClientState, args: list[bytes]) -> bytes:
-        return replies.array([_info(entry) for entry in entries().values()])
-
-    def count(client: ClientState, args: list[bytes]) -> bytes:
-        return replies.integer(len(entries()))
-
-    def info(client: ClientState, args: list[bytes]) -> bytes:
-        found = [_find(entries(), word) for word in args[2:]] or list(entries().values())
-        nil = replies.NIL
-        return replies.array([nil if entry is None else _info(entry) for entry in found])
-
-    def docs(client: ClientState, args: list[bytes]) -> bytes:
-        found = [_find(entries(), word) for word in args[2:]] or list(entries().values())
-        return _map([(entry.name, _docs(entry)) for entry in found if entry is not None])
-
-    def list_(client: ClientState, args: list[bytes]) -> bytes:
-        return _list(entries(), args[2:])
-
-    def getkeys(client: ClientState, args: list[bytes]) -> bytes:
-        keys = _keys_of(own, args[2:])
-        return keys if isinstance(keys, bytes) else replies.array([replies.bulk(key) for key, _ in keys])
-
-    def getkeysandflags(client: ClientState, args: list[bytes]) -> bytes:
-        keys = _keys_of(own, args[2:])
-        if isinstance(keys, bytes):
-            return keys
-        return replies.array([replies.array([replies.bulk(key), _set(flags.split())]) for key, flags in keys])
-
-    described: tuple[tuple[str, str, RunCommand, int, int | None], ...] = (
-        ("COUNT", "Return the number of commands.", count, 0, 0),
-        ("INFO", "Return the arity, flags and keys of commands.", info, 0, None),
-        ("DOCS", "Return the documentation of commands.", docs, 0, None),
-        ("LIST", "Return the names of all commands.", list_, 0, None),
-        ("GETKEYS", "Return the keys in a command.", getkeys, 2, None),
-        ("GETKEYSANDFLAGS", "Return the keys in a command, and how it accesses them.", getkeysandflags, 2, None),
-    )
-    members = tuple(
-        ConnectionCommand(f"COMMAND|{name}", f"COMMAND {name}", summary, "server", run, least, most)
-        for name, summary, run, least, most in described
-    )
-    return container("COMMAND", "Return information about all commands.", "server", members, all_)
+def all_(client: ClientState, args: list[bytes]) -> bytes:
+    """COMMAND without a subcommand."""
+    return replies.array([_info(entry) for entry in _entries().values()])
 
 
-def _keys_of(own: OwnCommands, words: list[bytes]) -> list[tuple[bytes, str]] | bytes:
-    """The keys in a command with their flags, or the error reply."""
-    found = find(own, words)
-    if found is not None:
-        return _keys_of_own(found, words)
-    command = check(words)
-    if isinstance(command, bytes):
-        return _INVALID if command.startswith(b"-ERR unknown") else _INVALID_COUNT
-    keys = command.keys_with_access(words)
-    if keys or "no_mandatory_keys" in command.flags:
-        return keys
-    return _NO_KEYS if command.keys is None else _INVALID_ARGUMENTS
+command.container("COMMAND", "Return information about all commands.", flags="loading stale", handler=all_)
 
 
-def _keys_of_own(command: ConnectionCommand, words: list[bytes]) -> list[tuple[bytes, str]] | bytes:
-    if not command.has_keys:
-        return _NO_KEYS
-    if not command.takes(len(words) - 1):
-        return _INVALID_COUNT
-    return [(key, "RO") for key in words[1:]]
+@command("COMMAND COUNT", arity=2, flags="loading stale", rank=Rank.READ)
+def count(client: ClientState, args: list[bytes]) -> bytes:
+    """Return the number of commands."""
+    return replies.integer(len(_entries()))
 
 
-def _entries(own: OwnCommands) -> dict[str, CommandDocs]:
-    entries = [*map(_entry_of_own, own.values()), *_entries_of_store(STORE_COMMANDS.values())]
+@command("COMMAND INFO", arity=-2, flags="loading stale", rank=Rank.READ)
+def info(client: ClientState, args: list[bytes]) -> bytes:
+    """Return the arity, flags and keys of commands."""
+    found = [_find(word) for word in args[2:]] or list(_entries().values())
+    return replies.array([replies.NIL if entry is None else _info(entry) for entry in found])
+
+
+@command("COMMAND DOCS", arity=-2, flags="loading stale", rank=Rank.READ)
+def docs(client: ClientState, args: list[bytes]) -> bytes:
+    """Return the documentation of commands."""
+    found = [_find(word) for word in args[2:]] or list(_entries().values())
+    return _map([(entry.name, _docs(entry)) for entry in found if entry is not None])
+
+
+@command("COMMAND LIST", arity=-2, flags="loading stale", rank=Rank.READ)
+def list_(client: ClientState, args: list[bytes]) -> bytes:
+    """Return the names of all commands."""
+    options = args[2:]
+    every = [one for entry in _entries().values() for one in (entry, *entry.members)]
+    if not options:
+        return replies.array([_text(one.name) for one in every])
+    if len(options) != 3 or options[0].upper() != b"FILTERBY":
+        raise BadSyntax
+    match options[1].upper():
+        case b"PATTERN":
+            glob = compile_glob(options[2].lower())
+            return replies.array([_text(one.name) for one in every if glob.matches(one.name.encode())])
+        case b"ACLCAT":
+            category = "@" + options[2].decode(errors="replace").lower()
+            return replies.array([_text(one.name) for one in every if category in one.categories])
+        case b"MODULE":
+            return replies.array([])
+        case _:
+            raise BadSyntax
+
+
+@command("COMMAND GETKEYS", arity=-4, flags="loading stale", rank=Rank.READ)
+def getkeys(client: ClientState, args: list[bytes]) -> bytes:
+    """Return the keys in a command."""
+    return replies.array([replies.bulk(key) for key, _ in _keys_of(args[2:])])
+
+
+@command("COMMAND GETKEYSANDFLAGS", arity=-4, flags="loading stale", rank=Rank.READ)
+def getkeysandflags(client: ClientState, args: list[bytes]) -> bytes:
+    """Return the keys in a command, and how it accesses them."""
+    keys = _keys_of(args[2:])
+    return replies.array([replies.array([replies.bulk(key), _set(flags.split())]) for key, flags in keys])
+
+
+def _keys_of(words: list[bytes]) -> list[tuple[bytes, str]]:
+    """The keys in a command with their flags."""
+    own = find(words)
+    if own is not None:
+        if own.keys is None or "pubsub" in own.flags:
+            raise CommandFailed(_NO_KEYS)
+        if not own.takes(len(words) - 1):
+            raise CommandFailed(_INVALID_COUNT)
+        return [(key, "RO") for key in words[own.keys.first :]]
+    found = check(words)
+    if isinstance(found, bytes):
+        raise CommandFailed(_INVALID if found.startswith(b"-ERR unknown") else _INVALID_COUNT)
+    keys = found.keys_with_access(words)
+    if not keys and "no_mandatory_keys" not in found.flags:
+        raise CommandFailed(_NO_KEYS if found.keys is None else _INVALID_ARGUMENTS)
+    return keys
+
+
+@cache  # Created at the first call, since the table is not complete before.
+def _entries() -> dict[str, CommandDocs]:
+    entries = [*map(_entry_of, CONNECTION_COMMANDS.values()), *_entries_of_store(STORE_COMMANDS.values())]
     return {entry.name: entry for entry in sorted(entries, key=lambda entry: entry.name)}
-
-
-def _entry_of_own(command: ConnectionCommand) -> CommandDocs:
-    members = tuple(map(_entry_of_own, command.subcommands.values()))
-    name = command.name.lower()
-    flags = flags_of_command(name, () if members else ("noscript", "loading", "stale", "fast"))
-    keys = _KEYS_OF_CHANNELS.get(name, (1, -1, 1) if command.has_keys else (0, 0, 0))
-    arity = _ARITIES.get(name, command.arity)
-    categories = all_categories(categories_of_command(name, command.group), flags)
-    return CommandDocs(name, arity, flags, keys, categories, command.summary, command.group, command.usage, members)
 
 
 def _entries_of_store(commands: Iterable[Command]) -> list[CommandDocs]:
     entries: list[CommandDocs] = []
     families: dict[str, list[CommandDocs]] = {}
-    for command in commands:
-        entry = _entry_of_store(command)
+    for entry in map(_entry_of, commands):
         first, bar, _ = entry.name.partition("|")
         if bar:
             families.setdefault(first, []).append(entry)
@@ -148,44 +154,39 @@ def _entries_of_store(commands: Iterable[Command]) -> list[CommandDocs]:
     return entries
 
 
-def _entry_of_store(command: Command) -> CommandDocs:
-    words = command.min_args + 1
-    arity = words if command.max_args == command.min_args else -words
-    group = _GROUPS.get(command.group, command.group)
-    name = command.name.lower().replace(" ", "|")
-    flags = command.public_flags
+def _entry_of(declared: Command | ConnectionCommand) -> CommandDocs:
+    words, keys = declared.min_args + 1, declared.keys
     # If the position of the keys depends on the arguments, clients have to use COMMAND GETKEYS.
-    are_fixed = command.keys is not None and not command.keys.are_counted and not command.keys.after
-    keys = (command.keys.first, command.keys.last, command.keys.step) if command.keys and are_fixed else (0, 0, 0)
-    categories = all_categories(command.categories.split(), flags)
-    return CommandDocs(name, arity, flags, keys, categories, command.summary, group, command.usage)
+    positions = (0, 0, 0) if keys is None or keys.are_counted or keys.after else (keys.first, keys.last, keys.step)
+    members = declared.subcommands.values() if isinstance(declared, ConnectionCommand) else ()
+    return CommandDocs(
+        name=declared.name.lower().replace(" ", "|"),
+        arity=words if declared.max_args == declared.min_args else -words,
+        flags=declared.public_flags,
+        keys=positions,
+        categories=_categories(declared.categories.split(), declared.public_flags),
+        summary=declared.summary,
+        group=_GROUPS.get(declared.group, declared.group),
+        usage=declared.usage,
+        members=tuple(map(_entry_of, members)),
+    )
 
 
-def _find(entries: dict[str, CommandDocs], word: bytes) -> CommandDocs | None:
+def _categories(declared: Sequence[str], flags: Sequence[str]) -> tuple[str, ...]:
+    """The declared categories of a command, and those that follow from its flags."""
+    speed = () if "fast" in flags else ("@slow",)
+    of_flags = {word for flag in flags for word in _CATEGORIES_OF_FLAG.get(flag, "").split()}
+    if "@scripting" in declared:
+        of_flags.discard("@read")
+    return tuple(sorted({*of_flags, *speed, *declared}))
+
+
+def _find(word: bytes) -> CommandDocs | None:
     name = word.decode(errors="replace").lower()
-    entry = entries.get(name.partition("|")[0])
+    entry = _entries().get(name.partition("|")[0])
     if entry is None or "|" not in name:
         return entry
     return next((member for member in entry.members if member.name == name), None)
-
-
-def _list(entries: dict[str, CommandDocs], options: list[bytes]) -> bytes:
-    all_ = [one for entry in entries.values() for one in (entry, *entry.members)]
-    if not options:
-        return replies.array([_text(one.name) for one in all_])
-    if len(options) != 3 or options[0].upper() != b"FILTERBY":
-        return replies.SYNTAX_ERROR
-    match options[1].upper():
-        case b"PATTERN":
-            glob = compile_glob(options[2].lower())
-            return replies.array([_text(one.name) for one in all_ if glob.matches(one.name.encode())])
-        case b"ACLCAT":
-            category = "@" + options[2].decode(errors="replace").lower()
-            return replies.array([_text(one.name) for one in all_ if category in one.categories])
-        case b"MODULE":
-            return replies.array([])
-        case _:
-            return replies.SYNTAX_ERROR
 
 
 def _info(entry: CommandDocs) -> bytes:

@@ -11,11 +11,14 @@ from tfraft.core.requests import ClientQuery, Consistency
 from tfraft.node.status import NodeStatus
 from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.cluster import node_id
-from tfraft.resp.commands.declaration import ClusterReply, ConnectionCommand
-from tfraft.resp.commands.hello import REDIS_VERSION
+from tfraft.resp.commands.declaration import ClusterReply, Declarations
+from tfraft.resp.commands.login import REDIS_VERSION
 from tfraft.resp.pubsub import SubscriptionKind
 from tfraft.resp.state import ClientState, ServerState
+from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
+
+command = Declarations("server", "@dangerous")
 
 Fields = dict[str, object]
 
@@ -24,8 +27,11 @@ _OF_KEYS: Final = {"stats", "keyspace"}
 _KIB: Final = 1024
 
 
+@command("INFO [section …]", arity=-1, flags="loading stale", rank=Rank.READ)
 def info(client: ClientState, args: list[bytes]) -> bytes | ClusterReply:
-    """INFO: return the given sections; by default those of Redis and `raft`."""
+    """Return information and statistics about this server.
+
+    By default it returns the sections of Redis, and `raft`."""
     asked = [word.decode(errors="replace").lower() for word in args[1:]]
     chosen = _chosen(asked)
     if chosen.isdisjoint(_OF_KEYS):
@@ -271,14 +277,3 @@ SECTIONS: Final[dict[str, Callable[[ServerState], Fields]]] = {
     "keyspace": lambda server: {},
 }
 DEFAULT: Final = tuple(name for name in SECTIONS if name != "commandstats")
-
-COMMANDS = (
-    ConnectionCommand(
-        name="INFO",
-        usage="INFO [section …]",
-        summary="Return information and statistics about this server.",
-        group="server",
-        run=info,
-        max_args=None,
-    ),
-)

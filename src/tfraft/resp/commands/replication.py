@@ -8,10 +8,13 @@ from collections.abc import Callable
 from functools import partial
 
 from tfraft.node.status import NodeStatus
-from tfraft.resp.commands.declaration import ConnectionCommand, DelayedReply, Order
+from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
 from tfraft.resp.state import ClientState
+from tfraft.security.rank import Rank
 from tfraft.store import replies
-from tfraft.store.replies import NOT_AN_INTEGER
+from tfraft.store.failures import CommandFailed, NotAnInteger
+
+command = Declarations("generic", "@connection")
 
 _INTEGER = re.compile(rb"0|-?[1-9][0-9]{0,17}")
 _LOOK_AGAIN_S = 0.005
@@ -24,15 +27,18 @@ def holders(status: NodeStatus, index: int) -> int:
     return len(status.voters) // 2
 
 
+@command("WAIT numreplicas timeout", arity=3, flags="noscript", rank=Rank.READ, order=Order.LAST)
 def wait(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
-    """WAIT: wait until enough servers besides the leader have all earlier writes, and return their number."""
+    """Wait until this many other servers have stored all previous writes.
+
+    It returns their number."""
     if not _INTEGER.fullmatch(args[1]):
-        return NOT_AN_INTEGER
+        raise NotAnInteger
     if not _INTEGER.fullmatch(args[2]):
-        return b"-ERR timeout is not an integer or out of range\r\n"
+        raise CommandFailed(b"ERR timeout is not an integer or out of range")
     wanted, timeout_ms = int(args[1]), int(args[2])
     if timeout_ms < 0:
-        return b"-ERR timeout is negative\r\n"
+        raise CommandFailed(b"ERR timeout is negative")
     status = client.server.gateway.status()
     index = status.commit_index
     count = holders(status, index)
@@ -45,13 +51,15 @@ def wait(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     return DelayedReply(start, lambda: replies.integer(holders(client.server.gateway.status(), index)))
 
 
+@command("WAITAOF numlocal numreplicas timeout", arity=4, flags="noscript", rank=Rank.READ, order=Order.LAST)
 def waitaof(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
-    """WAITAOF: like WAIT, but also return whether this server stores its log on disk, which it then does before each
-    confirmation."""
+    """Wait until this many servers have all previous writes on disk.
+
+    It also returns whether this server stores its log on disk, which it then does before each confirmation."""
     if args[1] not in (b"0", b"1"):
-        return b"-ERR value is out of range, value must between 0 and 1\r\n"
+        raise CommandFailed(b"ERR value is out of range, value must between 0 and 1")
     if args[1] == b"1" and not client.server.durable:
-        return b"-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.\r\n"
+        raise CommandFailed(b"ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.")
     local = replies.integer(client.server.durable)
 
     def both(count: bytes) -> bytes:
@@ -59,7 +67,7 @@ def waitaof(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
 
     reply = wait(client, args[1:])
     if isinstance(reply, bytes):
-        return reply if reply.startswith(b"-") else both(reply)
+        return both(reply)
     return DelayedReply(lambda fill: reply.start(lambda count: fill(both(count))), lambda: both(reply.at_once()))
 
 
@@ -75,8 +83,13 @@ def _look(
         loop.call_later(_LOOK_AGAIN_S, _look, client, index, wanted, deadline_s, fill)
 
 
+@command(
+    "ROLE", arity=1, flags="noscript loading stale fast", rank=Rank.READ, group="server", categories="@admin @dangerous"
+)
 def role(client: ClientState, args: list[bytes]) -> bytes:
-    """ROLE: return the role, which is master on every server since each accepts writes, and the log positions."""
+    """Return the role of this server in replication.
+
+    It is master on every server, since each accepts writes."""
     status = client.server.gateway.status()
     others = []
     for peer in status.peers:
@@ -84,28 +97,3 @@ def role(client: ClientState, args: list[bytes]) -> bytes:
         words = (host, port, str(peer.match_index))
         others.append(replies.array([replies.bulk(word.encode()) for word in words]))
     return replies.array([replies.bulk(b"master"), replies.integer(status.commit_index), replies.array(others)])
-
-
-COMMANDS = (
-    ConnectionCommand(
-        name="WAIT",
-        usage="WAIT numreplicas timeout",
-        summary="Wait until this many other servers have stored all previous writes.",
-        group="generic",
-        run=wait,
-        min_args=2,
-        max_args=2,
-        order=Order.LAST,
-    ),
-    ConnectionCommand(
-        name="WAITAOF",
-        usage="WAITAOF numlocal numreplicas timeout",
-        summary="Wait until this many servers have all previous writes on disk.",
-        group="generic",
-        run=waitaof,
-        min_args=3,
-        max_args=3,
-        order=Order.LAST,
-    ),
-    ConnectionCommand("ROLE", "ROLE", "Return the role of this server in replication.", "server", role),
-)

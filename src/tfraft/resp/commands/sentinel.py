@@ -12,64 +12,86 @@ from typing import Final
 from tfraft.core.configuration import ServerId
 from tfraft.node.status import NodeStatus
 from tfraft.resp.commands.cluster import ClusterNode, map_of, node_id, reply_about_servers, text
-from tfraft.resp.commands.declaration import ConnectionCommand, DelayedReply, RunCommand, container
+from tfraft.resp.commands.declaration import Declarations, DelayedReply
 from tfraft.resp.pubsub import SubscriptionKind
 from tfraft.resp.state import ClientState, ServerState
+from tfraft.security.rank import Rank
 from tfraft.store import replies
+from tfraft.store.failures import CommandFailed
+
+command = Declarations("cluster", "@cluster")
+command.container(
+    "SENTINEL",
+    "A container for Redis Sentinel commands. The leader is the master.",
+    help_flags="noscript loading stale fast",
+)
 
 SWITCHED: Final = b"+switch-master"
 _DOWN_AFTER_MS: Final = 30_000
 
 
+@command("SENTINEL GET-MASTER-ADDR-BY-NAME name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
 def master_address(client: ClientState, args: list[bytes]) -> DelayedReply:
-    """SENTINEL GET-MASTER-ADDR-BY-NAME: return host and port of the leader."""
+    """Return host and port of the leader."""
 
     def show(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
         return replies.array([text(servers[0].host), text(str(servers[0].port))])
 
-    return reply_about_servers(show, client, args)
+    return reply_about_servers(show, client)
 
 
+@command("SENTINEL MASTERS", arity=2, flags="noscript loading stale fast", rank=Rank.READ)
 def masters(client: ClientState, args: list[bytes]) -> DelayedReply:
-    """SENTINEL MASTERS: return the state of the only master."""
+    """Return the state of the leader, as a list."""
     name = client.server.advertised.master
-    return reply_about_servers(lambda *servers: replies.array([_master(name, *servers)]), client, args)
+    return reply_about_servers(lambda *servers: replies.array([_master(name, *servers)]), client)
 
 
+@command("SENTINEL MASTER name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
 def master(client: ClientState, args: list[bytes]) -> DelayedReply:
-    """SENTINEL MASTER: return the state of the master."""
-    return reply_about_servers(partial(_master, args[2].decode(errors="replace")), client, args)
+    """Return the state of the leader."""
+    return reply_about_servers(partial(_master, args[2].decode(errors="replace")), client)
 
 
+@command("SENTINEL REPLICAS name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
 def replicas(client: ClientState, args: list[bytes]) -> DelayedReply:
-    """SENTINEL REPLICAS: return the state of all other servers."""
+    """Return the state of all other servers."""
 
     def show(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
         return replies.array([_replica(status, servers[0], one) for one in servers[1:]])
 
-    return reply_about_servers(show, client, args)
+    return reply_about_servers(show, client)
 
 
+@command("SENTINEL SLAVES name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
+def slaves(client: ClientState, args: list[bytes]) -> DelayedReply:
+    """The same as REPLICAS."""
+    return replicas(client, args)
+
+
+@command("SENTINEL SENTINELS name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
 def sentinels(client: ClientState, args: list[bytes]) -> DelayedReply:
-    """SENTINEL SENTINELS: return the state of all servers except this one."""
+    """Return the addresses of all other servers."""
 
     def show(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
         return replies.array([map_of(_instance(one, "sentinel")) for one in servers if not one.is_me])
 
-    return reply_about_servers(show, client, args)
+    return reply_about_servers(show, client)
 
 
+@command("SENTINEL CKQUORUM name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
 def check_quorum(client: ClientState, args: list[bytes]) -> bytes:
-    """SENTINEL CKQUORUM: return OK if there is a leader."""
+    """Return OK if there is a leader."""
     status = client.server.gateway.status()
     if not status.leader_id:
-        return replies.error(b"NOQUORUM no leader is known, so a majority of the servers may be unavailable")
+        raise CommandFailed(b"NOQUORUM no leader is known, so a majority of the servers may be unavailable")
     count = len(status.voters)
     return replies.simple(b"OK %d usable Sentinels. Quorum and failover authorization can be reached" % count)
 
 
+@command("SENTINEL MYID", arity=2, flags="noscript loading stale fast", rank=Rank.READ)
 def my_id(client: ClientState, args: list[bytes]) -> bytes:
-    """SENTINEL MYID: return the id of this server."""
+    """Return the id of this server."""
     return text(node_id(client.server.gateway.status().server_id))
 
 
@@ -159,28 +181,3 @@ class LeaderWatch:
 def _host_and_port(address: str) -> tuple[str, str]:
     host, _, port = address.rpartition(":")
     return host.strip("[]"), port
-
-
-def _member(name: str, arguments: str, summary: str, run: RunCommand) -> ConnectionCommand:
-    usage = f"SENTINEL {name}{arguments}"
-    count = 1 if arguments else 0
-    return ConnectionCommand(f"SENTINEL|{name}", usage, summary, "cluster", run, count, count)
-
-
-COMMANDS = (
-    container(
-        "SENTINEL",
-        "A container for Redis Sentinel commands. The leader is the master.",
-        "cluster",
-        (
-            _member("GET-MASTER-ADDR-BY-NAME", " name", "Return host and port of the leader.", master_address),
-            _member("MASTERS", "", "Return the state of the leader, as a list.", masters),
-            _member("MASTER", " name", "Return the state of the leader.", master),
-            _member("REPLICAS", " name", "Return the state of all other servers.", replicas),
-            _member("SLAVES", " name", "The same as REPLICAS.", replicas),
-            _member("SENTINELS", " name", "Return the addresses of all other servers.", sentinels),
-            _member("CKQUORUM", " name", "Return OK if there is a leader.", check_quorum),
-            _member("MYID", "", "Return the id of this server.", my_id),
-        ),
-    ),
-)

@@ -14,26 +14,35 @@ from functools import partial
 from typing import Final
 
 from tfraft.core.requests import ClientRequest, RegisterClient
-from tfraft.resp.commands.declaration import ClusterReply, ConnectionCommand, Order, container
+from tfraft.resp.commands.declaration import ClusterReply, Declarations, Order
 from tfraft.resp.commands.transactions import execute
 from tfraft.resp.state import ClientState
 from tfraft.resp.store_commands import args_for_store, check
+from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
-from tfraft.store.replies import NOT_AN_INTEGER
+from tfraft.store.failures import CommandFailed, NotAnInteger, WrongArity
+
+command = Declarations("connection", "@connection")
+command.container(
+    "SESSION",
+    "A container for sessions, in which repeated writes are executed once.",
+    help_flags="noscript loading stale fast",
+)
 
 _NUMBER = re.compile(rb"[0-9]{1,20}")
 _LARGEST: Final = 2**63 - 1
 _CLOSING: Final = _LARGEST
 """The sequence number of the last request of a session. Any later request is refused as already answered."""
 
-_NO_SESSION: Final = b"-ERR no session: SESSION OPEN or SESSION USE comes first\r\n"
-_UNFIT: Final = b"-ERR SESSION RUN takes a command of the store, or EXEC\r\n"
-_IN_TRANSACTION: Final = b"-ERR within MULTI, SESSION RUN takes EXEC alone\r\n"
+_NO_SESSION: Final = b"ERR no session: SESSION OPEN or SESSION USE comes first"
+_UNFIT: Final = b"ERR SESSION RUN takes a command of the store, or EXEC"
+_IN_TRANSACTION: Final = b"ERR within MULTI, SESSION RUN takes EXEC alone"
 
 
+@command("SESSION OPEN", arity=2, flags="noscript loading stale fast no_multi", rank=Rank.WRITE, order=Order.WRITE)
 def open_(client: ClientState, args: list[bytes]) -> ClusterReply:
-    """SESSION OPEN: open a session for this connection, and return its id."""
-    return ClusterReply(RegisterClient(), partial(_opened, client), lambda: replies.NIL)
+    """Open a session, and use it on this connection."""
+    return ClusterReply(RegisterClient(), partial(_opened, client))
 
 
 def _opened(client: ClientState, reply: bytes) -> bytes:
@@ -43,47 +52,60 @@ def _opened(client: ClientState, reply: bytes) -> bytes:
     return replies.integer(client.session_id)
 
 
+@command("SESSION USE id", arity=3, flags="noscript loading stale fast", rank=Rank.WRITE)
 def use(client: ClientState, args: list[bytes]) -> bytes:
-    """SESSION USE: use an existing session. Whether it exists is only checked by the next command in it."""
+    """Use an existing session on this connection.
+
+    Whether it exists is only checked by the next command in it."""
     number = _number(args[2])
     if not number:
-        return NOT_AN_INTEGER
+        raise NotAnInteger
     client.session_id = number
     return replies.OK
 
 
+@command(
+    "SESSION RUN seq [lowest] command [arg …]",
+    arity=-4,
+    flags="noscript loading stale fast not_queued",
+    rank=Rank.WRITE,
+    order=Order.WRITE,
+)
 def run(client: ClientState, args: list[bytes]) -> bytes | ClusterReply:
-    """SESSION RUN: execute the command if its number is new, and return its reply."""
+    """Execute a command once. If the number was used before, return the stored reply."""
     words = args[4:] if _NUMBER.fullmatch(args[3]) else args[3:]  # No command name is a number.
     sequence_num = _number(args[2])
     lowest = _number(args[3]) if len(words) < len(args) - 3 else 0
     if not client.session_id:
-        return _NO_SESSION
+        raise CommandFailed(_NO_SESSION)
     if sequence_num is None or lowest is None or sequence_num == _CLOSING:
-        return NOT_AN_INTEGER
+        raise NotAnInteger
     if not words:
-        return replies.wrong_arity("session|run")
+        raise WrongArity("session|run")
     request = ClientRequest(b"", client.session_id, sequence_num, lowest)
     if words[0].upper() == b"EXEC" and len(words) == 1:
         return execute(client, request)
     if client.transaction is not None:
         client.transaction.is_aborted = True
-        return _IN_TRANSACTION
+        raise CommandFailed(_IN_TRANSACTION)
     found = check(words)
     if isinstance(found, bytes):
-        return _UNFIT if found.startswith(b"-ERR unknown command") else found
+        if found.startswith(b"-ERR unknown command"):
+            raise CommandFailed(_UNFIT)
+        return found
     encoded = codec.encode(args_for_store(found, words, client.in_resp2, client.database))
-    return ClusterReply(
-        ClientRequest(encoded, client.session_id, sequence_num, lowest), lambda reply: reply, lambda: replies.NIL
-    )
+    return ClusterReply(ClientRequest(encoded, client.session_id, sequence_num, lowest), lambda reply: reply)
 
 
-def close(client: ClientState, args: list[bytes]) -> bytes | ClusterReply:
-    """SESSION CLOSE: close the session and delete its stored replies."""
+@command("SESSION CLOSE", arity=2, flags="noscript loading stale fast no_multi", rank=Rank.WRITE, order=Order.WRITE)
+def close(client: ClientState, args: list[bytes]) -> ClusterReply:
+    """Close the session.
+
+    Its stored replies are deleted."""
     if not client.session_id:
-        return _NO_SESSION
+        raise CommandFailed(_NO_SESSION)
     last = ClientRequest(codec.encode([b"DBSIZE"]), client.session_id, _CLOSING, _CLOSING)
-    return ClusterReply(last, partial(_closed, client), lambda: replies.NIL)
+    return ClusterReply(last, partial(_closed, client))
 
 
 def _closed(client: ClientState, reply: bytes) -> bytes:
@@ -95,50 +117,3 @@ def _closed(client: ClientState, reply: bytes) -> bytes:
 
 def _number(text: bytes) -> int | None:
     return number if _NUMBER.fullmatch(text) and (number := int(text)) <= _LARGEST else None
-
-
-COMMANDS = (
-    container(
-        "SESSION",
-        "A container for sessions, in which repeated writes are executed once.",
-        "connection",
-        (
-            ConnectionCommand(
-                name="SESSION|OPEN",
-                usage="SESSION OPEN",
-                summary="Open a session, and use it on this connection.",
-                group="connection",
-                run=open_,
-                order=Order.WRITE,
-            ),
-            ConnectionCommand(
-                name="SESSION|USE",
-                usage="SESSION USE id",
-                summary="Use an existing session on this connection.",
-                group="connection",
-                run=use,
-                min_args=1,
-                max_args=1,
-            ),
-            ConnectionCommand(
-                name="SESSION|RUN",
-                usage="SESSION RUN seq [lowest] command [arg …]",
-                summary="Execute a command once. If the number was used before, return the stored reply.",
-                group="connection",
-                run=run,
-                min_args=2,
-                max_args=None,
-                order=Order.WRITE,
-                in_transaction=True,
-            ),
-            ConnectionCommand(
-                name="SESSION|CLOSE",
-                usage="SESSION CLOSE",
-                summary="Close the session.",
-                group="connection",
-                run=close,
-                order=Order.WRITE,
-            ),
-        ),
-    ),
-)

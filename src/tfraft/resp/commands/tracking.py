@@ -4,30 +4,33 @@ from collections.abc import Sequence
 from typing import Final
 
 from tfraft.record import record
-from tfraft.resp.commands.declaration import ConnectionCommand
+from tfraft.resp.commands.declaration import Declarations
 from tfraft.resp.limits import MAX_SUBSCRIBED_BYTES
 from tfraft.resp.state import ClientState
 from tfraft.resp.tracking import OPT_IN, OPT_OUT, Tracking
+from tfraft.security.rank import Rank
 from tfraft.store import replies
-from tfraft.store.numbers import parse_integer
-from tfraft.store.replies import NOT_AN_INTEGER, bulks
+from tfraft.store.arguments import to_integer
+from tfraft.store.failures import BadSyntax, CommandFailed
+from tfraft.store.replies import bulks
+
+command = Declarations("connection", "@connection")
 
 _FLAGS: Final = frozenset((b"BCAST", OPT_IN, OPT_OUT, b"NOLOOP"))
 
-_ONE_REDIRECTION: Final = b"-ERR A client can only redirect to a single other client\r\n"
-_NO_SUCH_CLIENT: Final = b"-ERR The client ID you want redirect to does not exist\r\n"
-_PREFIX_WITHOUT_BCAST: Final = b"-ERR PREFIX option requires BCAST mode to be enabled\r\n"
-_BCAST_AND_CHOICE: Final = b"-ERR OPTIN and OPTOUT are not compatible with BCAST\r\n"
-_BOTH_CHOICES: Final = b"-ERR You can't specify both OPTIN mode and OPTOUT mode\r\n"
+_ONE_REDIRECTION: Final = b"ERR A client can only redirect to a single other client"
+_NO_SUCH_CLIENT: Final = b"ERR The client ID you want redirect to does not exist"
+_PREFIX_WITHOUT_BCAST: Final = b"ERR PREFIX option requires BCAST mode to be enabled"
+_BCAST_AND_CHOICE: Final = b"ERR OPTIN and OPTOUT are not compatible with BCAST"
+_BOTH_CHOICES: Final = b"ERR You can't specify both OPTIN mode and OPTOUT mode"
 _SWITCH: Final = (
-    b"-ERR You can't switch %b before disabling tracking for this client, and then re-enabling it with a different "
-    b"mode.\r\n"
+    b"ERR You can't switch %b before disabling tracking for this client, and then re-enabling it with a different mode."
 )
 _OVERLAP: Final = b"ERR Prefix '%b' overlaps with %b prefix '%b'. Prefixes for a single client must not overlap."
-_TOO_LONG: Final = b"-ERR the prefixes of a client may have at most %d bytes\r\n" % MAX_SUBSCRIBED_BYTES
+_TOO_LONG: Final = b"ERR the prefixes of a client may have at most %d bytes" % MAX_SUBSCRIBED_BYTES
 
 _NOT_TRACKING: Final = (
-    b"-ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled\r\n"
+    b"ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled"
 )
 _WRONG_MODE: Final = b"ERR CLIENT CACHING %b is only valid when tracking is enabled in %b mode."
 
@@ -39,11 +42,39 @@ class _Options:
     prefixes: list[bytes]
 
 
+@command("CLIENT CACHING (YES | NO)", arity=3, flags="noscript loading stale", rank=Rank.READ)
+def caching(client: ClientState, args: list[bytes]) -> bytes:
+    """Choose whether the keys of the next command are tracked."""
+    if client.tracking is None:
+        raise CommandFailed(_NOT_TRACKING)
+    client.tracking.is_chosen = False
+    word = args[2].upper()
+    if word not in (b"YES", b"NO"):
+        raise BadSyntax
+    mode = OPT_IN if word == b"YES" else OPT_OUT
+    if client.tracking.choice != mode:
+        raise CommandFailed(_WRONG_MODE % (word, mode))
+    client.tracking.is_chosen = True
+    return replies.OK
+
+
+@command("CLIENT GETREDIR", arity=2, flags="noscript loading stale", rank=Rank.READ)
+def getredir(client: ClientState, args: list[bytes]) -> bytes:
+    """Return the id of the client to which invalidation messages are redirected.
+
+    It is 0 for this client, and -1 without tracking."""
+    return replies.integer(-1 if client.tracking is None else client.tracking.redirect)
+
+
+@command(
+    "CLIENT TRACKING (ON | OFF) [REDIRECT id] [PREFIX prefix …] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
+    arity=-3,
+    flags="noscript loading stale",
+    rank=Rank.READ,
+)
 def tracking(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT TRACKING: send messages about changes to the keys that the client reads, or stop it."""
+    """Get a message when a key that was read changes, for client-side caching."""
     options = _parse(client, args[3:])
-    if isinstance(options, bytes):
-        return options
     match args[2].upper():
         case b"ON":
             return _enable(client, options)
@@ -51,11 +82,10 @@ def tracking(client: ClientState, args: list[bytes]) -> bytes:
             client.stop_tracking()
             return replies.OK
         case _:
-            return replies.SYNTAX_ERROR
+            raise BadSyntax
 
 
-def _parse(client: ClientState, words: list[bytes]) -> _Options | bytes:
-    """The options, or an error reply."""
+def _parse(client: ClientState, words: list[bytes]) -> _Options:
     redirect, flags, prefixes = 0, set(), []
     rest = iter(words)
     for word in rest:
@@ -65,15 +95,15 @@ def _parse(client: ClientState, words: list[bytes]) -> _Options | bytes:
             continue
         value = next(rest, None)
         if value is None or option not in (b"REDIRECT", b"PREFIX"):
-            return replies.SYNTAX_ERROR
+            raise BadSyntax
         if option == b"PREFIX":
             prefixes.append(value)
             continue
-        number = parse_integer(value)
-        if redirect or number is None:
-            return _ONE_REDIRECTION if redirect else NOT_AN_INTEGER
+        if redirect:
+            raise CommandFailed(_ONE_REDIRECTION)
+        number = to_integer(value)
         if number not in client.server.clients:
-            return _NO_SUCH_CLIENT
+            raise CommandFailed(_NO_SUCH_CLIENT)
         redirect = number
     return _Options(redirect, flags, prefixes)
 
@@ -82,60 +112,39 @@ def _enable(client: ClientState, options: _Options) -> bytes:
     flags, before = options.flags, client.tracking
     is_broadcast, choice = b"BCAST" in flags, b"".join(flags & {OPT_IN, OPT_OUT})
     if options.prefixes and not is_broadcast:
-        return _PREFIX_WITHOUT_BCAST
+        raise CommandFailed(_PREFIX_WITHOUT_BCAST)
     if before is not None and before.is_broadcast is not is_broadcast:
-        return _SWITCH % b"BCAST mode on/off"
+        raise CommandFailed(_SWITCH % b"BCAST mode on/off")
     if is_broadcast and choice:
-        return _BCAST_AND_CHOICE
+        raise CommandFailed(_BCAST_AND_CHOICE)
     if flags >= {OPT_IN, OPT_OUT}:
-        return _BOTH_CHOICES
+        raise CommandFailed(_BOTH_CHOICES)
     if before is not None and choice and before.choice and choice != before.choice:
-        return _SWITCH % b"OPTIN/OPTOUT mode"
+        raise CommandFailed(_SWITCH % b"OPTIN/OPTOUT mode")
     prefixes = before.prefixes if before is not None else ()
-    if overlap := _overlap(options.prefixes, prefixes):
-        return overlap
+    _check_overlap(options.prefixes, prefixes)
     if is_broadcast:
         prefixes = tuple(dict.fromkeys((*prefixes, *(options.prefixes or [b""]))))
     if sum(map(len, prefixes)) > MAX_SUBSCRIBED_BYTES:
-        return _TOO_LONG
+        raise CommandFailed(_TOO_LONG)
     client.server.tracked.start(
         client, Tracking(options.redirect, choice, is_broadcast, prefixes, has_noloop=b"NOLOOP" in flags)
     )
     return replies.OK
 
 
-def _overlap(prefixes: Sequence[bytes], existing: Sequence[bytes]) -> bytes:
-    """The error if one of the new prefixes begins with another one, or the other way round; empty if none does."""
+def _check_overlap(prefixes: Sequence[bytes], existing: Sequence[bytes]) -> None:
+    """Raise CommandFailed if one of the new prefixes begins with another one, or the other way round."""
     for place, prefix in enumerate(prefixes):
         for which, others in ((b"an existing", existing), (b"another provided", prefixes[place + 1 :])):
             for other in others:
                 if prefix.startswith(other) or other.startswith(prefix):
-                    return replies.error(_OVERLAP % (prefix, which, other))
-    return b""
+                    raise CommandFailed(_OVERLAP % (prefix, which, other))
 
 
-def caching(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT CACHING: choose whether the keys of the next command are tracked."""
-    if client.tracking is None:
-        return _NOT_TRACKING
-    client.tracking.is_chosen = False
-    word = args[2].upper()
-    if word not in (b"YES", b"NO"):
-        return replies.SYNTAX_ERROR
-    mode = OPT_IN if word == b"YES" else OPT_OUT
-    if client.tracking.choice != mode:
-        return replies.error(_WRONG_MODE % (word, mode))
-    client.tracking.is_chosen = True
-    return replies.OK
-
-
-def getredir(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT GETREDIR: return the id of the client that gets the messages; 0 for this one, -1 without tracking."""
-    return replies.integer(-1 if client.tracking is None else client.tracking.redirect)
-
-
+@command("CLIENT TRACKINGINFO", arity=2, flags="noscript loading stale", rank=Rank.READ)
 def trackinginfo(client: ClientState, args: list[bytes]) -> bytes:
-    """CLIENT TRACKINGINFO: return the options of CLIENT TRACKING."""
+    """Return the options of tracking."""
     options, flags = client.tracking, [b"off"]
     if options is not None:
         flags = [b"on", b"bcast" * options.is_broadcast, options.choice.lower(), b"noloop" * options.has_noloop]
@@ -147,35 +156,3 @@ def trackinginfo(client: ClientState, args: list[bytes]) -> bytes:
         (b"prefixes", bulks(() if options is None else options.prefixes)),
     )
     return b"%%3\r\n%b" % b"".join(replies.bulk(name) + value for name, value in fields)
-
-
-COMMANDS = (
-    ConnectionCommand(
-        name="CLIENT|CACHING",
-        usage="CLIENT CACHING (YES | NO)",
-        summary="Choose whether the keys of the next command are tracked.",
-        group="connection",
-        run=caching,
-        min_args=1,
-        max_args=1,
-    ),
-    ConnectionCommand(
-        "CLIENT|GETREDIR",
-        "CLIENT GETREDIR",
-        "Return the id of the client to which invalidation messages are redirected.",
-        "connection",
-        getredir,
-    ),
-    ConnectionCommand(
-        name="CLIENT|TRACKING",
-        usage="CLIENT TRACKING (ON | OFF) [REDIRECT id] [PREFIX prefix …] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
-        summary="Get a message when a key that was read changes, for client-side caching.",
-        group="connection",
-        run=tracking,
-        min_args=1,
-        max_args=None,
-    ),
-    ConnectionCommand(
-        "CLIENT|TRACKINGINFO", "CLIENT TRACKINGINFO", "Return the options of tracking.", "connection", trackinginfo
-    ),
-)

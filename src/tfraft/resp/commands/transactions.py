@@ -7,41 +7,62 @@ all servers get the same result.
 from functools import partial
 
 from tfraft.core.requests import ClientQuery, ClientRequest
-from tfraft.resp.commands.declaration import ClusterReply, ConnectionCommand, Order
+from tfraft.resp.commands.declaration import ClusterReply, Declarations, Order
 from tfraft.resp.protocol.resp2 import NIL_ARRAY, end_of_reply
 from tfraft.resp.state import ClientState, QueuedCommand, QueuedTransaction
+from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
+from tfraft.store.command import ALL_KEYS
+from tfraft.store.failures import CommandFailed
 from tfraft.store.selection import in_database
 from tfraft.store.transactions import transaction as words_of
 from tfraft.store.transactions import version_in
 
-_ABORTED = b"-EXECABORT Transaction discarded because of previous errors.\r\n"
-_WRONG_ARITY = b"-EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command\r\n"
+command = Declarations("transactions", "@transaction")
+
+_ABORTED = b"EXECABORT Transaction discarded because of previous errors."
+_WRONG_ARITY = b"EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command"
 
 
+@command("MULTI", arity=1, flags="noscript loading stale fast allow_busy not_queued", rank=Rank.READ)
 def multi(client: ClientState, args: list[bytes]) -> bytes:
-    """MULTI: queue the following commands until EXEC or DISCARD."""
+    """Begin a transaction."""
     if client.transaction is not None:
-        return b"-ERR MULTI calls can not be nested\r\n"
+        raise CommandFailed(b"ERR MULTI calls can not be nested")
     client.transaction = QueuedTransaction(client.database)
     return replies.OK
 
 
+@command("DISCARD", arity=1, flags="noscript loading stale fast allow_busy not_queued", rank=Rank.READ)
 def discard(client: ClientState, args: list[bytes]) -> bytes:
-    """DISCARD: discard the transaction and the watched keys."""
+    """Discard the transaction.
+
+    The watched keys are forgotten, too."""
     if client.transaction is None:
-        return b"-ERR DISCARD without MULTI\r\n"
+        raise CommandFailed(b"ERR DISCARD without MULTI")
     client.transaction = None
     client.unwatch()
     return replies.OK
 
 
+def _has_writes(client: ClientState) -> bool:
+    return client.transaction is not None and not client.transaction.only_reads
+
+
+@command(
+    "EXEC",
+    arity=1,
+    flags="noscript loading stale skip_slowlog checks_arity not_queued",
+    rank=Rank.READ,
+    order=Order.WRITE,
+    is_write=_has_writes,
+)
 def exec_(client: ClientState, args: list[bytes]) -> bytes | ClusterReply:
-    """EXEC: execute the transaction, or return nil if a watched key has changed."""
+    """Execute the transaction, unless a watched key has changed."""
     if len(args) > 1:
         client.transaction = None
         client.unwatch()
-        return _WRONG_ARITY
+        raise CommandFailed(_WRONG_ARITY)
     return execute(client, ClientRequest(b""))
 
 
@@ -50,11 +71,11 @@ def execute(client: ClientState, request: ClientRequest) -> bytes | ClusterReply
     transaction, watch_failed = client.transaction, client.watch_failed
     watched = [(key, version_in(database, version)) for (database, key), version in client.watched.items()]
     if transaction is None:
-        return b"-ERR EXEC without MULTI\r\n"
+        raise CommandFailed(b"ERR EXEC without MULTI")
     client.transaction = None
     client.unwatch()
     if transaction.is_aborted or watch_failed:
-        return _ABORTED
+        raise CommandFailed(_ABORTED)
     client.database = transaction.database
     if client.tracking is not None:
         client.server.tracked.add(client, client.tracking, transaction.read_keys)
@@ -64,9 +85,9 @@ def execute(client: ClientState, request: ClientRequest) -> bytes | ClusterReply
         return then(replies.array([]))
     encoded = codec.encode(words_of(watched, commands))
     if transaction.only_reads and not request.client_id:
-        return ClusterReply(ClientQuery(encoded), then, lambda: replies.NIL)
+        return ClusterReply(ClientQuery(encoded), then)
     in_log = ClientRequest(encoded, request.client_id, request.sequence_num, request.lowest_unanswered)
-    return ClusterReply(in_log, then, lambda: replies.NIL)
+    return ClusterReply(in_log, then)
 
 
 def _reply(commands: list[QueuedCommand], nil: bytes, reply: bytes) -> bytes:
@@ -87,13 +108,21 @@ def _reply(commands: list[QueuedCommand], nil: bytes, reply: bytes) -> bytes:
     return replies.array(parts)
 
 
-def watch(client: ClientState, args: list[bytes]) -> bytes | ClusterReply:
-    """WATCH: make EXEC return nil if one of the keys changes before it."""
+@command(
+    "WATCH key [key …]",
+    arity=-2,
+    flags="noscript loading stale fast allow_busy not_queued",
+    rank=Rank.READ,
+    order=Order.READ,
+    keys=ALL_KEYS,
+)
+def watch(client: ClientState, args: list[bytes]) -> ClusterReply:
+    """Abort the next transaction if one of these keys changes before it."""
     if client.transaction is not None:
-        return b"-ERR WATCH inside MULTI is not allowed\r\n"
+        raise CommandFailed(b"ERR WATCH inside MULTI is not allowed")
     keys = args[1:]
     query = ClientQuery(codec.encode(in_database(client.database, [b"TF.VERSIONS", *keys])))
-    return ClusterReply(query, partial(_watched, client, client.database, keys), lambda: replies.OK)
+    return ClusterReply(query, partial(_watched, client, client.database, keys))
 
 
 def _watched(client: ClientState, database: int, keys: list[bytes], reply: bytes) -> bytes:
@@ -107,36 +136,8 @@ def _watched(client: ClientState, database: int, keys: list[bytes], reply: bytes
     return replies.OK
 
 
+@command("UNWATCH", arity=1, flags="noscript loading stale fast allow_busy", rank=Rank.READ)
 def unwatch(client: ClientState, args: list[bytes]) -> bytes:
-    """UNWATCH: forget all watched keys."""
+    """Stop watching all keys."""
     client.unwatch()
     return replies.OK
-
-
-COMMANDS = (
-    ConnectionCommand("MULTI", "MULTI", "Begin a transaction.", "transactions", multi, in_transaction=True),
-    ConnectionCommand(
-        name="EXEC",
-        usage="EXEC",
-        summary="Execute the transaction, unless a watched key has changed.",
-        group="transactions",
-        run=exec_,
-        max_args=None,  # EXEC has its own error for this, which says that the transaction is discarded.
-        order=Order.WRITE,
-        in_transaction=True,
-    ),
-    ConnectionCommand("DISCARD", "DISCARD", "Discard the transaction.", "transactions", discard, in_transaction=True),
-    ConnectionCommand(
-        name="WATCH",
-        usage="WATCH key [key …]",
-        summary="Abort the next transaction if one of these keys changes before it.",
-        group="transactions",
-        run=watch,
-        min_args=1,
-        max_args=None,
-        order=Order.READ,
-        has_keys=True,
-        in_transaction=True,
-    ),
-    ConnectionCommand("UNWATCH", "UNWATCH", "Stop watching all keys.", "transactions", unwatch),
-)

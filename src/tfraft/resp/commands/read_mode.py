@@ -3,36 +3,54 @@
 import math
 
 from tfraft.core.requests import Consistency
-from tfraft.resp.commands.declaration import ConnectionCommand
+from tfraft.resp.commands.declaration import Declarations
 from tfraft.resp.state import ClientState, ReadMode
+from tfraft.security.rank import Rank
 from tfraft.store import replies
+from tfraft.store.failures import CommandFailed
+
+command = Declarations("cluster", "@connection")
 
 _MODES = {consistency.name.encode(): consistency for consistency in Consistency}
-_USAGE = b"-ERR READMODE takes linearizable, lease, follower, or stale and a number of seconds\r\n"
+_USAGE = b"ERR READMODE takes linearizable, lease, follower, or stale and a number of seconds"
 
 
+@command(
+    "READMODE [linearizable | lease | follower | stale seconds]",
+    arity=-1,
+    max_args=2,
+    flags="noscript loading stale fast",
+    rank=Rank.READ,
+    categories="@cluster",
+)
 def readmode(client: ClientState, args: list[bytes]) -> bytes:
-    """READMODE: set the read mode of the connection, or return it if there is no argument."""
+    """Set the consistency of the reads of this connection.
+
+    Without an argument, it returns the current mode."""
     if len(args) == 1:
         return replies.bulk(_text_of(client.read_mode))
     consistency = _MODES.get(args[1].upper())
     if consistency is None or (consistency is Consistency.STALE) != (len(args) == 3):
-        return _USAGE
+        raise CommandFailed(_USAGE)
     seconds = parse_seconds(args[2]) if len(args) == 3 else 0.0
     if seconds is None:
-        return _USAGE
+        raise CommandFailed(_USAGE)
     client.read_mode = ReadMode(consistency, seconds)
     return replies.OK
 
 
+@command("READONLY", arity=1, flags="loading stale fast", rank=Rank.READ)
 def readonly(client: ClientState, args: list[bytes]) -> bytes:
-    """READONLY: let this server answer reads itself, at a read index that it gets from the leader."""
+    """The same as READMODE follower.
+
+    This server then answers reads itself, at a read index that it gets from the leader."""
     client.read_mode = ReadMode(Consistency.FOLLOWER)
     return replies.OK
 
 
+@command("READWRITE", arity=1, flags="loading stale fast", rank=Rank.READ)
 def readwrite(client: ClientState, args: list[bytes]) -> bytes:
-    """READWRITE: return to the initial read mode."""
+    """The same as READMODE linearizable."""
     client.read_mode = ReadMode()
     return replies.OK
 
@@ -49,17 +67,3 @@ def parse_seconds(text: bytes) -> float | None:
 def _text_of(mode: ReadMode) -> bytes:
     name = mode.consistency.name.lower()
     return f"{name} {mode.max_staleness_s:g}".encode() if mode.consistency is Consistency.STALE else name.encode()
-
-
-COMMANDS = (
-    ConnectionCommand(
-        name="READMODE",
-        usage="READMODE [linearizable | lease | follower | stale seconds]",
-        summary="Set the consistency of the reads of this connection.",
-        group="cluster",
-        run=readmode,
-        max_args=2,
-    ),
-    ConnectionCommand("READONLY", "READONLY", "The same as READMODE follower.", "cluster", readonly),
-    ConnectionCommand("READWRITE", "READWRITE", "The same as READMODE linearizable.", "cluster", readwrite),
-)

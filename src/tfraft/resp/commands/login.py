@@ -1,0 +1,156 @@
+"""HELLO, AUTH and ACL: start a connection, and show the users, which are created with `tf-raft user`.
+
+Without users, they work as in a Redis without a password.
+"""
+
+from tfraft.resp.authentication import DEFAULT_USER, WRONG_PASSWORD
+from tfraft.resp.commands.declaration import Declarations
+from tfraft.resp.state import ClientState, ServerState
+from tfraft.security.login import Login
+from tfraft.security.rank import Rank
+from tfraft.store import replies
+from tfraft.store.failures import BadSyntax, CommandFailed
+
+command = Declarations("connection", "@connection")
+command.container("ACL", "A container for commands about users.", flags="unmonitored", group="server", categories="")
+
+REDIS_VERSION = "7.4.0"
+"""The newest Redis version whose commands are implemented, apart from those listed in docs/redis.md. Clients use it to
+choose their features: redis-py needs 7.4 for its cache."""
+
+_PROTOCOLS = {b"2": 2, b"3": 3}
+_NOT_YET = (
+    b"NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> "
+    b"option can be used to authenticate the client and select the RESP protocol version at the same time"
+)
+_NO_PASSWORD = (
+    b"ERR AUTH <password> called without any password configured for the default user. "
+    b"Are you sure your configuration is correct?"
+)
+
+
+def _login_of_auth(args: list[bytes]) -> Login | None:
+    return _login(args[1] if len(args) == 3 else DEFAULT_USER.encode(), args[-1]) if len(args) <= 3 else None
+
+
+def _login_of_hello(args: list[bytes]) -> Login | None:
+    at = 2
+    while at + 1 < len(args) and args[at].upper() == b"SETNAME":
+        at += 2
+    return _login(args[at + 1], args[at + 2]) if at + 2 < len(args) and args[at].upper() == b"AUTH" else None
+
+
+def _without_password(args: list[bytes]) -> list[bytes]:
+    """`args` with the user name and password after AUTH redacted."""
+    for place, word in enumerate(args):
+        if word.upper() == b"AUTH":
+            after = args[place + 1 : place + 3]
+            return [*args[: place + 1], *(b"(redacted)" for _ in after), *args[place + 3 :]]
+    return args
+
+
+@command(
+    "HELLO [protover [AUTH username password] [SETNAME clientname]]",
+    arity=-1,
+    flags="noscript loading stale fast no_auth allow_busy during_pause",
+    rank=Rank.UNAUTHENTICATED,
+    login=_login_of_hello,
+    redact=_without_password,
+)
+def hello(client: ClientState, args: list[bytes]) -> bytes:
+    """Select the protocol version, and optionally log in and name the connection."""
+    protocol = 2 if client.in_resp2 else 3
+    if len(args) > 1:
+        if not args[1].isdigit():
+            raise CommandFailed(b"ERR Protocol version is not an integer or out of range")
+        if args[1] not in _PROTOCOLS:
+            raise CommandFailed(b"NOPROTO unsupported protocol version")
+        protocol = _PROTOCOLS[args[1]]
+    name = _options(client, args[2:])
+    if client.authentication is not None and client.authentication.user is None:
+        raise CommandFailed(_NOT_YET)
+    if name is not None:
+        client.name = name
+    client.in_resp2 = protocol == 2
+    fields = (
+        *(_word("server"), _word("redis"), _word("version"), _word(REDIS_VERSION)),
+        *(_word("proto"), replies.integer(protocol), _word("id"), replies.integer(client.connection_id)),
+        *(_word("mode"), _word("standalone"), _word("role"), _word("master"), _word("modules"), replies.array([])),
+    )
+    return b"%%%d\r\n%b" % (len(fields) // 2, b"".join(fields))
+
+
+def _options(client: ClientState, words: list[bytes]) -> bytes | None:
+    """The client name from SETNAME, or None. AUTH logs the client in."""
+    name: bytes | None = None
+    at = 0
+    while at < len(words):
+        option, left = words[at].upper(), len(words) - at - 1
+        if option == b"AUTH" and left >= 2:
+            _log_in(client, _login(words[at + 1], words[at + 2]))
+            at += 3
+        elif option == b"SETNAME" and left >= 1:
+            name = words[at + 1]
+            check_name(name)
+            at += 2
+        else:
+            raise CommandFailed(b"ERR Syntax error in HELLO option '%b'" % words[at])
+    return name
+
+
+def check_name(text: bytes, what: bytes = b"Client names") -> None:
+    """Raise CommandFailed unless `text` is printable and has no spaces, so that CLIENT LIST can be parsed."""
+    if not all(ord("!") <= byte <= ord("~") for byte in text):
+        raise CommandFailed(b"ERR %b cannot contain spaces, newlines or special characters." % what)
+
+
+@command(
+    "AUTH [username] password",
+    arity=-2,
+    flags="noscript loading stale fast no_auth allow_busy during_pause",
+    rank=Rank.UNAUTHENTICATED,
+    login=_login_of_auth,
+    redact=_without_password,
+)
+def auth(client: ClientState, args: list[bytes]) -> bytes:
+    """Log in."""
+    login = _login_of_auth(args)
+    if login is None:
+        raise BadSyntax
+    if len(args) == 2 and client.authentication is None:
+        raise CommandFailed(_NO_PASSWORD)
+    _log_in(client, login)
+    return replies.OK
+
+
+def _log_in(client: ClientState, login: Login) -> None:
+    """Log the connection in. Without users, `default` is accepted with any password."""
+    if client.authentication is not None:
+        client.authentication.log_in(login)
+    elif login.name != DEFAULT_USER:
+        raise CommandFailed(WRONG_PASSWORD)
+
+
+def _login(name: bytes, password: bytes) -> Login:
+    return Login(name.decode(errors="backslashreplace"), password)
+
+
+def _word(text: str) -> bytes:
+    return replies.bulk(text.encode())
+
+
+@command("ACL WHOAMI", arity=2, flags="noscript loading stale", rank=Rank.READ, group="server", categories="")
+def whoami(client: ClientState, args: list[bytes]) -> bytes:
+    """Return the user of this connection."""
+    return replies.bulk(client.user_name.encode())
+
+
+@command("ACL USERS", arity=2, flags="admin noscript loading stale", rank=Rank.ADMIN, group="server", categories="")
+def users(client: ClientState, args: list[bytes]) -> bytes:
+    """Return the names of all users."""
+    return replies.array([replies.bulk(name.encode()) for name in names_of_users(client.server)])
+
+
+def names_of_users(server: ServerState) -> list[str]:
+    """The names of the users that may log in, in order. Without users, only `default`."""
+    return [DEFAULT_USER] if server.users is None else server.users.names()
