@@ -175,6 +175,9 @@ class SimulatedTransport:
         """The same as for a closed socket."""
         return -1
 
+    def setsockopt(self, level: int, option: int, value: int) -> None:
+        """Does nothing: options such as keepalive do not apply to a simulated connection."""
+
     def write(self, data: bytes) -> None:
         """Send `data` to the client."""
         if not self._is_closing:
