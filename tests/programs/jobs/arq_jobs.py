@@ -15,6 +15,12 @@ async def job(context, number):
     done(number)
 
 
+async def enqueue(number):
+    """arq mistakes a broken connection for a duplicate id, and returns None instead of raising."""
+    if await pool.enqueue_job("job", number) is None:
+        raise ConnectionError("the job may not have been stored")
+
+
 class WorkerSettings:
     """The settings of the worker."""
 
@@ -27,4 +33,4 @@ class WorkerSettings:
 
 if __name__ == "__main__":
     loop = asyncio.new_event_loop()
-    produce(lambda number: loop.run_until_complete(pool.enqueue_job("job", number)), int(sys.argv[1]))
+    produce(lambda number: loop.run_until_complete(enqueue(number)), int(sys.argv[1]))
