@@ -54,7 +54,7 @@ class KeyCommands:
 
     @command
     def type(self, key: Text) -> Request[str]:
-        """The type of a key's value: string, hash, set, list, zset or none."""
+        """The type of a key's value: string, hash, set, list, zset, stream or none."""
         return Request(["TYPE", key], as_text)
 
     @command

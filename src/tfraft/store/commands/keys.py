@@ -44,7 +44,7 @@ def unlink(database: Database, args: list[bytes]) -> bytes:
 
 @command("TYPE key", since=1, arity=2, flags="readonly fast", access="RO", example="user")
 def type_(database: Database, args: list[bytes]) -> bytes:
-    """Return the type of a key: string, hash, set, list, zset or none."""
+    """Return the type of a key: string, hash, set, list, zset, stream or none."""
     return replies.simple(type_name(database.get(args[1])))
 
 
