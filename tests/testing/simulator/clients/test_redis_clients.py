@@ -8,6 +8,7 @@ import pytest
 from tfraft.resp.gateway import write_batcher
 from tfraft.resp.gateway.write_session import WriteSession
 from tfraft.store import transactions
+from tfraft.store.commands import transactions as transaction_commands
 from tfraft.testing.museum.exhibit import Patch, patched
 from tfraft.testing.simulator.clients.redis_clients import check_order
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan
@@ -39,13 +40,7 @@ def plan_of(seed):
 
 
 def ignored_watched_keys():
-    execute = transactions._execute
-    return Patch(transactions, "_execute", lambda database, args, run: execute(database, unwatched(args), run))
-
-
-def unwatched(args):
-    """TF.EXEC with the same commands and without watched keys."""
-    return [args[0], b"0", *args[2 + 2 * int(args[1]) :]]
+    return Patch(transaction_commands, "_is_unchanged", lambda database, key, version: True)
 
 
 def reversed_write_batches():

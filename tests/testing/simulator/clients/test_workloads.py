@@ -3,11 +3,12 @@
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from itertools import count
+from types import SimpleNamespace
 
 import pytest
 
-from tfraft.store import codec, replies, transactions
-from tfraft.store.command import Run
+from tfraft.store import replies
+from tfraft.store.commands import transactions
 from tfraft.store.database import Database
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.museum.exhibit import Patch, patched
@@ -42,12 +43,19 @@ def stale_reads() -> AbstractContextManager[None]:
 
 
 def transactions_that_read_an_old_state() -> AbstractContextManager[None]:
-    def execute(database: Database, args: list[bytes], run: Run) -> bytes:
-        *others, last = map(codec.decode, args[2:])
-        before = run(database, last)
-        return replies.together([*(run(database, words) for words in others), before])
+    """The last command runs first, but its reply stays in its place."""
+    parse = transactions._parse
 
-    return patched([Patch(transactions, "_execute", execute)])
+    def last_first(args):
+        watched, commands = parse(args)
+        return watched, [*commands[-1:], *commands[:-1]]
+
+    def first_last(parts):
+        first, *others = parts
+        return replies.together([*others, first])
+
+    reordering = SimpleNamespace(**vars(replies) | {"together": first_last})
+    return patched([Patch(transactions, "_parse", last_first), Patch(transactions, "replies", reordering)])
 
 
 def different_random_numbers_on_each_server() -> AbstractContextManager[None]:
