@@ -301,3 +301,7 @@ def test_a_missing_result_is_a_null_array_in_resp2_if_redis_sends_one(store, run
     assert store.apply(command) == b"*1\r\n$1\r\na\r\n"
     assert Store.is_read([b"TF.NULLARRAY", b"LLEN", b"l"])
     assert not Store.is_read([b"TF.NULLARRAY", b"LPOP", b"l", b"2"])
+
+
+def test_lmpop_refuses_words_after_its_count(run):
+    assert run("LMPOP 1 tasks LEFT COUNT 1 more") == b"-ERR syntax error\r\n"

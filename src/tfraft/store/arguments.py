@@ -116,11 +116,12 @@ class MultiPop:
 def parse_multi_pop(words: list[bytes], start: bytes, end: bytes) -> MultiPop:
     """Parse `numkeys key … (start | end) [COUNT count]`."""
     keys_end = 1 + to_key_count(words[0])
-    match [word.upper() for word in words[keys_end:]]:
-        case [side] if side in (start, end):
-            return MultiPop(words[1:keys_end], side == start, 1)
-        case [side, b"COUNT", number, *more] if side in (start, end):
-            count = to_integer(number, b"ERR count should be greater than 0", minimum=1)
-            if not more:
-                return MultiPop(words[1:keys_end], side == start, count)
-    raise BadSyntax
+    side, *options = [word.upper() for word in words[keys_end:]] or [b""]
+    if side not in (start, end):
+        raise BadSyntax
+    count = 1
+    for _, text in option_pairs(options[:2], b"COUNT"):
+        count = to_integer(text, b"ERR count should be greater than 0", minimum=1)
+    if len(options) > 2:
+        raise BadSyntax
+    return MultiPop(words[1:keys_end], side == start, count)
