@@ -7,6 +7,7 @@ Measured for a SET of 100 bytes in a pipeline of 16: 0.16 µs for parsing and 0.
 parsing in Python.
 
 A short request that arrives alone needs neither: if all its line ends are where its header says, it is split there.
+With 50 clients, that saves an eighth of all instructions for a GET.
 """
 
 import re
