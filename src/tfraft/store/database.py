@@ -159,7 +159,7 @@ class Database:
         If the deadline is not later than log time, the key is removed."""
         place = crc32(key) & _MASK
         bucket = self._buckets[place]
-        if bucket is self._frozen[place]:  # Same as `_own`, but without a function call for nearly every write.
+        if bucket is self._frozen[place]:  # `_own` checks this, too, but calling it costs a pipelined SET 3 %.
             bucket = self._own(place)
         before = bucket.values.get(key)
         if before is None:

@@ -87,10 +87,7 @@ class Chunks(Generic[T]):
         chunks = self._chunks
         if not chunks or len(chunks[-1]) >= MAX_ITEMS:
             chunks.append(_Chunk((), self._owner))
-        chunk = chunks[-1]
-        if chunk.owner is not self._owner:  # Same as `_own`, but without a function call for nearly every item.
-            chunk = self._own(len(chunks) - 1)
-        chunk.append(item)
+        self._own(len(chunks) - 1).append(item)
         self._size += 1
         self._ends = None
 
