@@ -1,8 +1,18 @@
-"""CONFIG: reads and changes the settings of this server. Changes are lost when it stops."""
+"""CONFIG: shows and changes the settings of this server, under their Redis names. Changes are lost when it stops.
 
+Some can be changed and have an effect, and some are fixed. Others only concern the implementation of Redis: tools set
+them and expect to read the new value, so it is stored, without effect.
+"""
+
+import re
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Final
+
+from tfraft.record import record
 from tfraft.resp.commands.declaration import Declarations
-from tfraft.resp.commands.settings import ALIASES, OWN, REMEMBERED, Draft, names, value_of
-from tfraft.resp.state import ClientState
+from tfraft.resp.limits import MAX_BULK_BYTES, RespLimits
+from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import BadSyntax, CommandFailed
@@ -12,6 +22,190 @@ command = Declarations("server")
 command.container("CONFIG", "A container for commands about the settings of this server.", flags="unmonitored")
 
 _FAILED = b"ERR CONFIG SET failed (possibly related to argument '%b') - %b"
+_INTEGER = re.compile(r"-?[0-9]{1,18}")
+_MEMORY = re.compile(r"([0-9]{1,18})(b|k|kb|m|mb|g|gb|)", re.IGNORECASE)
+_UNITS: Final = {"": 1, "b": 1, "k": 10**3, "kb": 2**10, "m": 10**6, "mb": 2**20, "g": 10**9, "gb": 2**30}
+_LARGEST: Final = 2**63 - 1
+
+
+def memory_bytes(text: str) -> int | None:
+    """The number of bytes in a text such as 10mb; None if it is invalid."""
+    found = _MEMORY.fullmatch(text)
+    return None if found is None else int(found[1]) * _UNITS[found[2].lower()]
+
+
+@record
+class Number:
+    """An integer setting that can be changed, stored in `field` of the limits. With `in_bytes` it may have a unit."""
+
+    field: str
+    least: int
+    most: int
+    in_bytes: bool = False
+
+    def changed(self, limits: RespLimits, text: str) -> RespLimits | str:
+        """The limits with the new value, or the error message."""
+        if self.in_bytes:
+            number = memory_bytes(text)
+            if number is None:
+                return "argument must be a memory value"
+        elif not _INTEGER.fullmatch(text):
+            return "argument couldn't be parsed into an integer"
+        else:
+            number = int(text)
+        if not self.least <= number <= self.most:
+            return f"argument must be between {self.least} and {self.most} inclusive"
+        return replace(limits, **{self.field: number})
+
+
+class OutputLimit:
+    """The setting client-output-buffer-limit, for normal clients and subscribers; other client classes do not exist
+    here."""
+
+    def changed(self, limits: RespLimits, text: str) -> RespLimits | str:
+        """The limits with the new hard limits, or the error message."""
+        words = text.split()
+        if not words or len(words) % 4:
+            return "Wrong number of arguments in buffer limit configuration."
+        for kind, hard, soft, seconds in zip(*[iter(words)] * 4, strict=True):
+            if kind.lower() not in ("normal", "slave", "replica", "pubsub"):
+                return "Invalid client class specified in buffer limit configuration."
+            hard_bytes = memory_bytes(hard)
+            if hard_bytes is None or memory_bytes(soft) is None or not seconds.isdigit():
+                return "Error in hard, soft or soft_seconds setting in buffer limit configuration."
+            if kind.lower() == "normal":
+                limits = replace(limits, max_output_bytes=hard_bytes or _LARGEST)
+            elif kind.lower() == "pubsub":
+                limits = replace(limits, max_pushed_bytes=hard_bytes or _LARGEST)
+        return limits
+
+
+CHANGEABLE: Final[dict[str, Number | OutputLimit]] = {
+    "maxclients": Number("max_clients", 1, 2**32 - 1),
+    "tcp-keepalive": Number("keepalive_s", 0, 32_767),
+    "timeout": Number("timeout_s", 0, 2**31 - 1),
+    "client-query-buffer-limit": Number("max_request_bytes", 1024 * 1024, _LARGEST, in_bytes=True),
+    "client-output-buffer-limit": OutputLimit(),
+}
+
+
+def _output_limit(server: ServerState) -> str:
+    limits = {"normal": server.limits.max_output_bytes, "pubsub": server.limits.max_pushed_bytes}
+    return " ".join(f"{kind} {0 if most == _LARGEST else most} 0 0" for kind, most in limits.items())
+
+
+OWN: Final[dict[str, Callable[[ServerState], object]]] = {
+    "appendfsync": lambda server: "always" if server.durable else "no",
+    "appendonly": lambda server: "yes" if server.durable else "no",
+    "bind": lambda server: server.host,
+    "client-output-buffer-limit": _output_limit,
+    "client-query-buffer-limit": lambda server: server.limits.max_request_bytes,
+    "cluster-enabled": lambda server: "no",
+    "daemonize": lambda server: "no",
+    "databases": lambda server: 1,
+    "maxclients": lambda server: server.limits.max_clients,
+    "maxmemory": lambda server: 0,
+    "notify-keyspace-events": lambda server: "",
+    "port": lambda server: server.port,
+    "proto-max-bulk-len": lambda server: MAX_BULK_BYTES,
+    "requirepass": lambda server: "",
+    "save": lambda server: "",
+    "tcp-keepalive": lambda server: server.limits.keepalive_s,
+    "timeout": lambda server: server.limits.timeout_s,
+}
+"""Settings that describe this server. The log of the cluster is shown as the append-only file of Redis, synced before
+each reply, unless the state is in memory."""
+
+REMEMBERED: Final = {
+    "active-expire-effort": "1",
+    "activedefrag": "no",
+    "activerehashing": "yes",
+    "aof-use-rdb-preamble": "yes",
+    "auto-aof-rewrite-percentage": "100",
+    "busy-reply-threshold": "5000",
+    "dynamic-hz": "yes",
+    "hash-max-listpack-entries": "512",
+    "hash-max-listpack-value": "64",
+    "hll-sparse-max-bytes": "3000",
+    "hz": "10",
+    "latency-monitor-threshold": "0",
+    "latency-tracking": "yes",
+    "lazyfree-lazy-expire": "no",
+    "lazyfree-lazy-server-del": "no",
+    "lazyfree-lazy-user-del": "no",
+    "lazyfree-lazy-user-flush": "no",
+    "lfu-decay-time": "1",
+    "lfu-log-factor": "10",
+    "list-compress-depth": "0",
+    "list-max-listpack-size": "-2",
+    "loglevel": "notice",
+    "lua-time-limit": "5000",
+    "maxmemory-policy": "noeviction",
+    "maxmemory-samples": "5",
+    "no-appendfsync-on-rewrite": "no",
+    "rdb-key-save-delay": "0",
+    "rdbchecksum": "yes",
+    "rdbcompression": "yes",
+    "set-max-intset-entries": "512",
+    "slowlog-log-slower-than": "10000",
+    "slowlog-max-len": "128",
+    "stop-writes-on-bgsave-error": "yes",
+    "stream-node-max-bytes": "4096",
+    "stream-node-max-entries": "100",
+    "zset-max-listpack-entries": "128",
+    "zset-max-listpack-value": "64",
+}
+"""Settings without effect, with the default values of Redis."""
+
+ALIASES: Final = {name.replace("listpack", "ziplist"): name for name in REMEMBERED if "listpack" in name}
+"""Alternative names of settings."""
+
+
+def names() -> list[str]:
+    """All names in the order in which they are shown."""
+    return sorted([*OWN, *REMEMBERED, *ALIASES])
+
+
+def value_of(server: ServerState, name: str) -> str:
+    """The current value of the setting `name`, which must exist."""
+    name = ALIASES.get(name, name)
+    return str(OWN[name](server)) if name in OWN else server.remembered.get(name, REMEMBERED[name])
+
+
+class Draft:
+    """New settings for a server. They take effect with `keep`, after all are validated."""
+
+    def __init__(self, server: ServerState) -> None:
+        self._server = server
+        self._limits = server.limits
+        self._remembered = dict(server.remembered)
+
+    def change(self, name: str, text: str) -> str | None:
+        """Change a setting in the draft. Returns an error message if that is not possible."""
+        if name in CHANGEABLE:
+            changed = CHANGEABLE[name].changed(self._limits, text)
+            if isinstance(changed, str):
+                return changed
+            self._limits = changed
+        elif name in REMEMBERED:
+            self._remembered[name] = text
+            return _fault_in(REMEMBERED[name], text)
+        elif text != value_of(self._server, name):  # Tools write back the values that they have read.
+            return "can't set immutable config"
+        return None
+
+    def keep(self) -> None:
+        """Apply the new settings."""
+        self._server.limits, self._server.remembered = self._limits, self._remembered
+
+
+def _fault_in(usual: str, text: str) -> str | None:
+    """The error message for the value of a setting without effect, or None. Its type follows from the default value."""
+    if usual in ("yes", "no") and text.lower() not in ("yes", "no"):
+        return "argument must be 'yes' or 'no'"
+    if _INTEGER.fullmatch(usual) and not _INTEGER.fullmatch(text):
+        return "argument couldn't be parsed into an integer"
+    return None
 
 
 @command("CONFIG GET pattern [pattern …]", arity=-3, flags="admin noscript loading stale", rank=Rank.ADMIN)
