@@ -15,6 +15,7 @@ TREE: Final = {
             "docs/deploy",
             "docs/security",
             "docs/backup",
+            "docs/upgrades",
             "docs/redis",
             "docs/queues",
             "docs/client",

@@ -1,3 +1,12 @@
-"""The only definition of the version. Reading the package metadata would take a tenth of the start of a node."""
+"""The versions of the package and of clusters. Reading the package metadata would take a tenth of a node's start."""
 
-__version__ = "0.1.0"
+from typing import Final
+
+__version__ = "0.2.0"
+
+CLUSTER_VERSION: Final = 3
+"""The newest cluster version that changes existing behaviour (see `node/cluster_version.py`); docs/upgrades.md lists
+them. A version that only adds commands needs no change here: it follows from their `since`."""
+
+LAST_UNLOGGED_VERSION: Final = 2
+"""Servers that support only this cluster version, or the one before, cannot read an entry with a version."""

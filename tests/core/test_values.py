@@ -96,6 +96,7 @@ def test_the_numbers_of_entry_kinds_are_stable() -> None:
         ("NO_OP", 1),
         ("CONFIGURATION", 2),
         ("REGISTER_CLIENT", 3),
+        ("VERSION", 4),
     ]
 
 

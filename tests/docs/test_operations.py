@@ -16,6 +16,7 @@ from tests.support.server_processes import Site, eventually
 from tfraft.cli.commands.verbs import remote_verbs
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.clusters.server.setting_sources import from_file
+from tfraft.store import Store
 
 PAGE = (ROOT / "docs" / "operations.md").read_text()
 
@@ -64,3 +65,8 @@ def test_the_lines_in_the_page_do_what_the_page_says(tmp_path: Path) -> None:
 def local(block: str, site: Site) -> str:
     """A block with ports that nobody else has."""
     return re.sub(r"127\.0\.0\.1:700(\d)", lambda found: site.address(f"n{found[1]}"), block)
+
+
+def test_table_of_cluster_versions_ends_with_the_newest():
+    versions = re.findall(r"^\| (\d+) \|", (ROOT / "docs" / "upgrades.md").read_text(), re.MULTILINE)
+    assert versions == [str(version) for version in range(1, Store().newest_version + 1)]

@@ -328,7 +328,8 @@ def test_log_returns_the_existing_entries_of_the_requested_range() -> None:
     """LOG: each entry with term and kind."""
     lab = Lab().lead()
     lab.ask(SET)
-    assert lab.node.log(-5, 99) == [LogEntry(1, 1, "no-op", b""), LogEntry(2, 1, "command", SET.command)]
+    first = LogEntry(1, 1, "no-op", b"cluster version %d" % lab.machine.newest_version)
+    assert lab.node.log(-5, 99) == [first, LogEntry(2, 1, "command", SET.command)]
 
 
 # --- Start ---

@@ -1,15 +1,15 @@
-"""While some servers run version 0.1.0, clients can only use its commands, and get an error for others."""
+"""While the cluster has an older version, clients can only use its commands, and get an error for others."""
+
+from typing import NamedTuple
 
 import pytest
 
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
 from tfraft.resp.upgrade import UpgradeInProgress
-from tfraft.store.codec import encode
-from tfraft.store.compat.extensions import EXTENSIONS
 
 UNLOCK = 'if redis.call("get",KEYS[1]) == ARGV[1] then return redis.call("del",KEYS[1]) else return 0 end'
 NO_SCRIPT = b"-NOSCRIPT No matching script. Please use EVAL.\r\n"
-REASON = b"needs a newer version on all servers: upgrade or start n2 and n3"
+REASON = b"needs version 2"
 
 
 REFUSED = [
@@ -21,7 +21,16 @@ REFUSED = [
     "COPY a b DB 1",
     "SCRIPT LOAD return",
 ]
-UPGRADE = UpgradeInProgress(("n2", "n3"))
+
+
+class Limit(NamedTuple):
+    allowed: int
+
+    def reason(self, name, needed):
+        return f"{name} needs version {needed}"
+
+
+UPGRADE = UpgradeInProgress(Limit(1))
 
 
 @pytest.mark.parametrize("command", REFUSED)
@@ -63,11 +72,9 @@ async def test_an_unlock_script_is_executed_as_the_old_version_does():
         assert b"TF.LOCK" in one.gateway.asked[-1].command
 
 
-def test_a_leader_refuses_a_command_that_the_old_version_lacks():
-    assert UPGRADE.refusal(encode([b"LPUSH", b"key", b"a"])).startswith("LPUSH needs")
-    assert [UPGRADE.refusal(command) for command in (encode([b"SET", b"key", b"a"]), b"", b"x")] == ["", "", ""]
-
-
-def test_the_commands_of_the_old_version_are_not_extensions():
-    assert EXTENSIONS.isdisjoint({"GET", "OBJECT ENCODING", "MEMORY USAGE", "SINTERCARD"})
-    assert {"LPUSH", "EVAL", "MOVE", "COPY", "SCRIPT LOAD"} <= EXTENSIONS
+@on_both_loops
+async def test_commands_of_the_cluster_version_work_while_a_later_one_is_missing():
+    async with lab() as one:
+        one.gateway.upgrade = UpgradeInProgress(Limit(2))
+        client = await one.client()
+        await client.ask(requests("SELECT 1\nLPUSH jobs a"), b"+OK\r\n:1\r\n")

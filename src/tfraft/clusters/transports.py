@@ -2,12 +2,16 @@
 
 from enum import StrEnum
 from functools import partial
+from typing import TYPE_CHECKING, Any
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.memory import MemoryNetwork
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
 from tfraft.ports import PeerFactory
+
+if TYPE_CHECKING:
+    from tfraft.adapters.network.connector import Connector
 
 
 class Transport(StrEnum):
@@ -31,7 +35,7 @@ def client_of(transport: Transport, credentials: Credentials = NO_CREDENTIALS) -
 
 def connector_of(
     transport: Transport, cluster_id: str, own_id: ServerId, credentials: Credentials = NO_CREDENTIALS
-) -> PeerFactory:
+) -> "Connector[Any]":
     """Creates the connections of the node `own_id` to its peers. Raises `SettingError` for invalid names."""
     if transport is Transport.TCP:
         from tfraft.adapters.network.tcp import server as tcp_server

@@ -24,6 +24,8 @@ class EntryKind(IntEnum):
     """`data` is the new cluster configuration, which takes effect as soon as the entry is appended (§4.1)."""
     REGISTER_CLIENT = 3
     """Open a client session. Its client id is the index of this entry (§6.3)."""
+    VERSION = 4
+    """For Raft, a no-op. The state machine behaves as the cluster version in `data`, a decimal number, from here on."""
 
 
 @record

@@ -133,5 +133,10 @@ class Log:
         index = self.base_index + bisect_right(self._terms, term)
         return index if self.term_at(index) == term else 0
 
+    def last_index_with(self, kind: EntryKind) -> int:
+        """The index of the last entry of this kind; 0 if there is none."""
+        row = self._kinds.rfind(kind)
+        return self.base_index + row + 1 if row >= 0 else 0
+
     def _row(self, index: int) -> int:
         return index - self.base_index - 1

@@ -142,7 +142,11 @@ def become_leader(raft: RaftState) -> None:
     raft.yields_from = raft.now + YIELD_TIMEOUTS * raft.config.election_timeout_s
     raft.receiving = None
     raft.uncommitted_bytes = raft.log.size_bytes(raft.commit_index + 1, raft.log.last_index)
-    raft.append_entry(EntryKind.NO_OP, b"")  # This is sent to all peers at once, so no heartbeat is due yet.
+    if raft.first_version and not raft.log.last_index:
+        raft.append_entry(EntryKind.VERSION, b"%d" % raft.first_version)
+    else:
+        raft.append_entry(EntryKind.NO_OP, b"")
+    # The entry is sent to all peers at once, so no heartbeat is due yet.
     raft.heartbeat_deadline = raft.now + raft.config.heartbeat_interval_s
 
 

@@ -133,6 +133,8 @@ class RaftState:
     election_deadline: float = 0.0
     leads_off: bool = False
     """This is the first server of a new cluster. Until the first term, it starts elections without delay."""
+    first_version: int = 0
+    """The cluster version that this server records instead of its no-op if it starts the log; 0 for none."""
     leader_heard_at: float = float("-inf")
     """The last contact with a current leader (§4.2.3)."""
 

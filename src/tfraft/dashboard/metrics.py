@@ -33,6 +33,8 @@ METRICS: Final[Mapping[str, tuple[str, str]]] = {
     "applied_index": ("gauge", "The index of the last entry that is applied to the store."),
     "voters": ("gauge", "The number of voters in the node's configuration."),
     "cluster_info": ("gauge", "1, with the id of the cluster that the node belongs to."),
+    "cluster_version": ("gauge", "The version of the cluster, as far as the node knows."),
+    "newest_cluster_version": ("gauge", "The newest cluster version that the node supports."),
     "writes_refused": (
         "gauge",
         "Whether the node would refuse writes as a leader, due to a lack of disk space or memory.",
@@ -126,6 +128,8 @@ def samples_of(status: NodeStatus) -> Iterable[Sample]:
     yield "commit_index", {}, status.commit_index
     yield "applied_index", {}, status.last_applied
     yield "voters", {}, len(status.voters)
+    yield "cluster_version", {}, status.cluster_version
+    yield "newest_cluster_version", {}, status.newest_version
     yield "log_time_ahead_seconds", {}, status.log_time_ahead_s
     yield "snapshot_size_bytes", {}, status.snapshot_bytes
     yield "snapshot_index", {}, status.snapshot_index

@@ -7,6 +7,7 @@ from tfraft.clusters import health
 from tfraft.clusters.cluster import Cluster, Member
 from tfraft.clusters.health import ClusterHealth
 from tfraft.core.configuration import ServerId
+from tfraft.core.entry import EntryKind
 from tfraft.dashboard.documents import (
     ClusterDocument,
     EntryDocument,
@@ -22,7 +23,7 @@ from tfraft.trace.entries import described
 
 LONGEST_TEXT: Final = 1_000
 MAX_ENTRIES: Final = 1_000
-_KINDS: Final = {name: kind for kind, name in KIND_NAMES.items()}
+_KINDS: Final = {name: kind for kind, name in KIND_NAMES.items() if kind is not EntryKind.VERSION}
 
 
 async def status(cluster: Cluster, name: str, *, can_fork: bool) -> StatusDocument:

@@ -127,6 +127,8 @@ class Applier:
                 elif kind == EntryKind.REGISTER_CLIENT:
                     outcome = self._sessions.register(index, data)
                 else:
+                    if kind == EntryKind.VERSION:
+                        self._sessions.set_version(int(data))
                     outcome = NOTHING_TO_DO
                 if outcome is None:
                     self._times.observe(perf_counter() - began)

@@ -21,7 +21,7 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from random import Random, SystemRandom
-from typing import Protocol, Self
+from typing import Self
 
 from tfraft.core.base import Snapshot
 from tfraft.core.config import RaftConfig
@@ -29,7 +29,7 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.effects import Effects, Envelope, Save, Saved
 from tfraft.core.entry import EntryKind
 from tfraft.core.idle import is_idle
-from tfraft.core.messages import Message
+from tfraft.core.messages import AppendEntries, Message
 from tfraft.core.raft import Raft
 from tfraft.core.requests import (
     Answer,
@@ -44,10 +44,11 @@ from tfraft.core.requests import (
     TransferLeadership,
 )
 from tfraft.core.state import Role
-from tfraft.errors import StorageFailed, TfRaftError, Unavailable
+from tfraft.errors import ForeignData, StorageFailed, TfRaftError, Unavailable
 from tfraft.node.applying import Applier, Read, ReadBatch
 from tfraft.node.batch import request_all
 from tfraft.node.clock import LogClock
+from tfraft.node.cluster_version import QUESTION, ClusterVersion
 from tfraft.node.compaction import Compaction
 from tfraft.node.counters import Counters
 from tfraft.node.deadline_timer import DeadlineTimer
@@ -66,13 +67,6 @@ from tfraft.store.store import Store
 logger = logging.getLogger(__name__)
 
 OnEvent = Callable[[Event], None]
-
-
-class CommandCheck(Protocol):
-    """Decides which commands a leader accepts."""
-
-    def refusal(self, encoded: bytes) -> str:
-        """Why a command is refused; empty if it may be executed."""
 
 
 class RaftNode:
@@ -105,8 +99,6 @@ class RaftNode:
         """Returns why there is no room for a command, or an empty string. None if there is no limit."""
         self.reduce: Callable[[bytes], bytes] | None = None
         """Returns the part of a refused command for which there is room, or an empty string. None if there is none."""
-        self.upgrade: CommandCheck | None = None
-        """Refuses commands that some servers do not have, while they are being upgraded."""
         self.raft = Raft(config, server_id, rng, loop.time(), saved, latest)
         self._machine = machine
         self._clock = LogClock(wall_clock, loop.time, machine.time_ms, warn)
@@ -124,6 +116,13 @@ class RaftNode:
         self._shutdown = GracefulShutdown(self.raft, loop, self._schedule_turn)
         self.counters = Counters(loop.time, state, machine.machine, self._peers, self._applier)
         self._events = EventReporter(self.raft.state, observe, wall_clock)
+        self.version = ClusterVersion(
+            self.raft, machine, settings.max_cluster_version, self._peers, loop.time, self._schedule_turn
+        )
+        self.version.observers.append(self._report_version)
+        self._version_watch: asyncio.Task[None] | None = None
+        self._held: list[tuple[ClientRequest, OnAnswer]] = []
+        """Writes that wait until the cluster version is known, and all that arrived after them."""
         self._repair = RepairMonitor(self.raft.state, state, self._events, loop, settings.repair_patience_s, self._fail)
         self._snapshots = snapshots
         self._compaction: Compaction | None = None
@@ -183,6 +182,7 @@ class RaftNode:
             await listener.close()
             raise
         node.start(opened.damage)
+        node._version_watch = asyncio.create_task(node.version.watch(), name=f"cluster version of {server_id}")
         return node
 
     @property
@@ -207,7 +207,12 @@ class RaftNode:
             return
         self._peers.received(message, on_reply)
         try:
+            if type(message) is AppendEntries:
+                self.version.check_received(message.entries)
             self.raft.receive(message, self._loop.time())
+        except ForeignData as error:
+            self._fail(error)
+            return
         except BaseException as error:
             self._fail_after_exception(error)
             raise
@@ -220,12 +225,10 @@ class RaftNode:
             return
         try:
             match request:
-                case ClientRequest() if self.shortage is not None and (reason := self._refusal(request.command)):
-                    self._request_part(request, reason, on_answer)
-                case ClientRequest() if self.upgrade is not None and (reason := self.upgrade.refusal(request.command)):
-                    on_answer(Answer(AnswerStatus.REFUSED, reason=reason))
                 case ClientRequest():
-                    self.raft.propose(self._applier.entry_of(request), on_answer)
+                    self._write(request, on_answer)
+                case ClientQuery(QUESTION.query) if self.version.own.newest:
+                    on_answer(Answer(AnswerStatus.OK, self.version.own.encode()))
                 case ClientQuery(_, consistency, max_staleness_s):
                     self.raft.query(Read.of(request, on_answer), self._loop.time(), consistency, max_staleness_s)
                 case ClientBatch():
@@ -254,18 +257,30 @@ class RaftNode:
         else:
             batch(Answer(AnswerStatus.NOT_LEADER, reason=f"{self.server_id} is stopped"))
 
-    def _request_part(self, request: ClientRequest, reason: str, on_answer: OnAnswer) -> None:
-        """Execute the part of a command for which there is room, if any; otherwise refuse the command."""
-        part = self.reduce(request.command) if self.reduce is not None and self.upgrade is None else b""
-        if part:
-            session = request.client_id, request.sequence_num, request.lowest_unanswered
-            self.raft.propose(self._applier.entry_of(ClientRequest(part, *session)), on_answer)
-        else:
-            on_answer(Answer(AnswerStatus.OVERLOADED, reason=reason))
+    def _write(self, request: ClientRequest, on_answer: OnAnswer) -> None:
+        """Propose a write, if the leader admits it: the cluster version must allow it, and there must be room."""
+        if self.raft.state.role is Role.LEADER:
+            objection = None if self.version.is_newest else self.version.objection([request])
+            if self._held or (objection is not None and objection.status is AnswerStatus.NOT_LEADER):
+                self._held.append((request, on_answer))
+                return
+            if objection is None and self.shortage is not None and (reason := self.shortage(request.command)):
+                request = replace(request, command=self.reduce(request.command) if self.reduce else b"")
+                if not request.command or self.version.objection([request]):
+                    objection = Answer(AnswerStatus.OVERLOADED, reason=reason)
+            if objection is not None:
+                on_answer(objection)
+                return
+        self.raft.propose(self._applier.entry_of(request), on_answer)
 
-    def _refusal(self, command: bytes) -> str:
-        """Why there is no room for a command; empty if there is, or if this server is not the leader."""
-        return self.shortage(command) if self.shortage and self.raft.state.role is Role.LEADER else ""
+    def _release_held(self) -> None:
+        held, self._held = self._held, []
+        for request, on_answer in held:
+            self.request(request, on_answer)
+
+    def _report_version(self) -> None:
+        if self.raft.state.log.last_index_with(EntryKind.VERSION) > 1:  # A new cluster has nothing to report.
+            self._events.report(EventKind.CONFIGURATION, f"{self.server_id} has cluster version {self.version.logged}")
 
     # --- The turn ---
 
@@ -288,6 +303,10 @@ class RaftNode:
             if self._machine.time_ms > self._clock.learned_ms:
                 self._clock.learn(self._machine.time_ms)
             self.counters.count(raft, effects)
+            if not self.version.is_newest:
+                self.version.update()
+            if self._held and not (self.version.is_pending and raft.role is Role.LEADER):
+                self._release_held()
             if self._events.on_event is not None:
                 self._events.observe(effects)
             if self._shutdown.is_waiting:
@@ -391,6 +410,9 @@ class RaftNode:
         self._log_time.cancel()
         self._repair.stop()
         self._peers.stop()
+        if self._version_watch is not None:
+            self._version_watch.cancel()
+        self._release_held()
         for settled in self.raft.halt():
             settled.token(settled.answer)
         self._shutdown.end()
@@ -417,6 +439,8 @@ class RaftNode:
         self.halt()
         if self._server is not None:
             await self._server.stop()
+        if self._version_watch is not None:
+            await asyncio.wait([self._version_watch])
         await self._peers.close()
         await asyncio.to_thread(close, self._state, self._snapshots)
         if was_running:
@@ -434,7 +458,7 @@ class RaftNode:
         """The current status. Collecting the metrics takes longer than all the rest, because of the disk."""
         samples = self.counters.samples() if metrics else ()
         local = self._peers.heard_s(), self._clock, self._applier.fingerprints.by_index
-        return status_of(self.raft.state, self._loop.time(), samples, *local)
+        return self.version.added_to(status_of(self.raft.state, self._loop.time(), samples, *local))
 
     def take_snapshot(self, on_taken: OnSnapshot) -> None:
         """Take a snapshot of the current state (ch. 5), and pass it to `on_taken`, or the error if there is none.

@@ -60,6 +60,16 @@ class Peers:
             else:
                 self._send_one(server, message)
 
+    def connection_to(self, server: ServerId) -> PeerConnection:
+        """The connection to the address in the configuration, or else to the one that the server has reported."""
+        address = self._address_of(server) or self._reported_addresses.get(server, "")
+        known = self._peers.get(server)
+        if known is None or known[0] != address:
+            if known is not None:
+                self._retired.append(known[1])
+            known = self._peers[server] = address, self._connect(server, address)
+        return known[1]
+
     def samples(self) -> Iterator[Sample]:
         """The metrics of the connections."""
         for _, peer in self._peers.values():
@@ -76,17 +86,5 @@ class Peers:
             await peer.close()
 
     def _send_one(self, server: ServerId, message: Message) -> None:
-        """Send to the address in the configuration, or else to the one that the server has reported."""
         if self._open:
-            address = self._address_of(server) or self._reported_addresses.get(server, "")
-            connection = self._peers.get(server)
-            if connection is None or connection[0] != address:
-                connection = self._connect_to(server, address)
-            connection[1].send(message)
-
-    def _connect_to(self, server: ServerId, address: str) -> tuple[str, PeerConnection]:
-        """Connect to a server for the first time, or at its new address."""
-        if server in self._peers:
-            self._retired.append(self._peers[server][1])
-        self._peers[server] = address, self._connect(server, address)
-        return self._peers[server]
+            self.connection_to(server).send(message)

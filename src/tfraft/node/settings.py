@@ -1,4 +1,4 @@
-"""Settings for snapshots, client sessions and repair."""
+"""Settings for snapshots, client sessions, repair and upgrades."""
 
 from tfraft.errors import SettingError
 from tfraft.record import record
@@ -20,11 +20,15 @@ class NodeSettings:
     """Servers compare their states at indexes that are multiples of this power of two (see `Fingerprints`)."""
     repair_patience_s: float = 60.0
     """Maximum time that a server with a damaged disk waits for a leader to repair it, before it stops."""
+    max_cluster_version: int = 0
+    """The cluster does not move beyond this version while this server is a member; 0 for no limit."""
 
     def __post_init__(self) -> None:
         for name in ("snapshot_log_bytes", "snapshot_log_entries", "max_sessions"):
             if getattr(self, name) < 1:
                 raise SettingError(f"{name} must be at least 1, not {getattr(self, name)}")
+        if self.max_cluster_version < 0:
+            raise SettingError(f"max_cluster_version must be at least 0, not {self.max_cluster_version}")
         if self.mark_every < 1 or self.mark_every & (self.mark_every - 1):
             raise SettingError(f"mark_every must be a power of two, not {self.mark_every}")
         for name in ("session_timeout_s", "repair_patience_s"):

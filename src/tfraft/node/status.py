@@ -43,7 +43,13 @@ class NodeStatus:
 
     `heard_s` contains the seconds since the last message from each server. `clock_s` is the wall-clock time in seconds
     since 1970, and log time is `log_time_ahead_s` ahead of it. `fingerprints` identify the state after the entries at
-    certain indexes (see `Fingerprints`). Fields that an older version does not send are empty or 0."""
+    certain indexes (see `Fingerprints`).
+
+    `cluster_version` is that of the cluster as this node knows it, `newest_version` the newest that it supports, and
+    `accepted_version` the newest that its settings accept. Until the cluster has the newest, `member_versions` contains
+    the newest version of each member that has answered the node.
+
+    Fields that an older release does not send are empty or 0."""
 
     server_id: ServerId
     role: str
@@ -74,6 +80,10 @@ class NodeStatus:
     version: str = ""
     fingerprints: dict[int, str] = field(default_factory=dict)
     log_time_ahead_s: float = 0.0
+    cluster_version: int = 0
+    newest_version: int = 0
+    accepted_version: int = 0
+    member_versions: dict[ServerId, int] = field(default_factory=dict)
 
 
 @inspected
@@ -81,7 +91,8 @@ class NodeStatus:
 class LogEntry:
     """One log entry in readable form. `kind` is `command`, `no-op`, `configuration` or `session`.
 
-    `data` of a command is what the client sent. `client_id` and `sequence_num` are 0 if the client has no session."""
+    `data` of a command is what the client sent. `client_id` and `sequence_num` are 0 if the client has no session.
+    A no-op has data only if it sets the cluster version."""
 
     index: int
     term: int
@@ -132,6 +143,7 @@ KIND_NAMES = {
     EntryKind.NO_OP: "no-op",
     EntryKind.CONFIGURATION: "configuration",
     EntryKind.REGISTER_CLIENT: "session",
+    EntryKind.VERSION: "no-op",
 }
 
 
@@ -205,4 +217,5 @@ def log_entry(index: int, entry: Entry) -> LogEntry:
             command = CommandEnvelope.decode(entry.data)
             name = KIND_NAMES[entry.kind]
             return LogEntry(index, entry.term, name, command.command, command.client_id, command.sequence_num)
-    return LogEntry(index, entry.term, KIND_NAMES[entry.kind], entry.data)
+    data = b"cluster version " + entry.data if entry.kind is EntryKind.VERSION else entry.data
+    return LogEntry(index, entry.term, KIND_NAMES[entry.kind], data)

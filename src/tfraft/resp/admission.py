@@ -6,7 +6,7 @@ Every request passes this step once, also within a transaction. The first rule t
 2. The client has logged in, as a user with a sufficient rank.
 3. No CLIENT PAUSE holds the command back.
 4. The state of the connection allows it: subscribers and transactions are restricted.
-5. All servers of the cluster have it.
+5. The cluster version has it.
 
 Whether there is enough memory and disk space is decided by the leader (see `node.RaftNode.request`).
 """
@@ -25,7 +25,6 @@ from tfraft.resp.upgrade import UpgradeInProgress
 from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.command import Command
-from tfraft.store.compat.extensions import EXTENSIONS
 from tfraft.store.registry import COMMANDS, SHORT_BYTES
 
 AnyCommand = Command | ConnectionCommand
@@ -66,7 +65,7 @@ def admit(client: ClientState, args: list[bytes]) -> Admitted | None:
     if isinstance(command, ConnectionCommand):
         if client.transaction is not None and "no_multi" in command.flags:
             raise Refused(_NOT_IN_TRANSACTION)
-    elif (command.name in EXTENSIONS or (not is_plain and command.name == "SET")) and (rule := version_rule(client)):
+    elif (command.since > 1 or command.later_options) and (rule := version_rule(client)):
         return rule(command, args)
     return command, args
 

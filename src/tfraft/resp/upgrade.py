@@ -1,17 +1,16 @@
-"""What Redis clients can do while some servers of the cluster still run version 0.1.0.
+"""What Redis clients can do while the cluster has an older version than this server (see `node/cluster_version.py`).
 
-Commands that this version does not have are refused with an error that names the servers to upgrade. Its clients may
-already use one thing that is a script now: the locks of client libraries. Version 0.1.0 recognizes their scripts and
-executes a command for locks instead (see `store.compat.locks`), so this server does the same until all have Lua.
+Newer commands are refused with an error that says what to do. Clients of a cluster of version 1 may already use one
+thing that is a script now: the locks of client libraries. Its servers recognize these scripts and execute a command for
+locks instead (see `store/compat/locks.py`), so this server does the same until the cluster has Lua.
 """
 
 import re
 from hashlib import sha1
-from typing import Final
+from typing import Final, Protocol
 
 from tfraft.store import replies
 from tfraft.store.command import Command
-from tfraft.store.compat.extensions import extension_in, is_extension
 from tfraft.store.numbers import parse_integer
 from tfraft.store.registry import ALL_COMMANDS
 
@@ -43,27 +42,35 @@ _COMMAND: Final = re.compile(rb"(?<=redis\.call\(')\w+")
 _NO_SCRIPT: Final = b"-NOSCRIPT No matching script. Please use EVAL.\r\n"
 
 
-class UpgradeInProgress:
-    """Decides what clients may do while the servers `missing` have not confirmed that they support extensions."""
+class VersionLimit(Protocol):
+    """The part of `ClusterVersion` that decides about commands."""
 
-    def __init__(self, missing: tuple[str, ...]) -> None:
-        self.missing = missing
+    @property
+    def allowed(self) -> int:
+        """The version up to which commands may be used."""
+
+    def reason(self, name: str, needed: int) -> str:
+        """Why the command `name`, which needs this version, is refused."""
+
+
+class UpgradeInProgress:
+    """Decides what clients may do with the cluster version that `limit` allows."""
+
+    def __init__(self, limit: VersionLimit) -> None:
+        self._limit = limit
         self._scripts: dict[bytes, bytes] = {}
 
-    def refusal(self, encoded: bytes) -> str:
-        """Why an encoded command is refused; empty if it may be executed."""
-        name = extension_in(encoded)
-        return self.reason(name) if name else ""
-
-    def reason(self, name: str) -> str:
-        """Why the command `name` is refused."""
-        servers = " and ".join(self.missing)
-        return f"{name} needs a newer version on all servers: upgrade or start {servers}"
+    def objection(self, name: str, needed: int) -> bytes:
+        """The error for the command `name`, which needs this version; empty if it is allowed."""
+        return b"" if needed <= self._limit.allowed else b"ERR " + self._limit.reason(name, needed).encode()
 
     def checked(self, command: Command, args: list[bytes]) -> tuple[Command, list[bytes]] | bytes:
         """The command to execute for `args`, or the reply if there is none to execute."""
-        if not is_extension(command, args):
+        error = self.objection(command.name, command.version_for(args))
+        if not error:
             return command, args
+        if self._limit.allowed > 1:
+            return replies.error(error)
         operation = None
         if command.name == "SCRIPT LOAD" and (sha := self._load(args[2])):
             return replies.bulk(sha)
@@ -75,7 +82,7 @@ class UpgradeInProgress:
                 return _NO_SCRIPT  # The client sends the text next.
         count = parse_integer(args[2]) if operation is not None else None
         if operation is None or count is None or not 0 < count < len(args) - 3:
-            return replies.error(b"ERR " + self.reason(command.name).encode())
+            return replies.error(error)
         if operation == b"PROLONG" and args[-1] == b"1":  # redis-py: replace the remaining time.
             operation = b"RESTART"
         return ALL_COMMANDS[b"TF.LOCK"], [b"TF.LOCK", operation, *args[2:]]

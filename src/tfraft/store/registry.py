@@ -11,11 +11,13 @@ from tfraft.store import replies
 from tfraft.store.command import Command, Declarations
 from tfraft.store.database import Database
 from tfraft.store.types.values import MAX_KEY_BYTES, MAX_VALUE_BYTES
+from tfraft.version import CLUSTER_VERSION
 
 MAX_COMMAND_BYTES = 2 * MAX_VALUE_BYTES
 SHORT_BYTES = min(MAX_KEY_BYTES, MAX_VALUE_BYTES)
 """A command of at most this total size cannot exceed any limit."""
 
+_ANY_VERSION: Final = 1 << 29
 _MAX_DEPTH: Final = 8
 """Servers nest at most four wrappers."""
 
@@ -50,11 +52,18 @@ def find(args: list[bytes]) -> Command | None:
     return command
 
 
-def resolve(args: list[bytes]) -> Command | bytes:
-    """The command to execute for `args`, or an error reply if the command or its number of arguments is invalid."""
+def newest_version() -> int:
+    """The newest cluster version that this release supports."""
+    return max(CLUSTER_VERSION, *(command.since for command in ALL_COMMANDS.values()))
+
+
+def resolve(args: list[bytes], version: int = _ANY_VERSION) -> Command | bytes:
+    """The command to execute for `args`, or an error reply if the command or its number of arguments is invalid.
+
+    Commands that are newer than the cluster `version` get the same reply as from a server that does not have them."""
     command = _ONE_WORD.get(args[0]) or find(args)  # Saves the second call for names in upper case.
-    if command is None:
-        return _not_found(args)
+    if command is None or command.since > version:
+        return _not_found(args, version)
     count = len(args) - 1
     # Most commands have the minimum number of arguments, which can be checked without a call.
     return command if count == command.min_args or command.takes(count) else replies.wrong_arity(command.name)
@@ -62,12 +71,12 @@ def resolve(args: list[bytes]) -> Command | bytes:
 
 def run(database: Database, args: list[bytes]) -> bytes:
     """Execute the command `args` and return its reply, which is an error if the command is invalid."""
-    command = resolve(args)
+    command = resolve(args, database.shared.version)
     return command if isinstance(command, bytes) else command.run(database, args)
 
 
-def _not_found(args: list[bytes]) -> bytes:
-    if args[0].upper() not in _TWO_WORDS:
+def _not_found(args: list[bytes], version: int) -> bytes:
+    if all(command.since > version for command in _TWO_WORDS.get(args[0].upper(), {}).values()):
         return replies.unknown_command(args)
     return replies.unknown_subcommand(args) if len(args) > 1 else replies.wrong_arity(args[0].decode())
 
@@ -92,7 +101,7 @@ def _version_needed(args: list[bytes], depth_left: int) -> tuple[int, str]:
     needed = [(command.version_for(args), command.name)]
     if command.wraps is not None and command.takes(len(args) - 1):
         if not depth_left:  # Searching on would take quadratic time.
-            return max(each.since for each in ALL_COMMANDS.values()), command.name
+            return newest_version(), command.name
         needed += (_version_needed(inner, depth_left - 1) for inner in command.wraps(args))
     return max(needed, key=itemgetter(0))
 

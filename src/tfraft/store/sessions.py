@@ -7,6 +7,9 @@ least recently used one.
 
 The sessions are part of the replicated state, so they depend only on the log. Log time is the latest timestamp of any
 entry applied so far; no replica reads its own clock.
+
+The cluster version is kept here, too (see `node/cluster_version.py`). It comes first in a snapshot, so that a server
+that does not support it refuses the snapshot before it reads anything else.
 """
 
 import hashlib
@@ -16,16 +19,18 @@ from typing import Final, Protocol, runtime_checkable
 
 import msgspec
 
-from tfraft.errors import PackageMissing
+from tfraft.errors import ForeignData, PackageMissing
 from tfraft.store.envelope import CommandEnvelope, EnvelopeError, Registration
 from tfraft.store.fingerprint import Fingerprint
 from tfraft.store.session import RAISED, Outcome, OutcomeKind, Session, SessionRow
 from tfraft.store.snapshot_pieces import SnapshotGivenUp, StreamReader, write_stream
+from tfraft.version import LAST_UNLOGGED_VERSION
 
 _SNAPSHOT_KIND: Final = b"tf-raft sessions"
-_SNAPSHOT_VERSION: Final = 1
+_SNAPSHOT_FORMAT: Final = 2
+"""The header has log time and the cluster version. Format 1, without the version, is written until there is one."""
 
-_TIME_MS = msgspec.msgpack.Decoder(int)
+_HEAD = msgspec.msgpack.Decoder(int | tuple[int, int])
 _ROWS = msgspec.msgpack.Decoder(list[SessionRow] | int)
 _ENCODER = msgspec.msgpack.Encoder()
 _SHOWN_CHARACTERS: Final = 1000  # Maximum length of an error message.
@@ -59,11 +64,13 @@ class Sessions:
         "_machine",
         "_sessions",
         "_timed",
+        "_versioned",
         "error",
         "is_advancing",
         "next_deadline_ms",
         "query_at",
         "time_ms",
+        "version",
     )
 
     def __init__(self, machine: Machine) -> None:
@@ -88,6 +95,29 @@ class Sessions:
         self.error: BaseException | None = None
         """The last exception that the state machine raised, with traceback. The caller logs it and resets it to
         None."""
+        self._versioned = machine if isinstance(machine, HasVersions) else None
+        self.version = 0
+        """The cluster version of the latest VERSION entry that was applied; 0 if there was none."""
+        self.set_version(0)
+
+    @property
+    def newest_version(self) -> int:
+        """The newest cluster version that the state machine supports; 0 if it has no versions."""
+        return 0 if self._versioned is None else self._versioned.newest_version
+
+    def set_version(self, version: int) -> None:
+        """Let the state machine behave as in this cluster version from now on; 0 for a log without one."""
+        self.version = version
+        if self._versioned is not None:
+            self._versioned.version = version or LAST_UNLOGGED_VERSION
+
+    def check_version(self, version: int) -> None:
+        """Raise ForeignData if the state machine has versions, but not this one."""
+        if 0 < self.newest_version < version:
+            raise ForeignData(
+                f"the cluster has version {version}, but this server supports only up to {self.newest_version}: "
+                "upgrade tf-raft"
+            )
 
     @property
     def machine(self) -> Machine:
@@ -139,10 +169,14 @@ class Sessions:
         Like the snapshot of the state machine, it may be abandoned by raising SnapshotGivenUp."""
         machine_pieces = self._machine.snapshot()
         machine_piece = next(machine_pieces, b"")
-        self._generation += 1
-        yield from write_stream(_SNAPSHOT_KIND, _SNAPSHOT_VERSION, self.time_ms, _rows(list(self._sessions.items())))
+        yield from self._own_pieces()
         yield machine_piece
         yield from machine_pieces
+
+    def _own_pieces(self) -> Iterator[bytes]:
+        self._generation += 1
+        form, head = (_SNAPSHOT_FORMAT, (self.time_ms, self.version)) if self.version else (1, self.time_ms)
+        return write_stream(_SNAPSHOT_KIND, form, head, _rows(list(self._sessions.items())))
 
     def restore(self, pieces: Iterable[bytes]) -> None:
         """Replace sessions and state with those of a snapshot. The pieces may be split anywhere.
@@ -153,7 +187,9 @@ class Sessions:
     def restoring(self, pieces: Iterable[bytes]) -> Iterator[None]:
         """Like `restore`, but in steps if the state machine supports it. Apply and query nothing until it ends."""
         reader = StreamReader(pieces)
-        time_ms = reader.header(_SNAPSHOT_KIND, _SNAPSHOT_VERSION, _TIME_MS)
+        head = reader.header(_SNAPSHOT_KIND, _SNAPSHOT_FORMAT, _HEAD, oldest=1)
+        time_ms, version = (head, 0) if isinstance(head, int) else head
+        self.check_version(version)
         sessions = OrderedDict((row[0], Session.of_row(row, self._generation)) for row in reader.rows(_ROWS))
         if isinstance(self._machine, RestoresInSteps):
             yield from self._machine.restoring(reader.rest())
@@ -161,6 +197,7 @@ class Sessions:
             self._machine.restore(reader.rest())
         self._sessions = sessions
         self.time_ms = time_ms
+        self.set_version(version)
         self.is_advancing = False
 
     def fingerprint(self) -> Generator[None, None, str | None]:
@@ -171,6 +208,8 @@ class Sessions:
             return None
         fingerprint = Fingerprint()
         fingerprint.add(("time", self.time_ms))
+        if self.version:
+            fingerprint.add(("version", self.version))
         self._generation += 1
         sessions = enumerate(_rows(list(self._sessions.items())))
         try:
@@ -266,6 +305,17 @@ class HasFingerprint(Protocol):
 
         Equal states give equal fingerprints, whatever their history. Raises SnapshotGivenUp if it is not possible
         now."""
+
+
+@runtime_checkable
+class HasVersions(Protocol):
+    """A state machine whose behaviour depends on the cluster version, which is set in `version`."""
+
+    version: int
+
+    @property
+    def newest_version(self) -> int:
+        """The newest cluster version that it supports."""
 
 
 @runtime_checkable

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from tfraft.record import record
 from tfraft.store.wait_queues import WaitQueues
+from tfraft.version import CLUSTER_VERSION
 
 if TYPE_CHECKING:
     from tfraft.store.database import Database
@@ -37,7 +38,7 @@ class Taken:
 class Shared:
     """The replicated state outside single databases."""
 
-    __slots__ = ("caches", "databases", "first", "is_extended", "on_change", "scripts", "taken", "waiting")
+    __slots__ = ("caches", "databases", "first", "is_extended", "on_change", "scripts", "taken", "version", "waiting")
 
     def __init__(self, first: "Database") -> None:
         self.first = first
@@ -50,9 +51,12 @@ class Shared:
         """What was taken for clients, by ticket, until it is confirmed. The earliest deadline comes first."""
         self.caches: dict[type, Any] = {}
         """What commands keep on this server only, by type, such as the Lua interpreter. Not part of the state."""
+        self.version = CLUSTER_VERSION
+        """The cluster version. Newer commands are unknown, and a handler whose behaviour has changed checks it. It is 2
+        at least, because logs of version 1 look the same."""
         self.is_extended = False
-        """Whether the state contains, or has contained, anything that version 0.1.0 does not have: lists, sorted sets,
-        streams, other databases, scripts. Must be set before adding such things. Snapshots then have another
+        """Whether the state contains, or has contained, anything that cluster version 1 does not have: lists, sorted
+        sets, streams, other databases, scripts. Must be set before adding such things. Snapshots then have another
         version."""
         self.waiting = WaitQueues()
         """The clients that wait for members of keys."""

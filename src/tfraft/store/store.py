@@ -24,7 +24,7 @@ from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.fingerprint import Fingerprint, members_of
 from tfraft.store.numbers import MAX_INTEGER
-from tfraft.store.registry import COMMANDS, is_read, resolve
+from tfraft.store.registry import COMMANDS, is_read, newest_version, resolve, version_needed
 from tfraft.store.selection import selected
 from tfraft.store.shared import ignore
 from tfraft.store.snapshot import (
@@ -66,10 +66,33 @@ class Store:
 
     def __init__(self) -> None:
         self._shared = Database().shared
+        self.version = self.newest_version
+
+    @property
+    def newest_version(self) -> int:
+        """The newest cluster version that this store supports."""
+        return newest_version()
+
+    @property
+    def version(self) -> int:
+        """The cluster version that determines the behaviour. `Sessions` sets it from the log, and keeps it in
+        snapshots; without them, it is the newest."""
+        return self._shared.version
+
+    @version.setter
+    def version(self, version: int) -> None:
+        self._shared.version = version
+
+    def version_needed(self, command: bytes) -> tuple[int, str]:
+        """The cluster version that an encoded command needs, and the name of the part that needs it."""
+        try:
+            return version_needed(codec.decode(command))
+        except CommandError:
+            return 1, ""
 
     @property
     def is_extended(self) -> bool:
-        """Whether the state contains, or has contained, anything that version 0.1.0 does not have."""
+        """Whether the state contains, or has contained, anything that cluster version 1 does not have."""
         return self._shared.is_extended
 
     def apply(self, command: bytes) -> bytes:
@@ -78,7 +101,7 @@ class Store:
             args = codec.decode(command)
         except CommandError as error:
             return _refusal(error)
-        found = resolve(args)
+        found = resolve(args, self._shared.version)
         if isinstance(found, bytes):
             return found
         database = self._shared.first
@@ -106,7 +129,7 @@ class Store:
         may_expire = shared.first.expiring or shared.is_extended
         if may_expire and self._may_need_time(query) and self._needs_time(args, now_ms):
             return None
-        found = resolve(args)
+        found = resolve(args, shared.version)
         if isinstance(found, bytes):
             return found
         if found.writes and found.is_write(args):
@@ -245,7 +268,7 @@ class Store:
         set_versions(first.shared, versions)
         first.shared.is_extended = reader.version > OLD_VERSION
         reader.end()
-        first.shared.waiting = self.waiting
+        first.shared.waiting, first.shared.version = self.waiting, self.version
         on_change = self._shared.on_change
         observe(first.shared, None if on_change is ignore else on_change)
         old, self._shared = self._shared, first.shared

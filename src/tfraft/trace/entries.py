@@ -39,7 +39,7 @@ def described(kind: EntryKind, data: bytes, longest: int = LONGEST_TEXT) -> str:
     match kind:
         case EntryKind.COMMAND:
             text = _command(data, longest)
-        case EntryKind.NO_OP:
+        case EntryKind.NO_OP | EntryKind.VERSION:
             text = "no-op"
         case EntryKind.CONFIGURATION:
             text = f"configuration: {' '.join(Configuration.decode(data).ids)}"

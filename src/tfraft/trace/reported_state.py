@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from math import inf
 from typing import Final
 
+from tfraft.core.entry import EntryKind
 from tfraft.core.state import RaftState, Role
 from tfraft.trace.entries import texts_of
 from tfraft.trace.step import Changes, LogChange
@@ -85,4 +86,5 @@ class ReportedState:
         first = max(first, log.base_index + 1, log.last_index - MAX_ENTRIES + 1)
         entries = log.read(first, log.last_index)
         self.last_index, self._last_term, self._commit_index = log.last_index, log.last_term, raft.commit_index
-        return LogChange(first, entries.terms.tolist(), list(entries.kinds), texts_of(entries))
+        kinds = entries.kinds.replace(bytes([EntryKind.VERSION]), bytes([EntryKind.NO_OP]))
+        return LogChange(first, entries.terms.tolist(), list(kinds), texts_of(entries))

@@ -14,7 +14,8 @@ from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import peer as peer_module
 from tfraft.adapters.network.grpc.channel import Context
 from tfraft.adapters.network.grpc.server import GrpcServer, Identification, LeaderInfo, connect, connector, identify
-from tfraft.adapters.network.wire.identity import Claim
+from tfraft.adapters.network.tcp.frames import read_hello
+from tfraft.adapters.network.wire.identity import Claim, Identity, Versions
 from tfraft.adapters.network.wire.messages import VERSION
 from tfraft.core.configuration import Configuration
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest
@@ -331,3 +332,29 @@ def test_identify_reports_a_node_with_another_protocol_version() -> None:
                 await identify(address, 20)
 
     run(story())
+
+
+# --- Cluster versions ---
+
+
+@pytest.mark.parametrize(
+    ("ours", "theirs", "objection"),
+    [
+        (Versions(4, 4), Versions(3, 3), "the cluster has version 4, which n1 does not support: upgrade it"),
+        (Versions(3, 3), Versions(4, 4), "the cluster has version 4, which n2 does not support: upgrade it"),
+        (Versions(3, 4), Versions(3, 3), ""),
+        (Versions(3, 3), Versions(), ""),
+    ],
+)
+def test_nodes_refuse_each_other_if_one_cannot_read_the_log_of_the_other(ours, theirs, objection):
+    identity = Identity("ours", "n2")
+    identity.versions = ours
+    assert identity.objection(Claim("ours", "n1", "n2", versions=theirs)) == objection
+
+
+@pytest.mark.parametrize(("logged", "is_refused"), [(0, False), (3, True)])
+def test_hello_of_a_release_without_cluster_versions_is_refused_once_there_is_one(logged, is_refused):
+    identity = Identity("ours", "n2")
+    identity.versions = Versions(logged, 3)
+    claim = read_hello(b'{"cluster_id":"ours","caller":"n1","called":"n2","version":"1"}')
+    assert bool(identity.objection(claim)) == is_refused

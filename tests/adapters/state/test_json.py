@@ -290,9 +290,9 @@ def test_manager_without_a_cluster_id_accepts_any_file_and_keeps_its_cluster_id(
 
 
 def test_json_file_of_a_newer_format_is_refused(path: Path) -> None:
-    path.write_text(path.read_text().replace('"format": 2', '"format": 3'))
+    path.write_text(path.read_text().replace('"format": 2', '"format": 4'))
     before = contents(path.parent)
-    with pytest.raises(ForeignData, match=r"n1\.json has format 3 of a newer tf-raft; this version reads format 2"):
+    with pytest.raises(ForeignData, match=r"n1\.json has format 4 of a newer tf-raft; this version reads format 3"):
         loaded(LocalStateManager("n1", path.parent))
     assert contents(path.parent) == before
 

@@ -34,9 +34,9 @@ def test_log_without_a_cluster_id_is_refused_by_a_cluster(tmp_path: Path) -> Non
 
 def test_log_of_a_newer_format_is_refused(directory: Path) -> None:
     path = directory / "metadata.json"
-    path.write_text(path.read_text().replace('"format": 1', '"format": 2, "more": true'))
+    path.write_text(path.read_text().replace('"format": 1', '"format": 3, "more": true'))
     before = contents(directory)
-    with pytest.raises(ForeignData, match=r"has format 2 of a newer tf-raft; this version reads format 1"):
+    with pytest.raises(ForeignData, match=r"has format 3 of a newer tf-raft; this version reads format 2"):
         loaded(WalStateManager("n1", directory))
     assert contents(directory) == before
 

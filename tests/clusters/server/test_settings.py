@@ -49,6 +49,7 @@ OTHER_THAN_DEFAULT = {
     "min_free_disk_bytes": ("1005", 1005),
     "session_timeout_s": ("60", 60.0),
     "max_sessions": ("1003", 1003),
+    "max_cluster_version": ("2", 2),
     "lease_reads": ("true", True),
     "clock_drift_bound": ("1.5", 1.5),
     "log_format": ("json", LogFormat.JSON),

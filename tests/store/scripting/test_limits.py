@@ -5,6 +5,7 @@ import pytest
 from tfraft.store import Store, codec
 from tfraft.store.commands.scripts import interpreter_of
 from tfraft.store.scripting import interpreter
+from tfraft.store.scripting.calls import _usual_calls
 
 TOO_LONG = b"the script was stopped: it may execute up to 20000000 instructions and 200000 commands"
 TOO_LARGE = b"the script was stopped after it had allocated 128 MiB"
@@ -88,8 +89,7 @@ def test_an_exception_in_a_command_ends_the_script(monkeypatch, store):
         raise ZeroDivisionError
 
     evaluated(store, "return 1")
-    calls = interpreter_of(store._shared)._calls
-    monkeypatch.setitem(calls._usual_calls, b"PING", (1, fail))
+    monkeypatch.setitem(_usual_calls(store.version), b"PING", (1, fail))
     with pytest.raises(ZeroDivisionError):
         evaluated(store, "redis.pcall('PING') return 1")
     assert evaluated(store, "return 1") == b":1\r\n"

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from tfraft.adapters.network.wire.identity import Identity, LeaderInfo
+from tfraft.adapters.network.wire.identity import Identity, LeaderInfo, Versions
 from tfraft.adapters.network.wire.names import address_fault, name_fault
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
@@ -46,6 +46,10 @@ class BaseServer:
     @cluster_id.setter
     def cluster_id(self, cluster_id: str) -> None:
         self._identity.cluster_id = cluster_id
+
+    def set_versions(self, versions: Versions) -> None:
+        """Set the cluster versions of the node. Nodes that do not match are refused, also on open connections."""
+        self._identity.versions = versions
 
     def show(self, standing: Callable[[], LeaderInfo]) -> None:
         """Set the function that returns the leader and configuration to report in identifications."""

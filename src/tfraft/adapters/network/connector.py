@@ -1,10 +1,12 @@
 """Connector: creates the connections of one node to its peers, and collects the reasons of those that refuse it."""
 
 from collections.abc import Callable
+from functools import partial
 from typing import Generic, Protocol, TypeVar
 from weakref import WeakSet
 
-from tfraft.adapters.network.wire.identity import Claim
+from tfraft.adapters.network.wire.identity import WITH_CLUSTER_VERSION, Claim, Versions
+from tfraft.adapters.network.wire.messages import VERSION
 from tfraft.adapters.network.wire.names import name_fault
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
@@ -33,15 +35,21 @@ class Connector(Generic[P]):
             if fault := name_fault(kind, name):
                 raise SettingError(fault)
         self.cluster_id = cluster_id
+        self.versions = Versions()
+        """The cluster versions of the node, for the connections that are opened from now on."""
         self._create = create
         self._own_id = own_id
         self._connections: WeakSet[P] = WeakSet()
 
     def __call__(self, server_id: ServerId, address: str) -> P:
         """A connection to `server_id` at `address`; any other server that listens there refuses it."""
-        peer = self._create(server_id, address, lambda: Claim(self.cluster_id, self._own_id, server_id))
+        peer = self._create(server_id, address, partial(self._claim, server_id))
         self._connections.add(peer)
         return peer
+
+    def _claim(self, called: ServerId) -> Claim:
+        protocol = WITH_CLUSTER_VERSION if self.versions.logged else str(VERSION)
+        return Claim(self.cluster_id, self._own_id, called, protocol, self.versions)
 
     def refusals(self) -> dict[ServerId, str]:
         """The peers that currently refuse our messages, with their reasons."""

@@ -41,8 +41,9 @@ from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import CorruptState, ForeignData
 from tfraft.record import inspected, record
 
-FORMAT: Final = 2
-"""Format 1 had the configuration instead of the base, and did not support compacted logs."""
+FORMAT: Final = 3
+"""Format 1 had the configuration instead of the base, and did not support compacted logs. Format 2 is still written
+unless the log has had an entry of kind VERSION, so that older releases can read the file."""
 
 OPENING = b'{\n"format": '
 """The first bytes of every state file."""
@@ -52,6 +53,7 @@ _KINDS = {
     "no-op": EntryKind.NO_OP,
     "configuration": EntryKind.CONFIGURATION,
     "register-client": EntryKind.REGISTER_CLIENT,
+    "version": EntryKind.VERSION,
 }
 _NAMES = {kind: name.encode() for name, kind in _KINDS.items()}
 
@@ -77,6 +79,7 @@ class Document:
         self._current_term = 0
         self._voted_for: ServerId | None = None
         self._base = NO_BASE
+        self._format = 2
         self._lines: list[bytes] = []
 
     def apply(self, save: Save) -> None:
@@ -92,6 +95,8 @@ class Document:
             assert 0 <= kept <= len(self._lines), (
                 f"a gap in the log: the last index is {last_index}, the next entry is {save.first_index}"
             )
+            if EntryKind.VERSION in save.entries.kinds:
+                self._format = FORMAT
             del self._lines[kept:]
             self._lines += (
                 _encode_line(index, entry, self._codec) for index, entry in enumerate(save.entries, save.first_index)
@@ -108,7 +113,7 @@ class Document:
         """The whole text."""
         body = b"".join(
             (
-                OPENING + b"%d,\n" % FORMAT,
+                OPENING + b"%d,\n" % self._format,
                 b'"cluster_id": %b,\n' % msgspec.json.encode(self.cluster_id),
                 b'"server_id": %b,\n' % msgspec.json.encode(self.server_id),
                 b'"current_term": %d,\n' % self._current_term,
@@ -183,7 +188,7 @@ class _Row(msgspec.Struct, forbid_unknown_fields=True):
 
     index: int
     term: Count
-    kind: Literal["command", "no-op", "configuration", "register-client"]
+    kind: Literal["command", "no-op", "configuration", "register-client", "version"]
     json: Any = msgspec.UNSET
     text: str | msgspec.UnsetType = msgspec.UNSET
     base64: str | msgspec.UnsetType = msgspec.UNSET

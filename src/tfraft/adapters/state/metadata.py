@@ -13,8 +13,12 @@
     }
 
 The file is replaced whenever a segment is added or deleted, so that a missing segment is detected.
+
+The format becomes 2 before the first entry of kind VERSION is written. Releases that cannot read such entries then
+refuse the directory; otherwise they would take the entry for damage, and set the log aside.
 """
 
+from dataclasses import replace
 from typing import Annotated, Any, Final
 
 import msgspec
@@ -27,8 +31,8 @@ from tfraft.core.configuration import ServerId
 from tfraft.errors import ForeignData
 from tfraft.record import inspected, record
 
-FORMAT: Final = 1
-"""The format of metadata and segments; newer ones are refused."""
+FORMAT: Final = 2
+"""The newest format of metadata and segments; newer ones are refused."""
 
 MARK_BYTES: Final = 8
 
@@ -49,19 +53,20 @@ class Metadata:
     base: Base = NO_BASE
     place: LogPosition = (0, 0)
     """The end of the log when `base` was set. Any base in a save before this position is older."""
+    format: int = 1
 
     def with_last_segment(self, number: int) -> "Metadata":
         """The same log with `last_segment` set to `number`."""
-        return Metadata(self.cluster_id, self.server_id, self.mark, self.first_segment, number, self.base, self.place)
+        return replace(self, last_segment=number)
 
     def with_base(self, base: Base, place: LogPosition, first_segment: int) -> "Metadata":
         """The same log after `base` was set at `place`, with its new first segment."""
-        return Metadata(self.cluster_id, self.server_id, self.mark, first_segment, self.last_segment, base, place)
+        return replace(self, base=base, place=place, first_segment=first_segment)
 
     def encode(self) -> bytes:
         """The whole text."""
         fields = {
-            "format": FORMAT,
+            "format": self.format,
             "cluster_id": self.cluster_id,
             "server_id": self.server_id,
             "mark": self.mark.hex(),
@@ -103,6 +108,7 @@ def decode(text: bytes, name: str) -> Metadata:
         fields.last_segment,
         fields.base.to_base(),
         fields.place,
+        fields.format,
     )
 
 

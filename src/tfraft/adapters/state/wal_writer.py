@@ -3,11 +3,12 @@
 After any error a writer must not be used again: the contents of the disk are unknown until they are read again.
 """
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
 from tfraft.adapters.state.files import replace_file
-from tfraft.adapters.state.metadata import LogPosition, Metadata
+from tfraft.adapters.state.metadata import FORMAT, LogPosition, Metadata
 from tfraft.adapters.state.saves import encode_save
 from tfraft.adapters.state.segment import FIRST_RECORD, SECTOR, Segment, encode_record, record_size
 from tfraft.adapters.state.segments_on_disk import (
@@ -24,6 +25,7 @@ from tfraft.adapters.state.wal_end import write_end
 from tfraft.adapters.state.wal_reader import LogEnd
 from tfraft.core.base import Base
 from tfraft.core.effects import Save
+from tfraft.core.entry import EntryKind
 
 SMALLEST_SEGMENT_BYTES: Final = 1 << 20
 """Size of the first segment. Each is twice as large as the one before, up to the configured size. Filling 64 MiB with
@@ -77,6 +79,8 @@ class LogWriter:
         assert not 0 < save.first_index <= base.index, (
             f"a gap after the base of the log at {base.index}: the next entry is {save.first_index}"
         )
+        if self.metadata.format < FORMAT and EntryKind.VERSION in save.entries.kinds:
+            self._write_metadata(replace(self.metadata, format=FORMAT))
         body = encode_save(save)
         size = record_size(len(body))
         if self._offset + size > self._segment.size:

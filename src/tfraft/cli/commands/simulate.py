@@ -23,7 +23,7 @@ from tfraft.testing.judge.history_files import write_history
 from tfraft.testing.load.plan import seconds_in
 from tfraft.testing.simulator.campaign import Campaign, run_seeds
 from tfraft.testing.simulator.dask_workers import run_on_dask
-from tfraft.testing.simulator.plan import FaultKind, Plan, Workload, draw_plan, limited
+from tfraft.testing.simulator.plan import FaultKind, Plan, Workload, draw_plan, limited, with_upgrades
 from tfraft.testing.simulator.replays import read_replay, write_replay
 from tfraft.testing.simulator.seeds import SeedResult, run_plan
 from tfraft.testing.simulator.shrink import Shrunk, shrink
@@ -66,6 +66,7 @@ Faults = Annotated[
 Workloads = Annotated[
     str, _option("--workload", "drawn|LIST", "The operations of clients; by default chosen by each seed.")
 ]
+Upgrades = Annotated[bool, _option("--upgrades", None, "Also upgrade servers to an invented next release, and back.")]
 Workers = Annotated[int | None, _option("--workers", "N", "Number of processes; by default one per core.")]
 DaskAt = Annotated[str | None, _option("--dask", "ADDRESS", "Run the seeds on the workers of this Dask scheduler.")]
 UntilFailure = Annotated[bool, _option("--until-failure", None, "Stop at the first seed that fails.")]
@@ -96,6 +97,7 @@ def command(
     shrink: Shrink = 150,
     trace: TraceTo = None,
     replay: ReplayOf = None,
+    upgrades: Upgrades = False,
     as_json: AsJson = False,
 ) -> int:
     """This uses the real node, store, sessions and snapshots, with a simulated network, disks and clocks that fail at
@@ -108,6 +110,7 @@ def command(
         duration_s=60 * above_0("--minutes", minutes),
         faults=faults_in(faults),
         workloads=workloads_in(workload),
+        upgrades=upgrades,
         workers=above_0("--workers", workers) if workers is not None else os.cpu_count() or 1,
         dask=dask,
         until_failure=until_failure,
@@ -172,6 +175,7 @@ class CampaignSettings:
     duration_s: float
     faults: frozenset[FaultKind] | None
     workloads: tuple[Workload, ...] | None
+    upgrades: bool
     workers: int
     dask: str | None
     until_failure: bool
@@ -183,6 +187,8 @@ class CampaignSettings:
         plan = draw_plan(seed, self.nodes, self.duration_s)
         if self.workloads is not None:
             plan = replace(plan, workloads=self.workloads)
+        if self.upgrades:
+            plan = with_upgrades(plan)
         return plan if self.faults is None else limited(plan, self.faults)
 
     def run(self, seed: int) -> SeedResult:
@@ -354,6 +360,7 @@ def features(plan: Plan) -> list[str]:
         "Redis clients": plan.redis_clients,
         "clock drift": plan.clock_rates != (1.0, 1.0),
         "sessions": plan.sessions,
+        "upgrades": plan.upgrade_every_s,
     }
     others = (workload for workload in plan.workloads if workload is not Workload.REGISTER)
     return [*(name for name, is_held in held.items() if is_held), *others]

@@ -224,6 +224,8 @@ def readable_entry(index: int, term: int, kind: EntryKind, data: bytes, place: s
                 return ReadableEntry(
                     index, term, name, [], as_time(registration.time_ms), index, place=place, notes=notes
                 )
+            case EntryKind.VERSION:
+                return ReadableEntry(index, term, name, [], place=place, notes={"cluster_version": int(data)})
             case EntryKind.CONFIGURATION:
                 return ReadableEntry(index, term, name, _members(Configuration.decode(data)), place=place)
             case _:

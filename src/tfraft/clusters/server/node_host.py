@@ -7,14 +7,15 @@ import gc
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import field, replace
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from tfraft.adapters.network.access.handshake_limit import within_file_limit
+from tfraft.adapters.network.connector import Connector
 from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.grpc.server import identify
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp.server import MAX_CONNECTIONS, TcpServer
-from tfraft.adapters.network.wire.identity import LeaderInfo
+from tfraft.adapters.network.wire.identity import LeaderInfo, Versions
 from tfraft.adapters.state.slow_disk import SlowDisk
 from tfraft.clusters.addresses import host_of, is_everywhere, port_of
 from tfraft.clusters.moved_members import MovedMembers
@@ -105,12 +106,8 @@ async def start_node(
         observe(event)
 
     connect = connector_of(host.transport, host.cluster_id, host.server_id, host.guards.credentials)
-
-    def connect_to_known_address(server_id: ServerId, address: str) -> PeerConnection:
-        return connect(server_id, host.known_addresses.get(server_id, address))
-
     server = _create_server(host, admin)
-    peers = links.wrap(host.moved_members.wrap(connect_to_known_address))
+    peers = links.wrap(host.moved_members.wrap(partial(_connect_to_known_address, host, connect)))
     redis_listener = _create_redis_listener(host, server, peers, durable=durable) if host.redis else None
     node = await RaftNode.create(
         host.server_id,
@@ -124,6 +121,7 @@ async def start_node(
         observe=publish,
         repair=repair,
     )
+    _refuse_older_nodes(node, server, connect)
     node.raft.lead_off()
     raft = node.raft.state
     redis = "" if redis_listener is None else redis_listener.redis_address
@@ -136,6 +134,23 @@ async def start_node(
         on_redis_port(redis_listener.redis_port)
     reduce_garbage_collection()
     return node
+
+
+def _connect_to_known_address(
+    host: HostSettings, connect: PeerFactory, server: ServerId, address: str
+) -> PeerConnection:
+    return connect(server, host.known_addresses.get(server, address))
+
+
+def _refuse_older_nodes(node: RaftNode, server: TcpServer, connect: Connector[Any]) -> None:
+    """Keep the handshakes in both directions up to date with the cluster version of `node`."""
+
+    def update() -> None:
+        connect.versions = Versions(node.version.logged, node.version.own.newest)
+        server.set_versions(connect.versions)
+
+    node.version.observers.append(update)
+    update()
 
 
 def _create_redis_listener(

@@ -40,7 +40,6 @@ from tfraft.clusters.server.settings import ServeSettings
 from tfraft.clusters.server.shutdown import STOP_TIMEOUT_S, Shutdown, notify, notify_ready, systemd_watchdog
 from tfraft.clusters.server.state_check import compare_states, set_aside_if_in_minority
 from tfraft.clusters.server.telemetry import telemetry
-from tfraft.clusters.server.upgrade import UpgradeWatch
 from tfraft.clusters.transports import connector_of
 from tfraft.clusters.user_paths import as_argument
 from tfraft.core.configuration import Configuration
@@ -147,8 +146,6 @@ async def _run(
         *(host, state, snapshots, founders, _observer(shutdown, removed)),
         on_redis_port=partial(_log_redis_address, settings),
     )
-    connect = connector_of(settings.transport, file.cluster_id, settings.id, guards.credentials)
-    upgrade = UpgradeWatch(node, host.moved_members.wrap(connect))
     asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, _log_status, node)
     async with set_aside_if_in_minority(state, snapshots), node, run_alongside(node, guards), traced(node):
         try:
@@ -160,7 +157,6 @@ async def _run(
             shutdown.run_in_background(guards.warn())
             limits = settings.max_memory_bytes, settings.min_free_disk_bytes
             shutdown.run_in_background(ResourceMonitor(node, directory.path, *limits, guards.credentials).watch())
-            shutdown.run_in_background(upgrade.watch())
             shutdown.run_in_background(compare_states(node, file.cluster_id, guards.credentials))
             known = settings.known_addresses
             shutdown.run_in_background(

@@ -234,6 +234,10 @@ class ServeSettings:
     log_level: Annotated[
         LogLevel, About("LEVEL", "debug, info, warning or error", "The lowest level that is logged.")
     ] = LogLevel.INFO
+    max_cluster_version: Annotated[
+        CountFromZero,
+        _count_from_zero("Keep the cluster at this version, so that servers can be rolled back; 0: no limit."),
+    ] = _NODE.max_cluster_version
 
     def __post_init__(self) -> None:
         if is_everywhere(host_of(self.address)):
@@ -329,6 +333,7 @@ class ServeSettings:
             snapshot_log_entries=self.snapshot_log_entries,
             session_timeout_s=self.session_timeout_s,
             max_sessions=self.max_sessions,
+            max_cluster_version=self.max_cluster_version,
         )
 
 

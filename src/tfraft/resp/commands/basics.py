@@ -5,7 +5,8 @@ from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand
 from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import CommandFailed
-from tfraft.store.selection import parse_database
+from tfraft.store.registry import ALL_COMMANDS
+from tfraft.store.selection import IN, parse_database
 
 command = Declarations("connection", "@connection")
 
@@ -48,8 +49,9 @@ def select(client: ClientState, args: list[bytes]) -> bytes:
 
 def _database(client: ClientState, text: bytes) -> int:
     number = parse_database(text)
-    if number and (upgrade := client.server.gateway.upgrade) is not None:
-        raise CommandFailed(b"ERR " + upgrade.reason("SELECT").encode())
+    upgrade = client.server.gateway.upgrade
+    if number and upgrade is not None and (reason := upgrade.objection("SELECT", ALL_COMMANDS[IN].since)):
+        raise CommandFailed(reason)
     return number
 
 

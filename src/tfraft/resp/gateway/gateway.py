@@ -43,7 +43,7 @@ class Gateway(Protocol):
 
     @property
     def upgrade(self) -> UpgradeInProgress | None:
-        """What clients may do while the servers are being upgraded; None if all have the same commands."""
+        """What clients may do while the cluster version is older than this server's; None if it is not."""
 
     def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
         """Execute `request` on this node or the leader. `on_answer` is called exactly once.
@@ -111,13 +111,16 @@ class NodeGateway:
         """See `Gateway`."""
         self._local_reads = LeaderQueue(node, self._peers, loop, timeouts, local_only=True)
         self._peer_queries = PeerQueries(node.raft.state, self._peers, loop)
+        self._upgrade = UpgradeInProgress(node.version)
         self._cancelled: list[asyncio.Task[None]] = []
         self._waiting = node.machine.waiting if isinstance(node.machine, Store) else WaitQueues()
 
     @property
     def upgrade(self) -> UpgradeInProgress | None:
         """See `Gateway`."""
-        return self._node.upgrade if isinstance(self._node.upgrade, UpgradeInProgress) else None
+        version = self._node.version
+        # While the version is pending, writes are checked when they are sent, and wait for it if necessary.
+        return None if version.is_newest or version.is_pending else self._upgrade
 
     def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
         """See `Gateway`."""

@@ -246,7 +246,9 @@ class LeaderQueue:
         # Over gRPC a single request takes 0.2 ms less than a batch of one.
         alone = len(batch) == 1
         request = requests[0] if alone else ClientBatch(tuple(requests))
-        answer = await self._peers.connection_to(leader, address).request(request, self._timeouts.answer_wait_s)
+        answer = self._node.version.objection(requests)  # A leader of version 1 or 2 would not check them.
+        if answer is None:
+            answer = await self._peers.connection_to(leader, address).request(request, self._timeouts.answer_wait_s)
         answers: Iterable[Answer] = answer.answers
         if alone or answer.status is not AnswerStatus.OK:
             answers = repeat(answer)

@@ -101,7 +101,7 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
 
     Nearly all writes of a busy cluster pass through here, on every server. Common commands avoid all other calls."""
     answers = []
-    left = MAX_EACH_BYTES
+    left, version = MAX_EACH_BYTES, database.shared.version
     database.executed += len(args) - 2  # The TF.EACH itself was counted as one.
     for encoded in args[1:]:
         database.draws = 0
@@ -110,7 +110,11 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
         except msgspec.MsgspecError:
             words = []
         found = COMMANDS.get(words[0]) if words else None
-        if found is not None and (len(words) == found.min_args + 1 or found.takes(len(words) - 1)):
+        if (
+            found is not None
+            and found.since <= version
+            and (len(words) == found.min_args + 1 or found.takes(len(words) - 1))
+        ):
             try:  # Like `found.run`, whose call would add 8 % to a SET.
                 answer = found.handler(database, words)
             except CommandFailed as failure:

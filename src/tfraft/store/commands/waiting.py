@@ -83,7 +83,7 @@ def _words(reply: replies.Reply) -> Iterator[bytes]:
 def tf_wait(database: Database, args: list[bytes]) -> bytes:
     """Execute a command, and queue a ticket if the client has to wait."""
     words, ticket = args[1:-1], args[-1]
-    inner = registry.resolve(words)
+    inner = registry.resolve(words, database.shared.version)
     if isinstance(inner, bytes):
         return inner
     reply = inner.run(database, words)

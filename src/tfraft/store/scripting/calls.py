@@ -1,6 +1,7 @@
 """The commands that scripts execute with redis.call and redis.pcall."""
 
 from collections.abc import Callable, Iterator
+from functools import cache
 from typing import Any, Final
 
 from tfraft.store import replies
@@ -41,10 +42,6 @@ class ScriptCalls:
     twice."""
 
     def __init__(self) -> None:
-        self._forbidden = _OF_CONNECTIONS | {
-            name.split()[0] for name, each in COMMANDS.items() if "noscript" in each.flags
-        }
-        self._usual_calls = _usual_calls(self._forbidden)
         self._direct: dict[bytes, tuple[int, Run]] = {}
         """The number of words and the function of commands that need no further checks, by name."""
         self._may_write = False
@@ -62,7 +59,7 @@ class ScriptCalls:
     def begin(self, database: Database, may_write: bool) -> None:
         """Prepare for a script."""
         self._database = database
-        self._direct = self._usual_calls if may_write else {}
+        self._direct = _usual_calls(database.shared.version) if may_write else {}
         self._results = []
         self._replied_bytes = 0
         if self._may_write is not may_write or self._repeated is not None or self._is_resp3 or self._arguments:
@@ -193,9 +190,10 @@ class ScriptCalls:
         if own is not None:
             run, least, most = own
             return run if least <= len(words) - 1 <= most else _WRONG_COUNT
-        if name in self._forbidden:
+        version = self._database.shared.version
+        if name in _forbidden(version):
             return _FORBIDDEN
-        resolved = resolve(words)
+        resolved = resolve(words, version)
         if isinstance(resolved, bytes):
             return _UNKNOWN if resolved.startswith(b"-ERR unknown") else _WRONG_COUNT
         return _UNKNOWN if resolved.internal else resolved
@@ -234,15 +232,24 @@ _OWN: Final[dict[bytes, tuple[Own, int, int]]] = {
 """Each with its minimum and maximum number of arguments."""
 
 
-def _usual_calls(forbidden: frozenset[bytes]) -> dict[bytes, tuple[int, Run]]:
+@cache
+def _forbidden(version: int) -> frozenset[bytes]:
+    """The first words of the commands that scripts may not call in this cluster version."""
+    known = {name: command for name, command in COMMANDS.items() if command.since <= version}
+    return _OF_CONNECTIONS | {name.split()[0] for name, command in known.items() if "noscript" in command.flags}
+
+
+@cache
+def _usual_calls(version: int) -> dict[bytes, tuple[int, Run]]:
     """Ordinary commands with the minimum number of arguments, in upper and lower case."""
     return {
         name: (command.min_args + 1, command.run)
         for command in COMMANDS.values()
-        if not command.in_resp2
+        if command.since <= version
+        and not command.in_resp2
         and command.wait is None
         and " " not in command.name
-        and command.name.encode() not in forbidden
+        and command.name.encode() not in _forbidden(version)
         for name in (command.name.encode(), command.name.lower().encode())
     }
 

@@ -8,11 +8,9 @@ from tfraft.core.requests import ClientRequest, RegisterClient
 from tfraft.node.clock import LogClock
 from tfraft.node.settings import NodeSettings
 from tfraft.store import codec
-from tfraft.store import sessions as module
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.session import Outcome, OutcomeKind, Session
 from tfraft.store.sessions import Sessions
-from tfraft.store.snapshot_pieces import write_stream
 from tfraft.testing.museum.exhibit import CLASSIC, OURS, Chapter
 from tfraft.testing.museum.script import script
 from tfraft.testing.museum.scripted_cluster import ScriptedCluster
@@ -212,7 +210,6 @@ def sessions_in_a_snapshot_are_younger_than_the_state(self: Sessions) -> Generat
     """The snapshot contains the state of one moment, and the sessions of a later one. A command in between is recorded
     as executed, but is missing from the state."""
     pieces = list(self._machine.snapshot())
-    yield b""
-    rows = module._rows(list(self._sessions.items()))
-    yield from write_stream(module._SNAPSHOT_KIND, module._SNAPSHOT_VERSION, self.time_ms, rows)
+    yield from (b"", b"")  # Commands are applied between the pieces.
+    yield from self._own_pieces()
     yield from pieces

@@ -14,12 +14,11 @@ from tfraft.errors import CorruptSnapshot, Unavailable
 from tfraft.node.node import RaftNode
 from tfraft.ports import OnSnapshot
 from tfraft.store.sessions import Sessions
-from tfraft.store.store import Store
 from tfraft.testing.simulator.checks.oracle import Oracle
 from tfraft.testing.simulator.coverage import Coverage, RareState
 from tfraft.testing.simulator.random_streams import RandomStreams, about, pick
 from tfraft.testing.simulator.simulated_host import SimulatedHost
-from tfraft.testing.simulator.state_machine_checker import StateMachineChecker
+from tfraft.testing.simulator.state_machine_checker import NextStore, StateMachineChecker
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
@@ -111,7 +110,7 @@ class BackupOperator:
         if index < committed_before:
             facts = f"{server} returns one up to index {index}, but {committed_before} was committed before"
             raise Violation("a backup contains all acknowledged writes", facts)
-        sessions = Sessions(Store())
+        sessions = Sessions(NextStore())
         sessions.restore(pieces)
         applied = self._state_machine_checker.commands_through(index)
         self._state_machine_checker.record_state(f"a backup of {server}", applied, sessions.digest())

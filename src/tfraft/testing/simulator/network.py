@@ -5,11 +5,14 @@ Each link from one server to another has its own random streams. All messages ar
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Final, Protocol
 
+from tfraft.adapters.network.wire.identity import Versions
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import AppendEntriesReply, InstallSnapshotReply, Message, Reply, RequestVoteReply
-from tfraft.ports import OnReply
+from tfraft.core.requests import NodeRequest
+from tfraft.ports import OnAnswer, OnReply
 from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, between
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.virtual_loop import VirtualLoop
@@ -46,7 +49,12 @@ class Destination(Protocol):
     @property
     def running(self) -> bool: ...
 
+    @property
+    def versions(self) -> Versions: ...
+
     def deliver(self, message: Message, on_reply: OnReply | None) -> None: ...
+
+    def ask(self, request: NodeRequest, on_answer: OnAnswer) -> None: ...
 
 
 @dataclass(slots=True)
@@ -91,6 +99,8 @@ class SimulatedNetwork:
         on_event: Callable[[str, ServerId, ServerId, Message], None] | None = None,
     ) -> None:
         self.link_quality = link_quality
+        self.has_handshakes = False
+        """Whether nodes refuse those that do not support their cluster version, as they do over TCP."""
         self._loop = loop
         self._streams = streams
         self._servers = servers
@@ -138,6 +148,17 @@ class SimulatedNetwork:
         self._on_send(source, target, message)
         self._transmit(source, target, message)
 
+    def request(self, source: ServerId, target: ServerId, request: NodeRequest, on_answer: OnAnswer) -> None:
+        """Send a request of one node to another. If a link is blocked, there is no answer."""
+
+        def transmit(one: ServerId, other: ServerId, arrive: Callable[..., None], *args: object) -> None:
+            link = self.link(one, other)
+            if not link.blocks:
+                self._loop.call_later(self.link_quality.latency_s + link.extra_delay_s, arrive, *args)
+
+        if target in self._servers:
+            transmit(source, target, self._servers[target].ask, request, partial(transmit, target, source, on_answer))
+
     def _transmit(self, source: ServerId, target: ServerId, message: Message) -> None:
         """Determine how many copies of a message will arrive, from none to three."""
         link = self.link(source, target)
@@ -169,8 +190,14 @@ class SimulatedNetwork:
 
     def _deliver(self, source: ServerId, life: int, target: ServerId, message: Message) -> None:
         destination = self._servers[target]
-        if destination.running and not self.link(source, target).blocks:
+        if destination.running and not self.link(source, target).blocks and not self._is_refused(source, target):
             destination.deliver(message, self._reply_callback(source, life, target) if self._unary_calls else None)
+
+    def _is_refused(self, source: ServerId, target: ServerId) -> bool:
+        if not (self.has_handshakes and self._servers[source].running):
+            return False
+        one, other = self._servers[source].versions, self._servers[target].versions
+        return one.excludes(other) or other.excludes(one)
 
     def _reply_callback(self, source: ServerId, life: int, target: ServerId) -> OnReply:
         """The callback for the reply to a unary call. It works once, for one second, while the caller is running."""

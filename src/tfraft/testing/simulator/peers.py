@@ -1,12 +1,19 @@
 """The connections between simulated nodes."""
 
+import asyncio
+from collections.abc import Callable
+from functools import partial
+
+from tfraft.adapters.network.futures import settle
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
+from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
+from tfraft.ports import OnAnswer
 from tfraft.testing.simulator.network import SimulatedNetwork
 
 
 class Peer:
-    """A connection to another node, for messages only. Client requests are sent by other means."""
+    """A connection to another node, for messages and questions. Client requests are sent by other means."""
 
     __slots__ = ("_network", "_source", "_target")
 
@@ -18,6 +25,21 @@ class Peer:
     def send(self, message: Message) -> None:
         """Send `message` over the network."""
         self._network.send(self._source, self._target, message)
+
+    async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
+        """See `PeerConnection`."""
+        return await answer_within(timeout_s, partial(self._network.request, self._source, self._target, request))
+
+
+async def answer_within(timeout_s: float, send: Callable[[OnAnswer], None]) -> Answer:
+    """The answer to the request that `send` sends, or a TIMEOUT."""
+    answer: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
+    send(partial(settle, answer))
+    try:
+        async with asyncio.timeout(timeout_s):
+            return await answer
+    except TimeoutError:
+        return Answer(AnswerStatus.TIMEOUT, reason="no answer in time")
 
 
 def host_at(address: str) -> ServerId:

@@ -135,6 +135,8 @@ class Plan:
     """The number of additional clients that add and take jobs. None of the random plans has any."""
     backup_every_s: float | None = None
     """The average time between backups; None if there are none."""
+    upgrade_every_s: float | None = None
+    """The average time between upgrades or rollbacks of a server; None if there are none (see `with_upgrades`)."""
 
     def link_quality(self) -> LinkQuality:
         """The initial behaviour of the links."""
@@ -188,6 +190,11 @@ def draw_workloads(streams: RandomStreams) -> tuple[Workload, ...]:
     """The register workload, and a random selection of the others."""
     others = [workload for workload in Workload if workload is not Workload.REGISTER]
     return Workload.REGISTER, *(one for one in others if streams.stream("workload?", one)() < OTHER_WORKLOAD)
+
+
+def with_upgrades(plan: Plan) -> Plan:
+    """`plan` with upgrades to an invented next release, and rollbacks."""
+    return replace(plan, upgrade_every_s=between(RandomStreams(plan.seed).stream("plan", "upgrade"), 0.5, 4.0))
 
 
 def calm(plan: Plan) -> Plan:

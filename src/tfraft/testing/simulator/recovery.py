@@ -83,6 +83,7 @@ def recover(world: World) -> None:
     world.transfer_operator.stop()
     world.backups.stop()
     world.fault_injector.stop()
+    world.upgrades.stop()
     if quorum_is_lost(world):
         return
     prober = Prober(world)
@@ -131,6 +132,8 @@ def what_is_missing(world: World, prober: Prober) -> str:
         return f"{len(waiting)} requests have no answer, such as {waiting[0].request} at {waiting[0].host.server_id}"
     if leader.has_deadlines:  # The longest time limit is 2 s.
         return "a key has outlived its time limit"
+    if unfinished := world.upgrades.what_is_missing(leader):
+        return unfinished
     members = [world.hosts[member] for member in leader.raft.configuration.members]
     behind = next(filter(None, (difference(leader, member) for member in members)), "")
     return behind or next(filter(None, (difference_of_state(leader, member) for member in members)), "")

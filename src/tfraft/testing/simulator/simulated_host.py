@@ -10,15 +10,18 @@ from functools import partial
 from random import Random
 from typing import Any, Final, cast
 
+from tfraft.adapters.network.wire.identity import Versions
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save
 from tfraft.core.messages import Message
+from tfraft.core.requests import NodeRequest
 from tfraft.core.state import RaftState, Role
+from tfraft.errors import ForeignData
 from tfraft.node.node import RaftNode
 from tfraft.node.opening import load
 from tfraft.node.shutdown import DRAIN_S, has_open_requests
 from tfraft.node.status import Event, EventKind
-from tfraft.ports import OnReply, PeerFactory
+from tfraft.ports import OnAnswer, OnReply, PeerFactory
 from tfraft.testing.simulator.disk import SimulatedState, VirtualDisk
 from tfraft.testing.simulator.network import SimulatedNetwork
 from tfraft.testing.simulator.node_loop import Run
@@ -74,6 +77,8 @@ class SimulatedHost:
         self._state_machine_checker = state_machine_checker
         self._after_event = after
         self._watch = watch
+        self.is_upgraded = False
+        """Whether the next node runs the invented next release (see `upgrades`)."""
         self.removed = False
         """Whether the node has stopped because it was removed from the cluster. It is not started again."""
         self._state: SimulatedState | RealState | None = None
@@ -159,12 +164,31 @@ class SimulatedHost:
         try:
             self.node = self._new_node(cast(Any, self._tasks))
         except Exception as error:
-            raise Violation("a node starts from its disk", f"{self.server_id}: {error!r}") from error
+            if self.is_upgraded or self._plan.upgrade_every_s is None or not isinstance(error, ForeignData):
+                raise Violation("a node starts from its disk", f"{self.server_id}: {error!r}") from error
+            # The cluster version has moved on, so the operator gives up the rollback.
+            self._close()
+            self.install(upgraded=True)
+            return
         self.paused = False
         self.awake_since = self._loop.now
         self._watch(self.node)
         self.node.start("the disk" if self.disk.repairing else "")
         self._after_event(self, "start", ())
+        if self._plan.upgrade_every_s is not None:
+            self.begin("version", self.node.version.watch)
+
+    def install(self, *, upgraded: bool) -> None:
+        """Crash the node, and start it with the next release or the current one."""
+        self.crash()
+        self.is_upgraded = upgraded
+        self.start()
+
+    @property
+    def versions(self) -> Versions:
+        """What the node says in a handshake. Only while it is running."""
+        assert self.node is not None
+        return Versions(self.node.version.logged, self.node.version.own.newest)
 
     def _time_of(self, kind: str, mean_s: float) -> Callable[[], float]:
         return partial(about, self._stream(kind), mean_s)
@@ -189,7 +213,9 @@ class SimulatedHost:
         """A node with the state from the disk."""
         assert self._state is not None
         assert self._snapshots is not None
-        self._machine = CheckedSessions(self.server_id, self._state_machine_checker, self._snapshot_index)
+        self._machine = CheckedSessions(
+            self.server_id, self._state_machine_checker, self._snapshot_index, is_upgraded=self.is_upgraded
+        )
         opened = load(self._state, self._snapshots, self._machine)
         return RaftNode(
             self.server_id,
@@ -335,6 +361,11 @@ class SimulatedHost:
         """Pass a message to the node, if there is one."""
         if self.node is not None:
             self._run(self.life, type(message).__name__, self.node.receive, message, on_reply)
+
+    def ask(self, request: NodeRequest, on_answer: OnAnswer) -> None:
+        """Pass a request of another node to the node, if there is one."""
+        if self.node is not None:
+            self._run(self.life, "question", self.node.request, request, on_answer)
 
     def call(self, kind: str, callback: Callback, *args: Any) -> None:
         """Run `callback`, which uses the node, as one of its events: delayed in a pause, ignored after a crash."""

@@ -10,6 +10,7 @@ from zlib import crc32
 
 from tfraft.core.entry import Entry, EntryKind
 from tfraft.core.requests import ClientRequest, NodeRequest
+from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.session import Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
@@ -20,6 +21,11 @@ COMPARE_STATE_EVERY: Final = 64
 """Commands and outcomes are always compared; states, which is slower, after this many commands and at snapshots."""
 
 APPLIED_KINDS: Final = (EntryKind.COMMAND, EntryKind.REGISTER_CLIENT)
+
+NEXT_VERSION: Final = Store().newest_version + 1
+NEXT_COMMAND: Final = codec.encode([b"NEXT"])
+NEXT_COUNTER: Final = b"next commands"
+"""The key to which each `NEXT_COMMAND` appends one byte."""
 
 
 class SessionExpiryModel:
@@ -172,15 +178,42 @@ class CountingStore(Store):
         return super().apply(command)
 
 
+class NextStore(CountingStore):
+    """The store of an invented next release. From its cluster version on, it has the command `NEXT_COMMAND`, and each
+    other command also counts itself in a key."""
+
+    __slots__ = ()
+
+    @property
+    def newest_version(self) -> int:
+        return NEXT_VERSION
+
+    def version_needed(self, command: bytes) -> tuple[int, str]:
+        return (NEXT_VERSION, "NEXT") if command == NEXT_COMMAND else super().version_needed(command)
+
+    def apply(self, command: bytes) -> bytes:
+        if self.version < NEXT_VERSION:
+            return super().apply(command)
+        if command == NEXT_COMMAND:
+            return super().apply(codec.encode([b"APPEND", NEXT_COUNTER, b"x"]))
+        Store.apply(self, codec.encode([b"INCR", b"all commands"]))
+        return super().apply(command)
+
+
 class CheckedSessions(Sessions):
     """The state machine of a node between a start and a crash, which compares everything with the other servers.
 
     `restored_index` returns the index of the snapshot that is being restored."""
 
     def __init__(
-        self, server: str, state_machine_checker: StateMachineChecker, restored_index: Callable[[], int]
+        self,
+        server: str,
+        state_machine_checker: StateMachineChecker,
+        restored_index: Callable[[], int],
+        *,
+        is_upgraded: bool = False,
     ) -> None:
-        self._store = CountingStore()
+        self._store = NextStore() if is_upgraded else CountingStore()
         super().__init__(self._store)
         self._server = server
         self._state_machine_checker = state_machine_checker

@@ -48,6 +48,7 @@ from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.state_machine_checker import StateMachineChecker
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.turn_observer import TurnObserver
+from tfraft.testing.simulator.upgrades import UpgradeOperator
 from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 AnyRedisClient = TypeVar("AnyRedisClient", bound=RedisClient)
@@ -102,6 +103,10 @@ class World:
             self.state_machine_checker,
             self.coverage,
         )
+        self.upgrades = UpgradeOperator(self.loop, self.streams, plan.upgrade_every_s, self.hosts)
+        if plan.upgrade_every_s is not None:
+            # Without handshakes, as on a network of a user's own, an old server must stop when it gets the entry.
+            self.network.has_handshakes = self.streams.stream("handshakes?")() < 0.7
         self.turn_observer = TurnObserver(self.hosts, self.coverage, self._on_trigger)
         self.clients: list[SimulatedClient | RedisClient] = []
         self.jobs = Jobs()
@@ -129,6 +134,7 @@ class World:
         self.operator.begin()
         self.transfer_operator.begin()
         self.backups.begin()
+        self.upgrades.begin()
 
     def end(self) -> None:
         """Cancel everything that is still waiting."""

@@ -103,8 +103,9 @@ def write_hello(claim: Claim | None) -> bytes:
     """The body of a HELLO. Invalid Unicode in a name is escaped, and then matches no server."""
     if claim is None:
         return msgspec.json.encode(None)
-    names = {name: value.encode(errors="backslashreplace").decode() for name, value in asdict(claim).items()}
-    return msgspec.json.encode(names)
+    texts = {name: value for name, value in asdict(claim).items() if isinstance(value, str)}
+    escaped = {name: text.encode(errors="backslashreplace").decode() for name, text in texts.items()}
+    return msgspec.json.encode({**escaped, "versions": claim.versions})
 
 
 def read_hello(body: bytes) -> Claim | None:

@@ -153,8 +153,8 @@ class PeerSession(asyncio.Protocol):
         self._context = context
         self._detector = detector
         self._transport = detector.transport
-        self._cluster_id = context.identity.cluster_id
-        """The cluster id at the time when the claim was last checked."""
+        self._checked = context.identity.cluster_id, context.identity.versions
+        """The cluster id and the versions at the time when the claim was last checked."""
         self._on_lost = on_lost
         self._reader = FrameReader(MAX_HELLO_BYTES)
         self._login: Login | None = None
@@ -169,9 +169,10 @@ class PeerSession(asyncio.Protocol):
     # --- Callbacks of asyncio ---
 
     def data_received(self, data: bytes) -> None:
+        identity = self._context.identity
         try:
             for kind, body in self._reader.feed(data):
-                if self._cluster_id != self._context.identity.cluster_id and self._admission is not None:
+                if self._checked != (identity.cluster_id, identity.versions) and self._admission is not None:
                     self._recheck_claim()
                 if self._transport.is_closing():
                     return
@@ -239,9 +240,8 @@ class PeerSession(asyncio.Protocol):
         self._transport.write(frame(FrameKind.WELCOME))
 
     def _recheck_claim(self) -> None:
-        """Check the claim again, because this node has learned its cluster id: the client may belong to another
-        cluster."""
-        self._cluster_id = self._context.identity.cluster_id
+        """Check the claim again, because this node has learned its cluster id or a new cluster version."""
+        self._checked = self._context.identity.cluster_id, self._context.identity.versions
         if objection := self._context.identity.objection(self._claim):
             self._refuse(objection)
 

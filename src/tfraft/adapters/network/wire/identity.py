@@ -1,6 +1,10 @@
 """Identification of nodes: what a node sends with every call, and the checks of the receiver. No I/O here.
 
 Over gRPC, the claim is sent as metadata. Clients send none: any server forwards them to the leader.
+
+Two nodes refuse each other if one has a cluster version in its log that the other does not support (see
+`node/cluster_version.py`). Releases without cluster versions compare only the version of the protocol, so a caller with
+a version in its log names another one.
 """
 
 from collections.abc import Callable, Iterable
@@ -9,23 +13,45 @@ from typing import Final
 from tfraft.adapters.network.wire.messages import VERSION
 from tfraft.core.configuration import EMPTY, Configuration, ServerId
 from tfraft.record import inspected, record
+from tfraft.version import LAST_UNLOGGED_VERSION
+
+WITH_CLUSTER_VERSION: Final = f"{VERSION}.1"
 
 _VERSION_KEY: Final = "tfraft-version"
 _CLUSTER_KEY: Final = "tfraft-cluster-bin"
 _CALLER_KEY: Final = "tfraft-caller-bin"
 _CALLED_KEY: Final = "tfraft-called-bin"
+_LOGGED_KEY: Final = "tfraft-cluster-version"
+_NEWEST_KEY: Final = "tfraft-newest-version"
+
+
+@inspected
+@record
+class Versions:
+    """The cluster version in the log of a node, and the newest that it supports. Each is 0 if unknown."""
+
+    logged: int = 0
+    newest: int = 0
+
+    def excludes(self, other: "Versions") -> bool:
+        """Whether a node with the versions `other` cannot read this node's log."""
+        return 0 < other.newest < self.logged
+
+
+_NOT_SENT: Final = Versions(0, LAST_UNLOGGED_VERSION)
 
 
 @inspected
 @record
 class Claim:
-    """What a node sends with a call: protocol version, cluster (empty if unknown), its own id, and the called server's
-    id."""
+    """What a node sends with a call: protocol version, cluster (empty if unknown), its own id, the called server's id,
+    and its cluster versions."""
 
     cluster_id: str
     caller: ServerId
     called: ServerId
     version: str = str(VERSION)
+    versions: Versions = _NOT_SENT
 
     def as_metadata(self) -> tuple[tuple[str, str | bytes], ...]:
         """The claim as gRPC metadata. Invalid Unicode in a name is escaped, and then matches no server."""
@@ -34,6 +60,8 @@ class Claim:
             (_CLUSTER_KEY, self.cluster_id.encode(errors="backslashreplace")),
             (_CALLER_KEY, self.caller.encode(errors="backslashreplace")),
             (_CALLED_KEY, self.called.encode(errors="backslashreplace")),
+            (_LOGGED_KEY, str(self.versions.logged)),
+            (_NEWEST_KEY, str(self.versions.newest)),
         )
 
     @classmethod
@@ -42,13 +70,20 @@ class Claim:
         values = {key: _as_text(value) for key, value in metadata if key.startswith("tfraft-")}
         if not values:
             return None
-        return cls(*(values.get(key, "") for key in (_CLUSTER_KEY, _CALLER_KEY, _CALLED_KEY, _VERSION_KEY)))
+        cluster_id, caller, called, version, logged, newest = (
+            values.get(key, "")
+            for key in (_CLUSTER_KEY, _CALLER_KEY, _CALLED_KEY, _VERSION_KEY, _LOGGED_KEY, _NEWEST_KEY)
+        )
+        try:
+            return cls(cluster_id, caller, called, version, Versions(int(logged), int(newest)))
+        except ValueError:
+            return cls(cluster_id, caller, called, version)
 
     def objection(self, cluster_id: str, server_id: ServerId) -> str:
         """Why the call is not for the server `server_id` of `cluster_id`; empty if it is, or if that is unknown.
 
         This rejects servers restored from a backup of another cluster, and machines that took over an address."""
-        if self.version != str(VERSION):
+        if self.version not in (str(VERSION), WITH_CLUSTER_VERSION):
             return f"this server uses protocol version {VERSION}, not {self.version or 'an unknown one'}"
         if cluster_id and self.cluster_id and self.cluster_id != cluster_id:
             return f"this is a server of cluster {cluster_id}, not of {self.cluster_id}"
@@ -82,16 +117,29 @@ class Identification:
 
 
 class Identity:
-    """The identity of a server. The cluster id and `leader_info` can change later."""
+    """The identity of a server. The cluster id, `versions` and `leader_info` can change later."""
 
     def __init__(self, cluster_id: str, server_id: ServerId) -> None:
         self.cluster_id = cluster_id
         self.server_id = server_id
+        self.versions = Versions()
         self.leader_info: Callable[[], LeaderInfo] = LeaderInfo
 
     def objection(self, claim: Claim | None) -> str:
         """Why a call with this claim is refused; empty if it is accepted, as are clients, which have no claim."""
-        return "" if claim is None else claim.objection(self.cluster_id, self.server_id)
+        if claim is None:
+            return ""
+        if objection := claim.objection(self.cluster_id, self.server_id):
+            return objection
+        if not claim.called:  # A node that only asks for the status, for example to find out whether it was removed.
+            return ""
+        if self.versions.excludes(claim.versions):
+            return f"the cluster has version {self.versions.logged}, which {claim.caller} does not support: upgrade it"
+        if claim.versions.excludes(self.versions):
+            return (
+                f"the cluster has version {claim.versions.logged}, which {self.server_id} does not support: upgrade it"
+            )
+        return ""
 
     def identification(self) -> Identification:
         """The answer to an `identify` call."""

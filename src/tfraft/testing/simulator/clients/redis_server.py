@@ -8,7 +8,6 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Final, cast
 
-from tfraft.adapters.network.futures import settle
 from tfraft.core.configuration import ServerId
 from tfraft.core.raft import Raft
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientQuery, ClientRequest, NodeRequest
@@ -25,6 +24,7 @@ from tfraft.store.transactions import apart
 from tfraft.store.wait_queues import SERVER_BYTES
 from tfraft.testing.simulator.clients.request_sender import RequestSender
 from tfraft.testing.simulator.coverage import Coverage, RareState
+from tfraft.testing.simulator.peers import answer_within
 from tfraft.testing.simulator.task_loop import TaskLoop
 
 ANSWER_WAIT_S: Final = 2.0
@@ -43,7 +43,7 @@ class CheckedNode:
         self.raft: Raft = node.raft
         self.server_id = node.server_id
         self.machine = node.machine
-        self.upgrade = node.upgrade
+        self.version = node.version
         self._node = node
         self._ask = ask
         self._loop = loop
@@ -89,14 +89,8 @@ class ClientPeer:
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
         """See `PeerConnection`."""
-        answer: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
         self._coverage[RareState.FORWARDED] += isinstance(request, ClientBatch)
-        self._sender.send(self._target, request, partial(settle, answer))
-        try:
-            async with asyncio.timeout(timeout_s):
-                return await answer
-        except TimeoutError:
-            return Answer(AnswerStatus.TIMEOUT, reason="no answer in time")
+        return await answer_within(timeout_s, partial(self._sender.send, self._target, request))
 
     async def close(self) -> None:
         """No effect, as there is no connection."""

@@ -1,0 +1,232 @@
+"""The cluster version, which lets servers of different releases compute the same state from the same log.
+
+The log holds commands, so a new command or a fix changes what a server computes from it. Such a change belongs to a
+cluster version, and the store behaves as the version in its state says. An entry of kind VERSION raises it, so that
+behaviour changes at one index on all servers, and older entries replay with their old outcomes (as in RabbitMQ's Ra).
+
+A new cluster has the newest version from its first entry on. In an existing one, the leader asks all members which
+version they accept, and appends the lowest answer once all have answered. The setting `max_cluster_version` lowers a
+server's answer, and so holds the cluster back.
+
+Like a configuration (§4.1), a version counts for admission as soon as it is in a server's log: every later command is
+applied after it. From then on the server refuses older ones at the handshake, and they cannot open its data. A server
+that receives a newer version than it supports stops before it stores the entry.
+
+Versions 1 and 2 are not in the log, because their servers could not read the entry, and any of them may be the leader.
+So every server asks the members itself, and checks the writes that it forwards. It assumes version 2 if the state
+already needs it, or if that is the lowest answer of all members.
+"""
+
+import asyncio
+import logging
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from math import inf
+from typing import Final
+
+from tfraft.core.configuration import ServerId
+from tfraft.core.entry import Entries, EntryKind
+from tfraft.core.raft import Raft
+from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, ClientRequest, Consistency
+from tfraft.core.state import Role
+from tfraft.node.peers import Peers
+from tfraft.node.status import NodeStatus
+from tfraft.record import record
+from tfraft.store import codec
+from tfraft.store.sessions import Sessions
+from tfraft.store.store import Store
+from tfraft.version import LAST_UNLOGGED_VERSION
+
+logger = logging.getLogger(__name__)
+
+QUESTION: Final = ClientQuery(codec.encode([b"TF.IN", b"0", b"TF.VERSION"]), Consistency.STALE, max_staleness_s=1e9)
+"""Asks a server for its versions. Servers of version 1 reply that they do not know the outer command, and those of
+version 2 that they do not know the inner one."""
+
+INTERVAL_S: Final = 0.5
+"""The pause between two rounds of questions; a fifth of it while writes may be waiting for the result."""
+ANSWER_TIMEOUT_S: Final = 1.0
+PATIENCE_S: Final = 3.0
+"""How long a write waits instead of being refused while members start, or while the leader raises the version."""
+
+
+@record
+class Support:
+    """The newest cluster version that a server supports, and the newest that its settings accept."""
+
+    newest: int
+    accepted: int
+
+    def encode(self) -> bytes:
+        """The response to `QUESTION`."""
+        return b"+%d %d\r\n" % (self.newest, self.accepted)
+
+    @classmethod
+    def in_answer(cls, answer: Answer) -> "Support | None":
+        """The versions in the answer of any server to `QUESTION`; None if it has not answered."""
+        if answer.status is not AnswerStatus.OK:
+            return None
+        if answer.response.startswith(b"+"):
+            return cls(*map(int, answer.response.split()[:2]))
+        return cls(1, 1) if b"'TF.IN'" in answer.response else cls(2, 2)
+
+
+class ClusterVersion:
+    """One server's view of the cluster version. Only the store has versions: for other state machines, all are 0.
+
+    Raises ForeignData if the log of `raft` has a newer version than this server supports."""
+
+    def __init__(
+        self,
+        raft: Raft,
+        sessions: Sessions,
+        limit: int,
+        peers: Peers,
+        time: Callable[[], float],
+        schedule_turn: Callable[[], None],
+    ) -> None:
+        self._raft = raft
+        self._sessions = sessions
+        self._store = sessions.machine if isinstance(sessions.machine, Store) else None
+        self._peers = peers
+        self._time = time
+        self._schedule_turn = schedule_turn
+        newest = sessions.newest_version
+        self.own = Support(newest, min(limit or newest, newest))
+        self.members: dict[ServerId, Support | None] = {}
+        """The answers in the latest round of questions; None for members that have not answered."""
+        self.logged = 0
+        """The latest version in the log or the snapshot, committed or not; 0 if there is none."""
+        self.is_newest = False
+        """Whether the state machine has the newest version, so that nothing has to be checked any more."""
+        self.observers: list[Callable[[], None]] = []
+        """Called when `logged` has changed."""
+        self._unlogged = 1
+        self._too_old: set[ServerId] = set()
+        self._patience_ends_at = inf
+        self.update()
+        sessions.check_version(self.logged)
+        if self.own.accepted > LAST_UNLOGGED_VERSION:
+            raft.state.first_version = self.own.accepted
+
+    @property
+    def current(self) -> int:
+        """The cluster version, as far as this server knows."""
+        if self.logged or self._store is None:
+            return self.logged
+        return LAST_UNLOGGED_VERSION if self._store.is_extended else self._unlogged
+
+    @property
+    def allowed(self) -> int:
+        """The version up to which commands may enter the log: the current one, unless a member was rolled back."""
+        return 1 if self._too_old and not self.logged else self.current
+
+    @property
+    def is_pending(self) -> bool:
+        """Whether it is too early to refuse a command, because the answers of the members may still allow it."""
+        is_ruled_out = any(
+            one is not None and one.accepted <= self.allowed for one in [self.own, *self.members.values()]
+        )
+        return not (self.logged or is_ruled_out) and self._time() < self._patience_ends_at
+
+    @property
+    def _answered(self) -> dict[ServerId, Support]:
+        return {server: one for server, one in self.members.items() if one is not None}
+
+    def update(self) -> None:
+        """Follow the log. Call this after each turn, unless `is_newest`."""
+        log = self._raft.state.log
+        index = log.last_index_with(EntryKind.VERSION)
+        logged = max(self._sessions.version, int(log.entry(index).data) if index else 0)
+        self.is_newest = self._sessions.version >= self.own.newest
+        if logged != self.logged:
+            self.logged, self.members = logged, {}
+            for observer in self.observers:
+                observer()
+
+    def added_to(self, status: NodeStatus) -> NodeStatus:
+        """`status` with the versions."""
+        return replace(
+            status,
+            cluster_version=self.current,
+            newest_version=self.own.newest,
+            accepted_version=self.own.accepted,
+            member_versions={} if self.is_newest else {server: one.newest for server, one in self._answered.items()},
+        )
+
+    # --- Checks ---
+
+    def check_received(self, entries: Entries) -> None:
+        """Raise ForeignData if `entries` contain a version that this server does not support."""
+        if EntryKind.VERSION in entries.kinds:
+            self._sessions.check_version(int(entries.data[entries.kinds.rindex(EntryKind.VERSION)]))
+
+    def objection(self, requests: Iterable[ClientCall]) -> Answer | None:
+        """Why `requests` may not be sent to the log: REFUSED, or NOT_LEADER if they should be tried again soon."""
+        if self._store is None or self.allowed >= self.own.newest:
+            return None
+        for request in requests:
+            if isinstance(request, ClientRequest):
+                needed, name = self._store.version_needed(request.command)
+                if needed > self.allowed:
+                    status = AnswerStatus.NOT_LEADER if self.is_pending else AnswerStatus.REFUSED
+                    return Answer(status, reason=self.reason(name, needed))
+        return None
+
+    def reason(self, name: str, needed: int) -> str:
+        """Why the command `name`, which needs this version, is refused, and what to do about it."""
+        answered = self._answered or {self._raft.state.server_id: self.own}
+        steps = {
+            "upgrade": [server for server, one in answered.items() if one.newest < needed],
+            "start": [server for server in self.members if server not in answered],
+            "raise max_cluster_version on": [
+                server for server, one in answered.items() if one.accepted < needed <= one.newest
+            ],
+        }
+        remedy = "; ".join(f"{step} {' and '.join(servers)}" for step, servers in steps.items() if servers)
+        return f"{name} needs a newer version on all servers (cluster version {needed}): {remedy or 'try again'}"
+
+    # --- Raising the version ---
+
+    async def watch(self) -> None:
+        """Ask the members at intervals, and raise the version as the leader, until it is the newest."""
+        while not self.is_newest:
+            raft = self._raft.state
+            if raft.log.last_index and raft.configuration.members:
+                await self.ask_members()
+            await asyncio.sleep(INTERVAL_S / 5 if self.is_pending else INTERVAL_S)
+
+    async def ask_members(self) -> None:
+        """Run one round of questions. Earlier answers never count: the server may have been rolled back since."""
+        raft = self._raft.state
+        servers = raft.configuration.members
+        self._patience_ends_at = min(self._patience_ends_at, self._time() + PATIENCE_S)
+        self.members = dict(zip(servers, await asyncio.gather(*map(self._ask, servers)), strict=True))
+        answered = self._answered
+        self._note_too_old(answered)
+        if len(answered) < len(servers) or raft.configuration.members != servers:
+            return
+        agreed = min(one.accepted for one in [self.own, *answered.values()])
+        if agreed <= LAST_UNLOGGED_VERSION:
+            self._unlogged = agreed
+            return
+        self._patience_ends_at = self._time() + PATIENCE_S
+        self.update()
+        # A server that is catching up to become a member has not been asked.
+        if agreed > self.logged and raft.role is Role.LEADER and raft.change is None and raft.transfer is None:
+            self._raft.propose(b"%d" % agreed, lambda answer: None, EntryKind.VERSION)
+            self._schedule_turn()
+
+    async def _ask(self, server: ServerId) -> Support | None:
+        if server == self._raft.state.server_id:
+            return self.own
+        return Support.in_answer(await self._peers.connection_to(server).request(QUESTION, ANSWER_TIMEOUT_S))
+
+    def _note_too_old(self, answered: dict[ServerId, Support]) -> None:
+        """Remember the members that support only version 1, also while they do not answer."""
+        too_old = {server for server, one in answered.items() if one.newest == 1}
+        for server in sorted(too_old - self._too_old) if self.current > 1 else ():
+            logger.error("%s supports only cluster version 1, but the cluster has version %d", server, self.current)
+        self._too_old = too_old | {server for server in self._too_old if self.members.get(server, self.own) is None}
+        if too_old:
+            self._unlogged = 1

@@ -1,0 +1,207 @@
+"""When the cluster version moves, and which commands a leader admits before."""
+
+import asyncio
+from dataclasses import dataclass, field
+
+import pytest
+
+from tests.support.node_lab import Lab, Wire
+from tfraft.core.entry import Entries, Entry, EntryKind
+from tfraft.core.messages import AppendEntries, AppendEntriesReply, RequestVoteReply
+from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
+from tfraft.node.cluster_version import PATIENCE_S, QUESTION, Support
+from tfraft.node.settings import NodeSettings
+from tfraft.node.status import EventKind
+from tfraft.store import Store, codec
+from tfraft.store.transactions import together
+
+NEWEST = Store().newest_version
+OK = AnswerStatus.OK
+FIRST_RELEASE = Answer(OK, b"-ERR unknown command 'TF.IN', with args beginning with: '0' 'TF.VERSION' \r\n")
+SECOND_RELEASE = Answer(OK, b"-ERR unknown command 'TF.VERSION', with args beginning with: \r\n")
+THIS_RELEASE = Answer(OK, Support(NEWEST, NEWEST).encode())
+HELD_AT_1 = Answer(OK, Support(NEWEST, 1).encode())
+SILENT = Answer(AnswerStatus.TIMEOUT)
+LPUSH = ClientRequest(codec.encode([b"LPUSH", b"jobs", b"a"]))
+SET = ClientRequest(codec.encode([b"SET", b"a", b"1"]))
+REFUSAL = "LPUSH needs a newer version on all servers (cluster version 2): "
+
+
+@dataclass
+class OldCluster(Lab):
+    """Node `a` in a cluster whose log has no version."""
+
+    responses: dict = field(default_factory=dict)
+
+    def _connect(self, server_id, address):
+        async def request(request, timeout_s):
+            return self.responses[server_id]
+
+        wire = Wire(self.sent, server_id, address)
+        wire.request = request
+        return wire
+
+    def lead(self):
+        self.node.raft.state.first_version = 0
+        return super().lead()
+
+    def hear(self, b, c):
+        """Run a round of questions with these answers."""
+        self.responses = {"b": b, "c": c}
+        asyncio.run(self.node.version.ask_members())
+        self.loop.run()
+        return self
+
+    def lose_patience(self):
+        """Let the time pass in which commands wait for members, while b keeps answering heartbeats."""
+        for _ in range(int(2 * PATIENCE_S) + 1):
+            self.loop.advance(self.loop.now + 0.5)
+            self.receive(AppendEntriesReply(1, "b", True, match_index=1))
+        return self
+
+
+def version_entry(version, term=1):
+    return Entry(term, EntryKind.VERSION, b"%d" % version)
+
+
+def log_of(lab):
+    log = lab.node.raft.state.log
+    return list(log.read(1, log.last_index))
+
+
+def kinds_of(lab):
+    return [entry.kind for entry in log_of(lab)]
+
+
+# --- The version in the log ---
+
+
+def test_new_cluster_has_the_newest_version_from_its_first_entry():
+    lab = Lab().lead()
+    assert (log_of(lab), lab.node.status().cluster_version) == ([version_entry(NEWEST)], NEWEST)
+
+
+@pytest.mark.parametrize("limit", [1, 2])
+def test_new_cluster_that_is_held_back_writes_a_log_that_old_servers_read(limit):
+    assert kinds_of(Lab(settings=NodeSettings(max_cluster_version=limit)).lead()) == [EntryKind.NO_OP]
+
+
+def test_state_machine_without_versions_gets_no_version_entry():
+    class Machine:
+        apply = query = snapshot = restore = None
+
+    lab = Lab(machine=Machine()).lead()
+    assert (kinds_of(lab), lab.node.status().cluster_version) == ([EntryKind.NO_OP], 0)
+
+
+def test_leader_appends_the_version_that_all_members_accept():
+    assert log_of(OldCluster().lead().hear(THIS_RELEASE, THIS_RELEASE))[1:] == [version_entry(NEWEST)]
+
+
+@pytest.mark.parametrize("answer", [FIRST_RELEASE, SECOND_RELEASE, HELD_AT_1, SILENT])
+def test_one_member_keeps_the_version_from_moving(answer):
+    assert kinds_of(OldCluster().lead().hear(THIS_RELEASE, answer)) == [EntryKind.NO_OP]
+
+
+def test_answers_of_different_rounds_do_not_add_up():
+    lab = OldCluster().lead().hear(THIS_RELEASE, SILENT).hear(SILENT, THIS_RELEASE).lose_patience()
+    assert (kinds_of(lab), lab.node.version.allowed) == ([EntryKind.NO_OP], 1)
+
+
+def test_store_changes_its_behaviour_when_the_entry_is_applied():
+    lab = OldCluster().lead().hear(THIS_RELEASE, THIS_RELEASE)
+    before = lab.machine.version
+    lab.commit(2)
+    assert (before, lab.machine.version) == (2, NEWEST)
+
+
+def test_version_in_the_log_counts_before_it_is_committed():
+    lab = Lab()
+    lab.receive(AppendEntries(1, "b", 0, 0, Entries.of(version_entry(NEWEST))))
+    assert lab.node.version.allowed == NEWEST
+
+
+def test_version_that_is_overwritten_no_longer_counts():
+    lab = Lab()
+    lab.receive(AppendEntries(1, "b", 0, 0, Entries.of(version_entry(NEWEST))))
+    lab.receive(AppendEntries(2, "c", 0, 0, Entries.of(Entry(2, EntryKind.NO_OP))))
+    lab.saved()
+    assert lab.node.version.allowed == 1
+
+
+def test_server_stops_before_it_stores_a_version_that_it_does_not_support():
+    lab = Lab()
+    lab.take_events()
+    lab.receive(AppendEntries(1, "b", 0, 0, Entries.of(version_entry(NEWEST + 1))))
+    text = (
+        f"a stops: the cluster has version {NEWEST + 1}, but this server supports only up to {NEWEST}: upgrade tf-raft"
+    )
+    assert (lab.take_events(), lab.disk.saves, lab.sent) == ([(EventKind.STORAGE_FAILED, text)], [], [])
+
+
+def test_server_answers_the_question_without_a_leader():
+    lab = Lab(settings=NodeSettings(max_cluster_version=2))
+    lab.ask(QUESTION)
+    assert [Support.in_answer(answer) for answer in lab.answers] == [Support(NEWEST, 2)]
+
+
+# --- Admission ---
+
+
+@pytest.mark.parametrize(
+    ("answer", "remedy"),
+    [(FIRST_RELEASE, "upgrade c"), (HELD_AT_1, "raise max_cluster_version on c"), (SILENT, "start c")],
+)
+def test_refusal_names_the_server_and_the_remedy(answer, remedy):
+    lab = OldCluster().lead().hear(THIS_RELEASE, answer).lose_patience()
+    lab.ask(LPUSH)
+    assert lab.answers == [Answer(AnswerStatus.REFUSED, reason=REFUSAL + remedy)]
+
+
+def test_new_command_is_found_among_others_in_one_entry():
+    lab = OldCluster().lead().hear(THIS_RELEASE, FIRST_RELEASE)
+    lab.ask(ClientRequest(together([SET.command, LPUSH.command])))
+    assert lab.answers == [Answer(AnswerStatus.REFUSED, reason=REFUSAL + "upgrade c")]
+
+
+def test_servers_of_the_second_release_allow_its_commands():
+    lab = OldCluster().lead().hear(THIS_RELEASE, SECOND_RELEASE)
+    lab.ask(LPUSH)
+    assert kinds_of(lab) == [EntryKind.NO_OP, EntryKind.COMMAND]
+
+
+def test_state_with_a_list_needs_no_answers():
+    lab = OldCluster().lead()
+    lab.machine.apply(LPUSH.command)
+    lab.ask(LPUSH)
+    assert kinds_of(lab) == [EntryKind.NO_OP, EntryKind.COMMAND]
+
+
+def test_member_that_was_rolled_back_to_the_first_release_stops_new_commands_even_while_it_is_silent():
+    lab = OldCluster().lead()
+    lab.machine.apply(LPUSH.command)
+    lab.hear(THIS_RELEASE, FIRST_RELEASE).hear(THIS_RELEASE, SILENT).lose_patience()
+    lab.ask(LPUSH)
+    assert lab.answers == [Answer(AnswerStatus.REFUSED, reason=REFUSAL + "start c")]
+
+
+def test_writes_wait_in_order_while_the_members_have_not_answered():
+    lab = OldCluster().lead()
+    lab.ask(LPUSH)
+    lab.ask(SET)
+    lab.hear(THIS_RELEASE, THIS_RELEASE)
+    assert [entry.data for entry in lab.node.log(2, 9)] == [b"cluster version %d" % NEWEST, LPUSH.command, SET.command]
+
+
+def test_waiting_write_is_answered_when_the_leader_steps_down():
+    lab = OldCluster().lead()
+    lab.ask(LPUSH)
+    lab.receive(RequestVoteReply(2, "b", False))
+    assert [answer.status for answer in lab.answers] == [AnswerStatus.NOT_LEADER]
+
+
+def test_waiting_write_is_answered_when_the_node_stops():
+    lab = OldCluster().lead()
+    lab.ask(LPUSH)
+    lab.node.halt()
+    assert [answer.status for answer in lab.answers] == [AnswerStatus.NOT_LEADER]
