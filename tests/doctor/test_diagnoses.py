@@ -7,7 +7,6 @@ import time
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +17,7 @@ from tests.process.test_disk_full import may_mount
 from tests.support.cluster_lab import AnyCluster, caught_up, leader_of, make, others, run, until
 from tests.support.hosted import Hosted
 from tests.support.node_lab import NOW_S, Lab
+from tfraft import __version__
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.segments_on_disk import LogFiles, segment_name
 from tfraft.adapters.state.wal import MeteredFiles, WalStateManager
@@ -363,7 +363,9 @@ def test_different_versions_are_only_a_note() -> None:
                 seen = (await collector.collect()).cluster.statuses["n1"]
         older = replace(seen, server_id="n2", version="")
         (diagnosis,) = [one for one in examine(facts(seen, older)) if one.name == "versions"]
-        assert diagnosis.why == f"n1 has {version('tf-raft')}; n2 has an older one."
+        newest = seen.newest_version
+        ours = f"{__version__} ({newest})"
+        assert diagnosis.why == f"n1 has {ours}; n2 has an older one; the cluster has version {newest}."
         assert is_healthy([diagnosis])
 
     run(story())

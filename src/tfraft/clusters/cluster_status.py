@@ -1,5 +1,7 @@
 """ClusterStatus: the state of a cluster as reported by its servers."""
 
+from collections.abc import Iterable
+
 from tfraft.core.configuration import ServerId
 from tfraft.node.status import NodeStatus
 from tfraft.record import record
@@ -34,3 +36,19 @@ def shortage_of(status: NodeStatus) -> str:
     """The resource whose shortage makes a leader refuse writes: `disk` or `memory`; empty if there is no shortage."""
     reasons = (labels.get("reason", "") for name, labels, value in status.metrics if name == "writes_refused" and value)
     return next(reasons, "")
+
+
+def cluster_version_of(statuses: Iterable[NodeStatus]) -> int:
+    """The highest cluster version that a node reports; 0 if none does."""
+    return max((status.cluster_version for status in statuses), default=0)
+
+
+def newest_version_of(status: NodeStatus, others: Iterable[NodeStatus]) -> int:
+    """The newest cluster version that a node supports; 0 if unknown. For tf-raft 0.1.0, only the `others` can tell."""
+    return status.newest_version or max((one.member_versions.get(status.server_id, 0) for one in others), default=0)
+
+
+def describe_version(status: NodeStatus, others: Iterable[NodeStatus]) -> str:
+    """The tf-raft of a node with the newest cluster version that it supports: 0.2.0 (3). Empty if it reports none."""
+    newest = newest_version_of(status, others)
+    return f"{status.version} ({newest})" if status.version and newest else status.version

@@ -6,13 +6,17 @@ from tfraft.core.configuration import ServerId
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration
+from tfraft.doctor.versions import too_old
 
 
 def cut_off(facts: Facts) -> Iterator[Diagnosis]:
     """A server is running, but messages between it and the leader do not arrive in both directions."""
     leader = facts.cluster.leader
+    refused = [diagnosis.servers[0] for diagnosis in too_old(facts)]
     for peer in leader.peers if leader is not None else ():
         server = peer.server_id
+        if server in refused:
+            continue
         if leader is None or server not in facts.cluster.statuses or facts.connected(server, leader.server_id):
             continue
         yield Diagnosis(

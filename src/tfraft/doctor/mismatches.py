@@ -1,11 +1,10 @@
-"""Rules for what all servers must have in common: the cluster, the state, the time, the settings and the version."""
+"""Rules for what all servers must have in common: the cluster, the state, the time and the settings."""
 
 from collections.abc import Iterator
 from itertools import chain
 from typing import Final
 
 from tfraft.clusters.server.divergence import find_divergence
-from tfraft.core.configuration import ServerId
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration, join_names, with_verb
@@ -113,23 +112,4 @@ def timeouts_apart(facts: Facts) -> Iterator[Diagnosis]:
             f"after {duration(timeout_s)}.",
             "Give all servers the same heartbeat_interval_s and election_timeout_s.",
             (shortest, longest),
-        )
-
-
-def versions(facts: Facts) -> Iterator[Diagnosis]:
-    """The servers run different versions, because an upgrade is in progress or was not completed."""
-    by_version: dict[str, list[ServerId]] = {}
-    for server, status in facts.cluster.statuses.items():
-        by_version.setdefault(status.version, []).append(server)
-    if len(by_version) > 1:
-        groups = [
-            f"{with_verb(there, 'has', 'have')} {version or 'an older one'}" for version, there in by_version.items()
-        ]
-        yield Diagnosis(
-            "versions",
-            Severity.NOTE,
-            "The servers run different versions of tf-raft.",
-            f"{'; '.join(groups)}.",
-            "This is normal during an upgrade. Upgrade the others one at a time, the leader last.",
-            tuple(facts.cluster.statuses),
         )

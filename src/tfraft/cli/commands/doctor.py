@@ -20,6 +20,7 @@ from tfraft.doctor.facts_from_addresses import FactCollector
 from tfraft.doctor.facts_from_cluster import collect_settled
 from tfraft.doctor.facts_from_directories import read_stored_servers
 from tfraft.doctor.rules import examine, is_healthy
+from tfraft.doctor.versions import describe_versions
 
 EPILOG = """
 \b
@@ -51,7 +52,7 @@ def command(credentials: Credentials, connect: Connect = "", data_dir: DataDirs 
     facts = asyncio.run(_facts(addresses, directories, credentials))
     diagnoses = examine(facts)
     print_result(
-        {"diagnoses": [asdict(one) for one in diagnoses]},
+        {"diagnoses": [asdict(one) for one in diagnoses], "versions": describe_versions(facts)},
         [*describe(facts, diagnoses)],
         as_json=as_json,
         ok=is_healthy(diagnoses),

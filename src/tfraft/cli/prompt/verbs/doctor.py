@@ -22,7 +22,9 @@ async def doctor(context: Context, args: list[str]) -> None:
 
 
 def describe(facts: "Facts", diagnoses: "Iterable[Diagnosis]") -> Iterator[str]:
-    """The diagnoses, in three lines each; or what was checked, if nothing is wrong."""
+    """The diagnoses, in three lines each, or what was checked if nothing is wrong; then the versions."""
+    from tfraft.doctor.versions import describe_versions
+
     diagnoses = list(diagnoses)
     for diagnosis in diagnoses:
         yield f"{diagnosis.severity.upper():<10}{diagnosis.what}"
@@ -30,6 +32,8 @@ def describe(facts: "Facts", diagnoses: "Iterable[Diagnosis]") -> Iterator[str]:
         yield f"  do      {diagnosis.remedy}"
     if not diagnoses:
         yield "; ".join(["no problems found", *_describe_servers(facts)])
+    if versions := describe_versions(facts):
+        yield f"{'VERSIONS':<10}{versions}"
 
 
 def _describe_servers(facts: "Facts") -> Iterator[str]:

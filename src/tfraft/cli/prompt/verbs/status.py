@@ -9,7 +9,7 @@ from tfraft.cli.prompt.verb import Context
 from tfraft.clusters import health
 from tfraft.clusters.addresses import host_of, is_loopback, port_of
 from tfraft.clusters.cluster import Member, NodeState
-from tfraft.clusters.cluster_status import shortage_of
+from tfraft.clusters.cluster_status import cluster_version_of, describe_version, shortage_of
 from tfraft.clusters.health import ClusterHealth
 from tfraft.node.status import NodeStatus, PeerStatus
 
@@ -22,25 +22,33 @@ _SILENT_AFTER_S = 1.0
 async def status(context: Context, args: list[str]) -> None:
     """Query all nodes and show their status."""
     now = await health.request_health(context.cluster)
-    context.output.table(_with_redis(now, list(_rows(now))))
+    context.output.table(_table(now))
     quorum = health.quorum_in(now)
     text = health.describe_health(now, quorum)
     if quorum.holds:
         changes = context.watcher.leader_changes(time.time() - _CHANGES_WITHIN_S)
         if changes is not None:
             text += f" · {'1 leader change' if changes == 1 else f'{changes} leader changes'} in the last 10 min"
+    answers = [status for status in now.statuses.values() if status is not None]
+    if any(status.version for status in answers) and (version := cluster_version_of(answers)):
+        text += f" · cluster version {version}"
     context.output.say(text)
 
 
-def _with_redis(now: ClusterHealth, rows: list[TableRow]) -> Table:
-    """The rows as a table, with a column for the addresses for Redis clients if there are any."""
-    if not any(member.redis for member in now.members):
-        return Table(_COLUMNS, rows, long="health")
-    shown = [
-        replace(row, cells=(*row.cells[:-1], _shortest(member.redis), row.cells[-1]))
-        for member, row in zip(now.members, rows, strict=True)
+def _table(now: ClusterHealth) -> Table:
+    """A row for each node. There are columns for Redis addresses and for versions only if a node has one."""
+    answers = {server: status for server, status in now.statuses.items() if status is not None}
+    versions = {server: describe_version(status, answers.values()) for server, status in answers.items()}
+    optional = {
+        "redis": [_shortest(member.redis) for member in now.members],
+        "version": [versions.get(member.server_id) or None for member in now.members],
+    }
+    shown = {name: cells for name, cells in optional.items() if any(cells)}
+    rows = [
+        replace(row, cells=(*row.cells[:-1], *(cells[place] for cells in shown.values()), row.cells[-1]))
+        for place, row in enumerate(_rows(now))
     ]
-    return Table((*_COLUMNS[:-1], "redis", "health"), shown, long="health")
+    return Table((*_COLUMNS[:-1], *shown, "health"), rows, long="health")
 
 
 def _shortest(address: str) -> str | None:

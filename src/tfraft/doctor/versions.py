@@ -1,0 +1,73 @@
+"""Rules for upgrades: the versions of the servers, and that of the cluster."""
+
+from collections.abc import Iterator
+
+from tfraft.clusters.cluster_status import cluster_version_of, describe_version, newest_version_of
+from tfraft.core.configuration import ServerId
+from tfraft.doctor.diagnosis import Diagnosis, Severity
+from tfraft.doctor.facts import Facts
+from tfraft.doctor.formatting import join_names, with_verb
+from tfraft.version import LAST_UNLOGGED_VERSION
+
+
+def too_old(facts: Facts) -> Iterator[Diagnosis]:
+    """A server does not support the version of its cluster, because it was rolled back too late."""
+    statuses = facts.cluster.statuses
+    version = cluster_version_of(statuses.values())
+    for server, status in statuses.items():
+        if (newest_version_of(status, statuses.values()) or LAST_UNLOGGED_VERSION) < version:
+            is_refused = version > LAST_UNLOGGED_VERSION
+            yield Diagnosis(
+                "too-old",
+                Severity.CRITICAL,
+                f"{server} is too old for this cluster.",
+                f"It runs tf-raft {describe_version(status, statuses.values())}, and the cluster has version "
+                f"{version}. " + ("The others refuse it." if is_refused else "Its state may be wrong."),
+                f"Upgrade {server}. A cluster version cannot be lowered."
+                if is_refused
+                else f"Remove {server}, and add a server with a newer tf-raft and a new id.",
+                (server,),
+            )
+
+
+def versions(facts: Facts) -> Iterator[Diagnosis]:
+    """The servers run different versions, because an upgrade is in progress or was not completed."""
+    statuses = facts.cluster.statuses
+    if len({(status.version, status.newest_version) for status in statuses.values()}) > 1:
+        yield Diagnosis(
+            "versions",
+            Severity.NOTE,
+            "The servers run different versions of tf-raft.",
+            f"{describe_versions(facts)}.",
+            "This is normal during an upgrade. Upgrade the others one at a time, the leader last.",
+            tuple(statuses),
+        )
+
+
+def held_back(facts: Facts) -> Iterator[Diagnosis]:
+    """A setting keeps the cluster at an older version than its servers support."""
+    statuses = facts.cluster.statuses
+    version = cluster_version_of(statuses.values())
+    holding = [server for server, one in statuses.items() if 0 < one.accepted_version <= version < one.newest_version]
+    if holding:
+        yield Diagnosis(
+            "held-back",
+            Severity.NOTE,
+            f"The cluster is held at version {version}: newer commands are refused.",
+            f"{with_verb(holding, 'has', 'have')} the setting max_cluster_version; {describe_versions(facts)}.",
+            f"When you no longer need to roll back, restart {join_names(holding)} without the setting.",
+            tuple(holding),
+        )
+
+
+def describe_versions(facts: Facts) -> str:
+    """The version of each server and of the cluster; empty for nodes inside one process, which report none."""
+    statuses = facts.cluster.statuses
+    by_version: dict[str, list[ServerId]] = {}
+    for server, status in statuses.items():
+        by_version.setdefault(describe_version(status, statuses.values()), []).append(server)
+    if not any(by_version):
+        return ""
+    parts = [f"{with_verb(there, 'has', 'have')} {version or 'an older one'}" for version, there in by_version.items()]
+    version = cluster_version_of(statuses.values())
+    return "; ".join([*parts, f"the cluster has version {version}"] if version else parts)
