@@ -28,7 +28,7 @@ from tfraft.errors import TfRaftError
 class Server:
     """A `tf-raft serve` process. `lines` contains its standard error."""
 
-    def __init__(self, site: "Site", server_id: str, *args: str) -> None:
+    def __init__(self, site: "Site", server_id: str, *args: str, source: Path | None = None) -> None:
         self.server_id = server_id
         self.log = site.path / f"{server_id}.{len(site.servers)}.log"
         options = ["--id", server_id, "--data-dir", str(site.data(server_id)), "--listen", site.address(server_id)]
@@ -37,7 +37,7 @@ class Server:
                 [sys.executable, "-m", "tfraft", "serve", *options, *args],
                 stdin=subprocess.DEVNULL,
                 stderr=log,
-                env=site.environ,
+                env=site.environ_for(source),
             )
 
     @property
@@ -106,9 +106,13 @@ class Site:
         """The data directory of this server."""
         return self.path / server_id
 
-    def serve(self, server_id: str, *args: str) -> Server:
+    def environ_for(self, source: Path | None) -> dict[str, str]:
+        """The environment of a process that imports another release from `source`, or this one if that is None."""
+        return self.environ if source is None else {**self.environ, "PYTHONPATH": str(source)}
+
+    def serve(self, server_id: str, *args: str, source: Path | None = None) -> Server:
         """Start this server."""
-        server = Server(self, server_id, *args)
+        server = Server(self, server_id, *args, source=source)
         self.servers.append(server)
         self.processes.append(server.process)
         return server
@@ -121,14 +125,14 @@ class Site:
         """Run a command on the cluster of the server `at`."""
         return self.run(*args[:1], "--connect", self.address(at), *args[1:], script=script)
 
-    def run(self, *args: str, script: str = "") -> subprocess.CompletedProcess[str]:
+    def run(self, *args: str, script: str = "", source: Path | None = None) -> subprocess.CompletedProcess[str]:
         """Run a command without a cluster."""
         return subprocess.run(
             [sys.executable, "-m", "tfraft", *args],
             input=script,
             capture_output=True,
             text=True,
-            env=self.environ,
+            env=self.environ_for(source),
             timeout=DEADLINE_S,
         )
 

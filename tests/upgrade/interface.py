@@ -1,6 +1,6 @@
 """The released interface: all names that programs and scripts rely on, as plain data.
 
-`python -m tests.upgrade.interface VERSION` writes VERSION.interface.json before a release. test_interface.py checks
+`python -m tests.upgrade.interface COMMIT` writes COMMIT.interface.json before a release. test_interface.py checks
 that each later version still offers all of it.
 """
 
@@ -9,10 +9,10 @@ import json
 import re
 import sys
 from importlib import import_module
-from pathlib import Path
 
 import typer
 
+from tests.upgrade.releases import HERE
 from tfraft.cli.app import app
 from tfraft.clusters.server.settings import ServeSettings
 from tfraft.dashboard.metrics import METRICS
@@ -20,7 +20,6 @@ from tfraft.dashboard.openapi import description
 from tfraft.resp.commands.registry import CONNECTION_COMMANDS
 from tfraft.store.registry import COMMANDS
 
-HERE = Path(__file__).parent
 DOCUMENTED_MODULES = (
     "tfraft",
     "tfraft.adapters.state.backup_places",

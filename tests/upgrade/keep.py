@@ -1,9 +1,10 @@
-"""Stores the files that this version writes, for the tests of all later ones: `python -m tests.upgrade.keep`.
+"""Stores the files that this release writes, for the tests of later ones: `python -m tests.upgrade.keep COMMIT`.
 
 Run it before a release. An archive contains the data directory of a server with a log and a snapshot, a backup from the
 time between both, the data of `tf-raft start --state json` with a trace of that run, and messages between servers.
 """
 
+import sys
 import tarfile
 import tempfile
 import warnings
@@ -15,14 +16,14 @@ from hypothesis.errors import NonInteractiveExampleWarning
 
 from tests.properties.test_wire import MESSAGES
 from tests.support.server_processes import Site, eventually
-from tfraft import __version__
+from tests.upgrade.releases import HERE
 from tfraft.adapters.network.wire import messages as wire
 
-HERE: Final = Path(__file__).parent
-
-BEFORE: Final = "SET string v\nHSET hash field v\nSADD set a b\nEXPIRE set 4000000000\n"
+BEFORE: Final = (
+    "SET string v\nHSET hash field v\nSADD set a b\nEXPIRE set 4000000000\nRPUSH list a b\nZADD zset 1.5 a\n"
+)
 """The content of the snapshot and the backup."""
-AFTER: Final = "SET string w\nDEL hash\n"
+AFTER: Final = "SET string w\nDEL hash\nLPOP list\nEVAL \"return redis.call('ZINCRBY', 'zset', 1, 'a')\" 0\n"
 """Changes that are only in the log."""
 
 
@@ -52,4 +53,4 @@ def messages() -> list[bytes]:
 
 
 if __name__ == "__main__":
-    keep(HERE / f"{__version__}.tar.gz")
+    keep(HERE / f"{sys.argv[1]}.tar.gz")

@@ -1,15 +1,16 @@
 """Programs written for a released version keep working: all of its public names still exist."""
 
 import json
+import re
 
 import pytest
 
-from tests.upgrade.interface import HERE, interface
+from tests.upgrade.interface import interface
+from tests.upgrade.releases import HERE, RELEASES
+from tfraft import __version__
 
-RELEASED = [
-    pytest.param(json.loads(path.read_text()), id=path.name.removesuffix(".interface.json"))
-    for path in sorted(HERE.glob("*.interface.json"))
-]
+INTERFACES = {release: json.loads((HERE / f"{release}.interface.json").read_text()) for release in RELEASES}
+RELEASED = [pytest.param(recorded, id=str(release)) for release, recorded in INTERFACES.items()]
 MADE_BY_US = {"tfraft.Client", "tfraft.client.transaction.BlockingTransaction.on"}
 """Created by `connect` and by methods of a client; their arguments come from undocumented modules."""
 KEYWORD, POSITIONAL = {"POSITIONAL_OR_KEYWORD", "KEYWORD_ONLY"}, {"POSITIONAL_ONLY", "POSITIONAL_OR_KEYWORD"}
@@ -72,3 +73,10 @@ def test_released_settings_and_commands_still_exist(released, part, current):
 @pytest.mark.parametrize("released", RELEASED)
 def test_released_metrics_keep_their_types(released, current):
     assert {name: current["metrics"].get(name) for name in released["metrics"]} == released["metrics"]
+
+
+@pytest.mark.parametrize("release", RELEASES, ids=str)
+def test_package_version_is_above_that_of_each_release(release):
+    """Otherwise `pip install --upgrade` keeps the old code."""
+    ours, released = ([*map(int, re.findall(r"\d+", text))] for text in (__version__, release.package_version))
+    assert ours > released

@@ -1,30 +1,37 @@
 """This version reads the files of earlier ones."""
 
 import json
-import tarfile
 from pathlib import Path
 
 import pytest
 
 from tests.support.server_processes import Site, eventually
-from tests.upgrade.keep import HERE
+from tests.upgrade.releases import HERE, RELEASES, extract
 from tfraft.adapters.network.wire import messages as wire
 from tfraft.trace.step import read_header
 
 pytestmark = pytest.mark.process
 
-VERSIONS = sorted(HERE.glob("*.tar.gz"))
-ASKED = "GET string\nHLEN hash\nSISMEMBER set b\nEXISTS set\n"
+ASKED = "GET string\nHLEN hash\nSISMEMBER set b\nEXISTS set\nLLEN list\nZCOUNT zset 2 3\n"
 
 
-@pytest.fixture(params=VERSIONS, ids=lambda archive: archive.name.removesuffix(".tar.gz"))
-def kept(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
+@pytest.fixture(params=RELEASES, ids=str)
+def release(request):
+    return request.param
+
+
+@pytest.fixture
+def kept(release, tmp_path):
     """The directory with the files of an earlier version."""
-    with tarfile.open(request.param) as archive:
-        # Debian 12 has Python 3.11.2, without this parameter.
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)
-        archive.extractall(tmp_path)
+    with (HERE / f"{release}.tar.gz").open("rb") as archive:
+        extract(archive, tmp_path)
     return tmp_path
+
+
+@pytest.fixture
+def at_the_end(release):
+    """The replies to `ASKED` after all commands. The first release had no lists and no sorted sets."""
+    return ["w", "0", "1", "1", *(["1", "1"] if release.cluster_version > 1 else ["0", "0"])]
 
 
 def held_by(site: Site, server_id: str) -> list[str]:
@@ -34,27 +41,27 @@ def held_by(site: Site, server_id: str) -> list[str]:
 
 
 @pytest.mark.smoke
-def test_server_continues_with_the_data_of_an_earlier_version(kept: Path) -> None:
+def test_server_continues_with_the_data_of_an_earlier_version(kept, at_the_end):
     with Site(kept) as site:
         site.serve("n1")
-        assert held_by(site, "n1") == ["w", "0", "1", "1"]
+        assert held_by(site, "n1") == at_the_end
 
 
-def test_backup_of_an_earlier_version_can_be_restored(kept: Path) -> None:
+def test_backup_of_an_earlier_version_can_be_restored(kept, release):
     with Site(kept) as site:
         place = ("--id", "m1", "--data-dir", str(site.data("m1")), "--advertise", site.address("m1"))
         done = site.run("restore", str(kept / "backup"), *place)
         assert done.returncode == 0, done.stderr
         site.serve("m1")
-        assert held_by(site, "m1") == ["v", "1", "1", "1"]
+        assert held_by(site, "m1") == ["v", "1", "1", "1", "2" if release.cluster_version > 1 else "0", "0"]
 
 
-def test_cluster_continues_with_json_states_of_an_earlier_version(kept):
+def test_cluster_continues_with_json_states_of_an_earlier_version(kept, at_the_end):
     with Site(kept) as site:
         done = site.run(
             "start", "--data", str(kept / "start"), "--dashboard", "off", "--resp-port", "off", script=ASKED
         )
-        assert done.stdout.split() == ["w", "0", "1", "1"], done.stderr
+        assert done.stdout.split() == at_the_end, done.stderr
 
 
 def test_trace_of_an_earlier_version_can_be_read(kept):

@@ -1,0 +1,40 @@
+"""The releases that every later one must be compatible with, and their source code from the git history."""
+
+import io
+import subprocess
+import tarfile
+from pathlib import Path
+from typing import NamedTuple
+
+import pytest
+
+HERE = Path(__file__).parent
+
+
+class Release(NamedTuple):
+    commit: str
+    package_version: str
+    cluster_version: int
+
+    def __str__(self):
+        return self.commit
+
+    def extract_source(self, directory):
+        """Write the source of this release below `directory`, and return the path to import it from."""
+        done = subprocess.run(["git", "archive", self.commit, "src"], cwd=HERE.parent.parent, capture_output=True)
+        if done.returncode:
+            pytest.skip("the git history with the earlier releases is missing")
+        extract(io.BytesIO(done.stdout), directory)
+        return directory / "src"
+
+
+RELEASES = (Release("1eab1ef", "0.1.0", 1), Release("94f19aab", "0.1.0", 2))
+"""Each has two files here, named after its commit: see `keep.py` and `interface.py`."""
+
+
+def extract(file, directory):
+    """Unpack a tar archive."""
+    with tarfile.open(fileobj=file) as archive:
+        # Debian 12 has Python 3.11.2, without this parameter.
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)
+        archive.extractall(directory)
