@@ -25,6 +25,7 @@ REFUSED = [
 
 class Limit(NamedTuple):
     allowed: int
+    is_pending: bool = False
 
     def reason(self, name, needed):
         return f"{name} needs version {needed}"

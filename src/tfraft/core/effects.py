@@ -49,7 +49,7 @@ class Save:
     @property
     def last_index(self) -> int:
         """The index of the last entry on disk after this save; 0 if the log does not change."""
-        return self.first_index + len(self.entries) - 1 if self.first_index else 0
+        return self.first_index + len(self.entries.data) - 1 if self.first_index else 0
 
 
 @record

@@ -334,7 +334,7 @@ class Raft:
         first, count = raft.last_applied + 1, raft.commit_index - raft.last_applied
         entries = raft.log.batch(first, count, APPLIED_BYTES) if count > 1 else raft.log.read(first, first)
         committed = Committed(first, entries, [])
-        raft.last_applied += len(entries)
+        raft.last_applied += len(entries.data)
         if raft.proposals:
             committed.tokens.extend(map(raft.proposals.pop, range(first, raft.last_applied + 1), repeat(None)))
         if raft.orphans:

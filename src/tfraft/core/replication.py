@@ -49,11 +49,11 @@ def store_entries(raft: RaftState, request: AppendEntries) -> None:
     else:
         known = raft.log.matching(request.prev_log_index, request.entries)
         fresh, first = request.entries.skip(known), request.prev_log_index + known + 1
-    if fresh:
+    if fresh.data:
         if first <= raft.log.last_index:
             raft.truncate_log(first)
         raft.extend_log(fresh)
-    verified = request.prev_log_index + len(request.entries)
+    verified = request.prev_log_index + len(request.entries.data)
     raft.commit_index = max(raft.commit_index, min(request.leader_commit, verified))
     if raft.commit_index >= request.leader_commit and raft.has_committed_in_term:
         # A leader that has not committed an entry of its own term may not know the latest commit index.
@@ -66,7 +66,7 @@ def acceptance(raft: RaftState, request: AppendEntries) -> AppendEntriesReply:
         term=raft.current_term,
         server_id=raft.server_id,
         success=True,
-        match_index=request.prev_log_index + len(request.entries),
+        match_index=request.prev_log_index + len(request.entries.data),
         prev_log_index=request.prev_log_index,
         read_round=request.read_round,
         sent_at=request.sent_at,
@@ -191,7 +191,7 @@ def send_entries(raft: RaftState, server: ServerId, progress: Progress, made: di
             request = append_entries(raft, progress.next_index, raft.config.max_batch_entries)
             made[progress.next_index] = request
         raft.messages.append((server, request))
-        progress.sent(request.prev_log_index + len(request.entries), sum(map(len, request.entries.data)))
+        progress.sent(request.prev_log_index + len(request.entries.data), sum(map(len, request.entries.data)))
         sent = True
     return sent
 

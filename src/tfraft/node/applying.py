@@ -118,7 +118,7 @@ class Applier:
         If so many keys expire before one of them that other work would have to wait, this returns the entries that are
         left. Pass them to `apply` again in the next turn, and answer no reads before."""
         began = perf_counter()
-        has_mark = committed.first_index + len(committed.entries) > self.fingerprints.next_index
+        has_mark = committed.first_index + len(committed.entries.data) > self.fingerprints.next_index
         for run in self.fingerprints.runs(committed) if has_mark else (committed,):
             rows = zip(run.entries.kinds, run.entries.data, run.tokens or repeat(None), strict=False)
             for index, (kind, data, token) in enumerate(rows, run.first_index):

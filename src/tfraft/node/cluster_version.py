@@ -100,7 +100,7 @@ class ClusterVersion:
         self.is_newest = False
         """Whether the state machine has the newest version, so that nothing has to be checked any more."""
         self.observers: list[Callable[[], None]] = []
-        """Called when `logged` has changed."""
+        """Called when `logged` or `is_newest` has changed."""
         self._unlogged = 1
         self._too_old: set[ServerId] = set()
         self._patience_ends_at = inf
@@ -138,9 +138,9 @@ class ClusterVersion:
         log = self._raft.state.log
         index = log.last_index_with(EntryKind.VERSION)
         logged = max(self._sessions.version, int(log.entry(index).data) if index else 0)
-        self.is_newest = self._sessions.version >= self.own.newest
-        if logged != self.logged:
-            self.logged, self.members = logged, {}
+        is_newest = self._sessions.version >= self.own.newest
+        if (logged, is_newest) != (self.logged, self.is_newest):
+            self.logged, self.is_newest, self.members = logged, is_newest, {}
             for observer in self.observers:
                 observer()
 

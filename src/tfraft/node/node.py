@@ -119,6 +119,7 @@ class RaftNode:
         self.version = ClusterVersion(
             self.raft, machine, settings.max_cluster_version, self._peers, loop.time, self._schedule_turn
         )
+        self._reported_version = self.version.logged
         self.version.observers.append(self._report_version)
         self._version_watch: asyncio.Task[None] | None = None
         self._held: list[tuple[ClientRequest, OnAnswer]] = []
@@ -279,7 +280,9 @@ class RaftNode:
             self.request(request, on_answer)
 
     def _report_version(self) -> None:
-        if self.raft.state.log.last_index_with(EntryKind.VERSION) > 1:  # A new cluster has nothing to report.
+        is_raised = self.raft.state.log.last_index_with(EntryKind.VERSION) > 1  # A new cluster has nothing to report.
+        if is_raised and self.version.logged != self._reported_version:
+            self._reported_version = self.version.logged
             self._events.report(EventKind.CONFIGURATION, f"{self.server_id} has cluster version {self.version.logged}")
 
     # --- The turn ---

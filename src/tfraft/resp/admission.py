@@ -11,8 +11,6 @@ Every request passes this step once, also within a transaction. The first rule t
 Whether there is enough memory and disk space is decided by the leader (see `node.RaftNode.request`).
 """
 
-from collections.abc import Callable
-from functools import partial
 from typing import Final
 
 from tfraft.errors import TfRaftError
@@ -65,15 +63,9 @@ def admit(client: ClientState, args: list[bytes]) -> Admitted | None:
     if isinstance(command, ConnectionCommand):
         if client.transaction is not None and "no_multi" in command.flags:
             raise Refused(_NOT_IN_TRANSACTION)
-    elif (command.since > 1 or command.later_options) and (rule := version_rule(client)):
-        return rule(command, args)
+    elif (upgrade := client.server.gateway.upgrade) is not None:
+        return _during_upgrade(upgrade, command, args)
     return command, args
-
-
-def version_rule(client: ClientState) -> Callable[[Command, list[bytes]], Admitted] | None:
-    """The rule for commands that some servers may lack; None if all servers have all commands."""
-    upgrade = client.server.gateway.upgrade
-    return None if upgrade is None else partial(_during_upgrade, upgrade)
 
 
 def _during_upgrade(upgrade: UpgradeInProgress, command: Command, args: list[bytes]) -> Admitted:

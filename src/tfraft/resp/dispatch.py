@@ -39,7 +39,7 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
         client.record_command(command.name, args)
         client.server.blocked_clients.start(client, command, args)
         return True
-    writes = command.writes and command.is_write(args)
+    writes = command.writes and (command.is_read is None or command.is_write(args))
     if writes and client.replies.open_reads:
         return False
     if writes and client.unprocessed and execute_run(client, args):

@@ -13,7 +13,7 @@ from itertools import islice
 from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.resp.admission import Refused, admit, version_rule
+from tfraft.resp.admission import Refused, admit
 from tfraft.resp.limits import MAX_OPEN_COMMANDS
 from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.resp.protocol.resp2 import end_of_reply
@@ -73,7 +73,7 @@ def _following_writes(client: ClientState) -> tuple[list[str], list[bytes]]:
     names: list[str] = []
     commands: list[bytes] = []
     left = SHORT_BYTES
-    admits_each = version_rule(client) is not None
+    admits_each = client.server.gateway.upgrade is not None
     for args in islice(client.unprocessed, MAX_OPEN_COMMANDS - client.replies.pending - 1):
         name = _ORDINARY.get((args[0], len(args)))
         if name is None or (admits_each and not _is_admitted_unchanged(client, args)):

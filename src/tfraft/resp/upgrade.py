@@ -49,6 +49,10 @@ class VersionLimit(Protocol):
     def allowed(self) -> int:
         """The version up to which commands may be used."""
 
+    @property
+    def is_pending(self) -> bool:
+        """Whether it is too early to refuse commands. They are then checked when they are sent."""
+
     def reason(self, name: str, needed: int) -> str:
         """Why the command `name`, which needs this version, is refused."""
 
@@ -62,7 +66,9 @@ class UpgradeInProgress:
 
     def objection(self, name: str, needed: int) -> bytes:
         """The error for the command `name`, which needs this version; empty if it is allowed."""
-        return b"" if needed <= self._limit.allowed else b"ERR " + self._limit.reason(name, needed).encode()
+        if needed <= self._limit.allowed or self._limit.is_pending:
+            return b""
+        return b"ERR " + self._limit.reason(name, needed).encode()
 
     def checked(self, command: Command, args: list[bytes]) -> tuple[Command, list[bytes]] | bytes:
         """The command to execute for `args`, or the reply if there is none to execute."""

@@ -111,16 +111,15 @@ class NodeGateway:
         """See `Gateway`."""
         self._local_reads = LeaderQueue(node, self._peers, loop, timeouts, local_only=True)
         self._peer_queries = PeerQueries(node.raft.state, self._peers, loop)
-        self._upgrade = UpgradeInProgress(node.version)
+        self.upgrade = None if node.version.is_newest else UpgradeInProgress(node.version)
+        """See `Gateway`."""
+        node.version.observers.append(self._end_upgrade)
         self._cancelled: list[asyncio.Task[None]] = []
         self._waiting = node.machine.waiting if isinstance(node.machine, Store) else WaitQueues()
 
-    @property
-    def upgrade(self) -> UpgradeInProgress | None:
-        """See `Gateway`."""
-        version = self._node.version
-        # While the version is pending, writes are checked when they are sent, and wait for it if necessary.
-        return None if version.is_newest or version.is_pending else self._upgrade
+    def _end_upgrade(self) -> None:
+        if self._node.version.is_newest:
+            self.upgrade = None
 
     def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
         """See `Gateway`."""

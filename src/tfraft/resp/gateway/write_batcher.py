@@ -53,7 +53,7 @@ class WriteBatcher:
 
         See `Gateway`."""
         count = len(commands)
-        size_bytes = sum(map(len, commands))
+        size_bytes = len(commands[0]) if len(commands) == 1 else sum(map(len, commands))
         is_full = len(self._commands) + count > BATCH_REQUESTS or self._size_bytes + size_bytes > BATCH_BYTES
         if is_full:
             self.flush()
