@@ -11,6 +11,7 @@ from tfraft.core.messages import AppendEntries, AppendEntriesReply, ReadIndex, R
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, Consistency
 from tfraft.node.applying import ReadBatch
 from tfraft.node.log_time import PAUSE_S
+from tfraft.node.shortage import Shortage
 from tfraft.store.envelope import CommandEnvelope
 
 COUNT = ClientQuery(b"count")
@@ -92,15 +93,11 @@ def test_a_leader_proposes_an_empty_command_once_a_deadline_has_passed() -> None
     assert burning(lab) == 0
 
 
-def test_the_empty_command_is_proposed_once_the_disk_has_space_again() -> None:
-    """After the disk was full, expired data must be removed even if no client writes."""
+def test_the_empty_command_is_proposed_while_the_disk_is_full() -> None:
     lab = leader()
     light(lab, 1_500)
-    lab.node.shortage = lambda command: "the disk is full"
+    lab.node.limits.shortage = Shortage("disk", "the disk is full")
     advance_leader(lab, 2.0)
-    assert commands(lab) == [b"1500"]
-    lab.node.shortage = None
-    advance_leader(lab, 2 * PAUSE_S)
     assert commands(lab) == [b"1500", b""]
 
 

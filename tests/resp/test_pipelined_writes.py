@@ -108,7 +108,7 @@ async def test_replies_of_a_run_are_converted_to_the_protocol_of_the_client() ->
 
 @on_both_loops
 async def test_commands_that_free_memory_are_sent_with_the_others() -> None:
-    """A leader that is out of memory refuses only the others (see `freeing_part`)."""
+    """A leader that is out of memory refuses only the others (see `Shortage.admit`)."""
     async with lab() as one:
         client = await one.client()
         await client.ask(requests("SET a 1\nSET b 2\nDEL a\nDEL b\nSET a 1"), b"+OK\r\n+OK\r\n:1\r\n:1\r\n+OK\r\n")

@@ -53,6 +53,7 @@ from tfraft.node.compaction import Compaction
 from tfraft.node.counters import Counters
 from tfraft.node.deadline_timer import DeadlineTimer
 from tfraft.node.event_reporter import EventReporter
+from tfraft.node.limits import Limits
 from tfraft.node.log_time import LogTime
 from tfraft.node.opening import ListeningServer, close, open_state
 from tfraft.node.peers import Peers
@@ -95,10 +96,7 @@ class RaftNode:
     ) -> None:
         settings = settings or NodeSettings()
         self.server_id = server_id
-        self.shortage: Callable[[bytes], str] | None = None
-        """Returns why there is no room for a command, or an empty string. None if there is no limit."""
-        self.reduce: Callable[[bytes], bytes] | None = None
-        """Returns the part of a refused command for which there is room, or an empty string. None if there is none."""
+        self.limits = Limits()
         self.raft = Raft(config, server_id, rng, loop.time(), saved, latest)
         self._machine = machine
         self._clock = LogClock(wall_clock, loop.time, machine.time_ms, warn)
@@ -265,13 +263,13 @@ class RaftNode:
             if self._held or (objection is not None and objection.status is AnswerStatus.NOT_LEADER):
                 self._held.append((request, on_answer))
                 return
-            if objection is None and self.shortage is not None and (reason := self.shortage(request.command)):
-                request = replace(request, command=self.reduce(request.command) if self.reduce else b"")
-                if not request.command or self.version.objection([request]):
-                    objection = Answer(AnswerStatus.OVERLOADED, reason=reason)
             if objection is not None:
                 on_answer(objection)
                 return
+            if (shortage := self.limits.shortage) is not None:
+                if (admitted := shortage.admit(request, on_answer, self.version.allowed)) is None:
+                    return
+                request, on_answer = admitted
         self.raft.propose(self._applier.entry_of(request), on_answer)
 
     def _release_held(self) -> None:

@@ -31,7 +31,7 @@ _PUBLIC_FLAGS: Final = {
     "write": "changes data: it goes through the log, and needs the rank for writing",
     "readonly": "only reads: it is answered as a query, and needs the rank for reading",
     "noscript": "is not allowed in scripts",
-    "denyoom": "may use more memory",
+    "denyoom": "may use more memory: it is refused when memory or disk space is short",
     "fast": "takes constant or logarithmic time",
     "blocking": "may wait",
     "movablekeys": "has keys whose positions depend on the arguments",
@@ -40,7 +40,7 @@ _PUBLIC_FLAGS: Final = {
 }
 """The flags that COMMAND shows. Client libraries depend on them, so they are those of Redis, in the same order."""
 _PRIVATE_FLAGS: Final = {
-    "frees": "is accepted at the memory limit, unlike all other writes",
+    "moves": "only moves an item, so it is accepted despite `denyoom`: workers take their jobs this way",
     "may_replicate": "is treated like `write`, although Redis does not show that flag for it",
     "uses_time": "has a reply that depends on log time if one of its keys has a deadline or, for streams, always",
     "reads_others": "may also read keys that are not among its arguments",
@@ -189,6 +189,10 @@ class Command:
     def is_write(self, args: list[bytes]) -> bool:
         """Whether this call may change data, so that it goes through the log and needs the rank for writing."""
         return self.writes and not (self.is_read is not None and self.is_read(args))
+
+    def adds_data(self, args: list[bytes]) -> bool:
+        """Whether this call is refused when memory or disk space is short, apart from commands that it wraps."""
+        return "denyoom" in self.flags and "moves" not in self.flags and self.is_write(args)
 
     def version_for(self, args: list[bytes]) -> int:
         """The cluster version that this call needs, apart from commands that it wraps."""

@@ -18,7 +18,7 @@ SHORT_BYTES = min(MAX_KEY_BYTES, MAX_VALUE_BYTES)
 """A command of at most this total size cannot exceed any limit."""
 
 _ANY_VERSION: Final = 1 << 29
-_MAX_DEPTH: Final = 8
+MAX_DEPTH: Final = 8
 """Servers nest at most four wrappers."""
 
 COMMANDS: Final[dict[bytes, Command]] = {}
@@ -91,7 +91,7 @@ def version_needed(args: list[bytes]) -> tuple[int, str]:
     """The highest cluster version among the command `args` and all that it wraps, and the first command that needs it.
 
     An unknown command needs version 1, and has an empty name. Scripts are not searched."""
-    return _version_needed(args, _MAX_DEPTH)
+    return _version_needed(args, MAX_DEPTH)
 
 
 def _version_needed(args: list[bytes], depth_left: int) -> tuple[int, str]:

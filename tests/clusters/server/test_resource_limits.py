@@ -17,10 +17,9 @@ from tfraft.doctor.facts_from_addresses import FactCollector
 from tfraft.doctor.rules import examine
 from tfraft.errors import Overloaded
 from tfraft.node.node import RaftNode
-from tfraft.resp.protocol.answers import OUT_OF_MEMORY, reply_to_write
+from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.store import codec
-from tfraft.store.freeing import frees
-from tfraft.store.registry import COMMANDS
+from tfraft.store.growth import OUT_OF_MEMORY
 from tfraft.store.transactions import replies_in, together
 
 
@@ -60,13 +59,13 @@ def test_redis_clients_receive_an_oom_error() -> None:
     assert reply_to_write(refused) == b"-OOM command not allowed when used memory > 'maxmemory'.\r\n"
 
 
-def test_leader_without_disk_space_refuses_all_writes(tmp_path: Path) -> None:
+def test_leader_without_disk_space_accepts_only_deletes(tmp_path: Path) -> None:
     async def story() -> None:
         async with Hosted("n1") as hosted, RemoteCluster(hosted.addresses) as cluster:
             ResourceMonitor(hosted.nodes["n1"], tmp_path, max_memory_bytes=0, min_free_disk_bytes=2**60).check()
-            for command in ([b"SET", b"a", b"1"], [b"DEL", b"a"]):
-                with pytest.raises(Overloaded, match=r"the disk of n1 has only [0-9,]+ bytes left"):
-                    await cluster.execute(command)
+            with pytest.raises(Overloaded, match=r"the disk of n1 has only [0-9,]+ bytes left"):
+                await cluster.execute([b"SET", b"a", b"1"])
+            assert await cluster.execute([b"DEL", b"a"]) == b":0\r\n"
 
     run(story())
 
@@ -87,16 +86,6 @@ def test_leader_without_disk_space_transfers_leadership_and_writes_continue(tmp_
 
 def leads(node: RaftNode) -> bool:
     return node.status().role == "leader"
-
-
-def test_only_write_commands_that_free_memory_count_as_freeing() -> None:
-    assert all(command.writes for command in COMMANDS.values() if "frees" in command.flags)
-    assert frees(codec.encode([b"del", b"a"]))
-    assert not frees(codec.encode([b"SET", b"del", b"1"]))
-    assert not frees(b"garbage")
-    some, none = codec.encode([b"DEL", b"a"]), codec.encode([b"SET", b"a", b"1"])
-    assert frees(together([some, some]))
-    assert not frees(together([some, none]))
 
 
 def full_disks(hosted, directory):

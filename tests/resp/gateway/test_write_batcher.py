@@ -159,7 +159,7 @@ def test_a_batch_has_a_maximum_number_of_commands_and_bytes() -> None:
 
 
 def test_commands_that_free_memory_are_batched_with_other_writes() -> None:
-    """A leader without memory refuses only a part of it (see `freeing_part`)."""
+    """A leader without memory refuses only a part of it (see `Shortage.admit`)."""
     stage = BatcherLab()
     delete = codec.encode([b"DEL", b"a"])
     stage.write(b"1", b"2", delete, b"3")

@@ -6,7 +6,6 @@ import logging
 import os
 import resource
 from collections.abc import Iterator
-from functools import partial
 from pathlib import Path
 from time import monotonic
 from typing import Final
@@ -18,9 +17,9 @@ from tfraft.core.requests import TransferLeadership
 from tfraft.core.state import Role
 from tfraft.node.counters import Sample
 from tfraft.node.node import RaftNode
+from tfraft.node.shortage import Shortage
 from tfraft.resp.commands.info import resident_bytes
-from tfraft.resp.protocol.answers import OUT_OF_MEMORY
-from tfraft.store.freeing import freeing_part, frees
+from tfraft.store.growth import OUT_OF_MEMORY
 
 logger = logging.getLogger(__name__)
 
@@ -74,19 +73,15 @@ class ResourceMonitor:
 
     def check(self) -> None:
         """Check once, and refuse or accept writes from now on."""
-        was_short = self._node.shortage is not None
-        self._missing_resource = ""
-        self._node.reduce = None
+        limits = self._node.limits
+        was_short = limits.shortage is not None
+        self._missing_resource, limits.shortage = "", None
         if reason := self._disk_shortage():
-            self._missing_resource = "disk"
-            self._node.shortage = lambda command: reason
+            self._missing_resource, limits.shortage = "disk", Shortage("disk", reason)
             self._transfer_leadership()
         elif self._is_memory_short():
             self._missing_resource, reason = "memory", OUT_OF_MEMORY
-            self._node.shortage = lambda command: "" if frees(command) else OUT_OF_MEMORY
-            self._node.reduce = partial(freeing_part, error=b"OOM " + OUT_OF_MEMORY.encode())
-        else:
-            self._node.shortage = None
+            limits.shortage = Shortage("memory", reason)
         if reason and not was_short:
             logger.error("writes are now refused: %s", reason)
         elif was_short and not reason:

@@ -8,10 +8,9 @@ from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.store import replies
+from tfraft.store.growth import OUT_OF_MEMORY
 
 NO_LEADER: Final = b"-CLUSTERDOWN No Raft leader\r\n"
-OUT_OF_MEMORY: Final = "command not allowed when used memory > 'maxmemory'."
-"""The reason given by a node that refuses writes because it is out of memory. Redis clients know the error as OOM."""
 UNKNOWN: Final = b"-UNKNOWN outcome: the write may or may not have been executed\r\n"
 
 

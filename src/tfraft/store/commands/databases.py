@@ -19,15 +19,13 @@ def dbsize(database: Database, args: list[bytes]) -> bytes:
     return replies.integer(len(database))
 
 
-@command("FLUSHDB [ASYNC | SYNC]", since=1, arity=-1, flags="write frees", keys=None, categories="@dangerous @keyspace")
+@command("FLUSHDB [ASYNC | SYNC]", since=1, arity=-1, flags="write", keys=None, categories="@dangerous @keyspace")
 def flushdb(database: Database, args: list[bytes]) -> bytes:
     """Remove all keys of the database."""
     return _flush([database], args)
 
 
-@command(
-    "FLUSHALL [ASYNC | SYNC]", since=1, arity=-1, flags="write frees", keys=None, categories="@dangerous @keyspace"
-)
+@command("FLUSHALL [ASYNC | SYNC]", since=1, arity=-1, flags="write", keys=None, categories="@dangerous @keyspace")
 def flushall(database: Database, args: list[bytes]) -> bytes:
     """Remove all keys of all databases."""
     return _flush(database.shared.databases.values(), args)

@@ -25,7 +25,7 @@ _NO_DEADLINE: Final = -1
     "EXPIRE key seconds [NX | XX | GT | LT]",
     since=1,
     arity=-3,
-    flags="write fast frees",
+    flags="write fast",
     access="RW update",
     example="greeting 60",
 )
@@ -38,7 +38,7 @@ def expire(database: Database, args: list[bytes]) -> bytes:
     "PEXPIRE key milliseconds [NX | XX | GT | LT]",
     since=1,
     arity=-3,
-    flags="write fast frees",
+    flags="write fast",
     access="RW update",
     example="greeting 60000",
 )
@@ -51,7 +51,7 @@ def pexpire(database: Database, args: list[bytes]) -> bytes:
     "EXPIREAT key unix-time-seconds [NX | XX | GT | LT]",
     since=1,
     arity=-3,
-    flags="write fast frees",
+    flags="write fast",
     access="RW update",
     example="greeting 4102444800",
 )
@@ -64,7 +64,7 @@ def expireat(database: Database, args: list[bytes]) -> bytes:
     "PEXPIREAT key unix-time-milliseconds [NX | XX | GT | LT]",
     since=1,
     arity=-3,
-    flags="write fast frees",
+    flags="write fast",
     access="RW update",
     example="greeting 4102444800000",
 )

@@ -131,9 +131,7 @@ def hstrlen(database: Database, args: list[bytes]) -> bytes:
     return replies.integer(len(hash_at(database, args[1]).get(args[2], b"")))
 
 
-@command(
-    "HDEL hash field [field …]", since=1, arity=-3, flags="write fast frees", access="RW delete", example="user name"
-)
+@command("HDEL hash field [field …]", since=1, arity=-3, flags="write fast", access="RW delete", example="user name")
 def hdel(database: Database, args: list[bytes]) -> bytes:
     """Remove fields of a hash. Returns the number of removed fields."""
     hash_at(database, args[1])  # Checks the type.
@@ -144,7 +142,7 @@ def hdel(database: Database, args: list[bytes]) -> bytes:
     "HGETDEL hash FIELDS numfields field [field …]",
     since=2,
     arity=-5,
-    flags="write fast frees",
+    flags="write fast",
     access="RW access delete",
     example="user FIELDS 1 site",
 )

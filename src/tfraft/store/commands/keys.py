@@ -20,9 +20,7 @@ command = Declarations("key")
 SAME_OBJECT: Final = b"ERR source and destination objects are the same"
 
 
-@command(
-    "DEL key [key …]", since=1, arity=-2, flags="write frees", keys=ALL_KEYS, access="RM delete", example="greeting"
-)
+@command("DEL key [key …]", since=1, arity=-2, flags="write", keys=ALL_KEYS, access="RM delete", example="greeting")
 def del_(database: Database, args: list[bytes]) -> bytes:
     """Remove keys of any type. Returns the number of removed keys."""
     return replies.integer(sum(database.remove(key) for key in islice(args, 1, None)))
@@ -32,7 +30,7 @@ def del_(database: Database, args: list[bytes]) -> bytes:
     "UNLINK key [key …]",
     since=1,
     arity=-2,
-    flags="write fast frees",
+    flags="write fast",
     keys=ALL_KEYS,
     access="RM delete",
     example="greeting",

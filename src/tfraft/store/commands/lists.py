@@ -115,7 +115,7 @@ def _push(database: Database, key: bytes, items: list[bytes], at_left: bool) -> 
     since=2,
     arity=-2,
     max_args=2,
-    flags="write fast frees",
+    flags="write fast",
     access="RW access delete",
     example="tasks",
     in_resp2=AS_NULL_ARRAY,
@@ -131,7 +131,7 @@ def lpop(database: Database, args: list[bytes]) -> bytes:
     since=2,
     arity=-2,
     max_args=2,
-    flags="write fast frees",
+    flags="write fast",
     access="RW access delete",
     example="tasks",
     in_resp2=AS_NULL_ARRAY,
@@ -177,7 +177,7 @@ def _take(database: Database, key: bytes, count: int, at_left: bool) -> list[byt
     "LMPOP numkeys list [list …] (LEFT | RIGHT) [COUNT count]",
     since=2,
     arity=-4,
-    flags="write movablekeys frees",
+    flags="write movablekeys",
     keys=COUNTED_KEYS,
     access="RW access delete",
     example="2 urgent tasks LEFT COUNT 10",
@@ -200,7 +200,7 @@ def _pop_first(database: Database, wanted: MultiPop) -> bytes:
     "LMOVE source destination (LEFT | RIGHT) (LEFT | RIGHT)",
     since=2,
     arity=5,
-    flags="write denyoom",
+    flags="write denyoom moves",
     keys=TWO_KEYS,
     access="RW access delete, RW insert",
     example="tasks active LEFT RIGHT",
@@ -214,7 +214,7 @@ def lmove(database: Database, args: list[bytes]) -> bytes:
     "RPOPLPUSH source destination",
     since=2,
     arity=3,
-    flags="write denyoom",
+    flags="write denyoom moves",
     keys=TWO_KEYS,
     access="RW access delete, RW insert",
     example="tasks active",
@@ -286,7 +286,7 @@ def lrange(database: Database, args: list[bytes]) -> bytes:
     return replies.bulks(list(islice(value.items.items_from(start), end - start)))
 
 
-@command("LTRIM list start stop", since=2, arity=4, flags="write frees", access="RW delete", example="tasks 0 99")
+@command("LTRIM list start stop", since=2, arity=4, flags="write", access="RW delete", example="tasks 0 99")
 def ltrim(database: Database, args: list[bytes]) -> bytes:
     """Remove all items of a list but those from one index to another."""
     start, stop = to_integer(args[2]), to_integer(args[3])
@@ -344,7 +344,7 @@ def linsert(database: Database, args: list[bytes]) -> bytes:
     return replies.integer(len(value))
 
 
-@command("LREM list count item", since=2, arity=4, flags="write frees", access="RW delete", example="tasks 0 test")
+@command("LREM list count item", since=2, arity=4, flags="write", access="RW delete", example="tasks 0 test")
 def lrem(database: Database, args: list[bytes]) -> bytes:
     """Remove items that equal the given one: the first ones up to the count, the last ones if it is negative, or all if
     it is 0. Returns their number."""
@@ -431,7 +431,7 @@ def _wait_for_source(args: list[bytes]) -> Wait:
     "BLPOP list [list …] timeout",
     since=2,
     arity=-3,
-    flags="write noscript blocking frees",
+    flags="write noscript blocking",
     keys=ALL_BUT_LAST,
     access="RW access delete",
     example="urgent tasks 5",
@@ -449,7 +449,7 @@ def blpop(database: Database, args: list[bytes]) -> bytes:
     "BRPOP list [list …] timeout",
     since=2,
     arity=-3,
-    flags="write noscript blocking frees",
+    flags="write noscript blocking",
     keys=ALL_BUT_LAST,
     access="RW access delete",
     example="urgent tasks 5",
@@ -475,7 +475,7 @@ def _pop_any(database: Database, args: list[bytes], at_left: bool) -> bytes:
     "BLMOVE source destination (LEFT | RIGHT) (LEFT | RIGHT) timeout",
     since=2,
     arity=6,
-    flags="write denyoom noscript blocking",
+    flags="write denyoom noscript blocking moves",
     keys=TWO_KEYS,
     access="RW access delete, RW insert",
     example="tasks active LEFT RIGHT 5",
@@ -492,7 +492,7 @@ def blmove(database: Database, args: list[bytes]) -> bytes:
     "BRPOPLPUSH source destination timeout",
     since=2,
     arity=4,
-    flags="write denyoom noscript blocking",
+    flags="write denyoom noscript blocking moves",
     keys=TWO_KEYS,
     access="RW access delete, RW insert",
     example="tasks active 5",
@@ -508,7 +508,7 @@ def brpoplpush(database: Database, args: list[bytes]) -> bytes:
     "BLMPOP timeout numkeys list [list …] (LEFT | RIGHT) [COUNT count]",
     since=2,
     arity=-5,
-    flags="write blocking movablekeys frees",
+    flags="write blocking movablekeys",
     keys=COUNTED_AFTER_TIMEOUT,
     access="RW access delete",
     example="5 2 urgent tasks LEFT COUNT 10",

@@ -34,7 +34,14 @@ def _set_reply(names: Collection[bytes]) -> bytes:
 # --- Single members ---
 
 
-@command("SSET set value [value …]", since=1, arity=-3, flags="write", access="RW insert", example="colours red Green")
+@command(
+    "SSET set value [value …]",
+    since=1,
+    arity=-3,
+    flags="write denyoom",
+    access="RW insert",
+    example="colours red Green",
+)
 def sset(database: Database, args: list[bytes]) -> bytes:
     """Add values to a set. Returns the number of new values."""
     return sadd(database, args)
@@ -46,7 +53,7 @@ def shas(database: Database, args: list[bytes]) -> bytes:
     return replies.boolean(args[2] in _set_at(database, args[1]))
 
 
-@command("SDEL set value [value …]", since=1, arity=-3, flags="write frees", access="RW delete", example="colours red")
+@command("SDEL set value [value …]", since=1, arity=-3, flags="write", access="RW delete", example="colours red")
 def sdel(database: Database, args: list[bytes]) -> bytes:
     """Remove values from a set. Returns the number of removed values."""
     return srem(database, args)
@@ -75,7 +82,7 @@ def sadd(database: Database, args: list[bytes]) -> bytes:
     "SREM set member [member …]",
     since=1,
     arity=-3,
-    flags="write fast frees",
+    flags="write fast",
     access="RW delete",
     example="colours white",
 )
@@ -138,7 +145,7 @@ def smembers(database: Database, args: list[bytes]) -> bytes:
     return _set_reply(_set_at(database, args[1]))
 
 
-@command("SPOP set [count]", since=1, arity=-2, flags="write fast frees", access="RW access delete", example="colours")
+@command("SPOP set [count]", since=1, arity=-2, flags="write fast", access="RW access delete", example="colours")
 def spop(database: Database, args: list[bytes]) -> bytes:
     """Remove and return random members of a set."""
     if len(args) > 3:

@@ -127,7 +127,7 @@ def zlexcount(database: Database, args: list[bytes]) -> bytes:
     "ZREMRANGEBYRANK zset start stop",
     since=2,
     arity=4,
-    flags="write frees",
+    flags="write",
     access="RW delete",
     example="scores 0 -100",
 )
@@ -140,7 +140,7 @@ def zremrangebyrank(database: Database, args: list[bytes]) -> bytes:
     "ZREMRANGEBYSCORE zset min max",
     since=2,
     arity=4,
-    flags="write frees",
+    flags="write",
     access="RW delete",
     example="scores -inf (20",
 )
@@ -149,9 +149,7 @@ def zremrangebyscore(database: Database, args: list[bytes]) -> bytes:
     return _remove(database, args[1], _by_score(args[2], args[3]))
 
 
-@command(
-    "ZREMRANGEBYLEX zset min max", since=2, arity=4, flags="write frees", access="RW delete", example="scores [x +"
-)
+@command("ZREMRANGEBYLEX zset min max", since=2, arity=4, flags="write", access="RW delete", example="scores [x +")
 def zremrangebylex(database: Database, args: list[bytes]) -> bytes:
     """Remove the members in a lexicographic range, if all scores are equal. Returns their number."""
     return _remove(database, args[1], _by_member(args[2], args[3]))

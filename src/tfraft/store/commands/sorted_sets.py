@@ -179,9 +179,7 @@ def _is_allowed(options: set[bytes], before: float | None, score: float) -> bool
     return not (b"NX" in options or (b"GT" in options and score <= before) or (b"LT" in options and score >= before))
 
 
-@command(
-    "ZREM zset member [member …]", since=2, arity=-3, flags="write fast frees", access="RW delete", example="scores joe"
-)
+@command("ZREM zset member [member …]", since=2, arity=-3, flags="write fast", access="RW delete", example="scores joe")
 def zrem(database: Database, args: list[bytes]) -> bytes:
     """Remove members of a sorted set. Returns the number of removed members."""
     value = sorted_set_for_change(database, args[1])
@@ -324,7 +322,7 @@ def zscan(database: Database, args: list[bytes]) -> bytes:
     "ZPOPMIN zset [count]",
     since=2,
     arity=-2,
-    flags="write fast frees",
+    flags="write fast",
     access="RW access delete",
     example="scores",
     in_resp2=AS_TWIN,
@@ -339,7 +337,7 @@ def zpopmin(database: Database, args: list[bytes]) -> bytes:
     "ZPOPMAX zset [count]",
     since=2,
     arity=-2,
-    flags="write fast frees",
+    flags="write fast",
     access="RW access delete",
     example="scores 2",
     in_resp2=AS_TWIN,
@@ -372,7 +370,7 @@ def _take(database: Database, key: bytes, count: int, lowest: bool) -> list[Plac
     "ZMPOP numkeys zset [zset …] (MIN | MAX) [COUNT count]",
     since=2,
     arity=-4,
-    flags="write movablekeys frees",
+    flags="write movablekeys",
     keys=COUNTED_KEYS,
     access="RW access delete",
     example="2 none scores MIN COUNT 10",
@@ -402,7 +400,7 @@ def _add_again(args: list[bytes], reply: bytes) -> list[bytes]:
     "BZPOPMIN zset [zset …] timeout",
     since=2,
     arity=-3,
-    flags="write noscript blocking fast frees",
+    flags="write noscript blocking fast",
     keys=ALL_BUT_LAST,
     access="RW access delete",
     example="none scores 5",
@@ -420,7 +418,7 @@ def bzpopmin(database: Database, args: list[bytes]) -> bytes:
     "BZPOPMAX zset [zset …] timeout",
     since=2,
     arity=-3,
-    flags="write noscript blocking fast frees",
+    flags="write noscript blocking fast",
     keys=ALL_BUT_LAST,
     access="RW access delete",
     example="none scores 5",
@@ -447,7 +445,7 @@ def _pop_any(database: Database, args: list[bytes], lowest: bool) -> bytes:
     "BZMPOP timeout numkeys zset [zset …] (MIN | MAX) [COUNT count]",
     since=2,
     arity=-5,
-    flags="write blocking movablekeys frees",
+    flags="write blocking movablekeys",
     keys=COUNTED_AFTER_TIMEOUT,
     access="RW access delete",
     example="5 2 none scores MIN COUNT 10",

@@ -117,7 +117,7 @@ def xread(database: Database, args: list[bytes]) -> bytes:
     "XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS stream [stream …] ID [ID …]",
     since=2,
     arity=-7,
-    flags="write blocking movablekeys frees",
+    flags="write blocking movablekeys",
     keys=KeyPositions(first=4, last=0, step=1, after=b"STREAMS"),
     example="GROUP workers ada COUNT 1 STREAMS events >",
     in_resp2=AS_TWIN,

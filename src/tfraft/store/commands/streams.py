@@ -316,7 +316,7 @@ def _range(database: Database, args: list[bytes], start: int, end: int, is_backw
     "XDEL stream ID [ID …]",
     since=2,
     arity=-3,
-    flags="write fast frees",
+    flags="write fast",
     access="RW delete",
     example="events 1526919030474-55",
 )
@@ -342,7 +342,7 @@ def xdel(database: Database, args: list[bytes]) -> bytes:
     "XTRIM stream (MAXLEN | MINID) [= | ~] threshold [LIMIT count]",
     since=2,
     arity=-4,
-    flags="write frees",
+    flags="write",
     access="RW delete",
     example="events MAXLEN 1000",
 )

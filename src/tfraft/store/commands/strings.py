@@ -145,7 +145,7 @@ def getset(database: Database, args: list[bytes]) -> bytes:
     return replies.bulk_or_nil(before)
 
 
-@command("GETDEL key", since=1, arity=2, flags="write fast frees", access="RW access delete", example="code")
+@command("GETDEL key", since=1, arity=2, flags="write fast", access="RW access delete", example="code")
 def getdel(database: Database, args: list[bytes]) -> bytes:
     """Return a string and remove it."""
     before = string_at(database, args[1])
@@ -157,7 +157,7 @@ def getdel(database: Database, args: list[bytes]) -> bytes:
     "DELEX key [IFEQ value | IFNE value]",
     since=2,
     arity=-2,
-    flags="write fast frees",
+    flags="write fast",
     access="RW delete",
     example="code IFEQ 1234",
 )

@@ -142,7 +142,7 @@ def _execute_one(database: Database, encoded: bytes, words: list[bytes]) -> byte
 def tf_refuse(database: Database, args: list[bytes]) -> bytes:
     """Return an error.
 
-    It replaces the parts of a TF.EACH that are refused at the memory limit (see `freeing`)."""
+    It replaces the parts of a TF.EACH that are refused when memory or disk space is short (see `growth`)."""
     raise CommandFailed(args[1])
 
 

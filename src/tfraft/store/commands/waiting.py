@@ -107,14 +107,14 @@ def _note_taken(database: Database, ticket: bytes, words: list[bytes], reply: by
     shared.taken[ticket] = Taken(database.time_ms + CONFIRMED_WITHIN_MS, number, words, reply)
 
 
-@command("TF.LEAVE ticket [ticket …]", since=2, arity=-2, flags="write frees", keys=None)
+@command("TF.LEAVE ticket [ticket …]", since=2, arity=-2, flags="write", keys=None)
 def tf_leave(database: Database, args: list[bytes]) -> bytes:
     """Remove the tickets of clients that do not wait any more."""
     database.shared.waiting.remove(args[1:])
     return replies.OK
 
 
-@command("TF.DELIVERED ticket [ticket …]", since=2, arity=-2, flags="write frees", keys=None)
+@command("TF.DELIVERED ticket [ticket …]", since=2, arity=-2, flags="write", keys=None)
 def tf_delivered(database: Database, args: list[bytes]) -> bytes:
     """Confirm that clients have what was taken for them."""
     for ticket in args[1:]:

@@ -1,0 +1,39 @@
+"""What a leader proposes while memory or disk space is short."""
+
+import pytest
+
+from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
+from tfraft.node.shortage import Shortage
+from tfraft.resp.protocol.answers import reply_to_write
+from tfraft.store import Store, codec
+from tfraft.store.growth import OUT_OF_MEMORY
+from tfraft.store.transactions import replies_in, together
+
+MEMORY, DISK = Shortage("memory", OUT_OF_MEMORY), Shortage("disk", "the disk is full")
+DELETE, WRITE = codec.encode([b"DEL", b"a"]), codec.encode([b"SET", b"a", b"1"])
+
+
+@pytest.mark.parametrize("shortage", [MEMORY, DISK])
+@pytest.mark.parametrize("command", [WRITE, together([WRITE, WRITE])])
+def test_request_that_only_adds_data_is_refused_with_the_error_of_the_shortage(shortage, command):
+    answers = []
+    assert shortage.admit(ClientRequest(command), answers.append, 3) is None
+    assert [reply_to_write(answer) for answer in answers] == [b"-%b\r\n" % shortage.error]
+
+
+@pytest.mark.parametrize("command", [b"", DELETE, together([DELETE, DELETE])])
+def test_request_that_adds_nothing_is_unchanged(command):
+    request = ClientRequest(command, 7, 3, 2)
+    assert DISK.admit(request, print, 3) == (request, print)
+
+
+@pytest.mark.parametrize("version", [1, 2, 3])
+def test_parts_of_a_batch_are_refused_individually(version):
+    store, answers = Store(), []
+    store.apply(WRITE)
+    request, on_answer = DISK.admit(ClientRequest(together([WRITE, DELETE, WRITE])), answers.append, version)
+    assert store.version_needed(request.command)[0] <= version
+    on_answer(Answer(AnswerStatus.OK, store.apply(request.command)))
+    refused = b"-BUSY the disk is full\r\n"
+    assert replies_in(answers[0].response) == [refused, b":1\r\n", refused]
+    assert store.apply(codec.encode([b"DBSIZE"])) == b":0\r\n"
