@@ -91,10 +91,14 @@ class BlockedClients:
             self._skip_timer.cancel()
         self._confirm_all()
         waiting = [ticket for ticket, command in self.commands.items() if command.is_blocked]
-        for command in list(self.commands.values()):
-            command.end(None)
+        self.end_all(None)
         if waiting:
             self.leave(waiting)
+
+    def end_all(self, reply: bytes | None) -> None:
+        """End all waits, with `reply` or none."""
+        for command in list(self.commands.values()):
+            command.end(reply)
 
     def leave(self, tickets: Sequence[bytes]) -> None:
         """Remove tickets from the queues of all servers."""

@@ -33,6 +33,8 @@ class Connection(asyncio.Protocol):
         self._is_paused = False
         self._is_finishing = False
         """Whether the server is shutting down: the connection is closed as soon as no request is in progress."""
+        self.is_sent_away = False
+        """The same if the server is cut off from the leader, which may end."""
         self._is_half_closed = False
         """Whether the client has closed its sending side."""
         self.is_full = False
@@ -117,6 +119,11 @@ class Connection(asyncio.Protocol):
         self._is_finishing = True
         self._process_soon()
 
+    def send_away(self) -> None:
+        """Like `finish`, until `is_sent_away` is reset."""
+        self.is_sent_away = True
+        self._process_soon()
+
     @property
     def client(self) -> ClientState | None:
         """The state of the client while it is connected; None if it was refused."""
@@ -187,6 +194,7 @@ class Connection(asyncio.Protocol):
                 or client.unprocessed
                 or client.is_closing
                 or self._is_finishing
+                or self.is_sent_away
                 or self._is_paused
                 or self._reader.failure is not None
                 or client.subscriptions.are_any
@@ -247,6 +255,8 @@ class Connection(asyncio.Protocol):
             transport.write_eof()
         elif client.is_closing or (self._is_finishing and self._reader.is_between_requests):
             transport.close()
+        elif self.is_sent_away and self._reader.is_between_requests and not self._is_paused:
+            transport.close()  # While reading is paused, the socket may hold the rest of a pipeline.
 
     def _max_unread_bytes(self) -> int:
         """Maximum number of bytes that the client may leave unread."""

@@ -13,6 +13,7 @@ from tfraft.resp.connection import Connection
 from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.login_gate import LoginGate
+from tfraft.resp.outage import OutageWatch
 from tfraft.resp.pubsub import Subscribers
 from tfraft.resp.redis_addresses import Advertised, RedisAddresses
 from tfraft.resp.state import ServerState
@@ -58,6 +59,7 @@ class RespServer:
         self._all_disconnected: asyncio.Future[None] | None = None
         self._timer: asyncio.TimerHandle | None = None
         self._leader_watch: LeaderWatch | None = None
+        self._outage_watch: OutageWatch | None = None
 
     async def start(self) -> None:
         """Start to serve clients. Raises SettingError if the address is not available."""
@@ -75,6 +77,7 @@ class RespServer:
         state.advertised = Advertised(given.host or self.host, given.port or self.port, given.master)
         state.redis_addresses = self._redis_addresses
         self._leader_watch = LeaderWatch(state)
+        self._outage_watch = OutageWatch(state)
         self._timer = loop.call_later(CHECK_INTERVAL_S, self._check_connections, state)
 
     async def drain(self, patience_s: float) -> None:
@@ -140,7 +143,7 @@ class RespServer:
 
     def _check_connections(self, state: ServerState) -> None:
         """Once a second, close connections that have timed out or whose user has changed, update the command rate, and
-        look for a new leader."""
+        look for a new leader or an outage."""
         now_s = state.loop.time()
         for connection in list(self.connections):
             connection.check(now_s)
@@ -151,6 +154,8 @@ class RespServer:
             state.tracked.check(has_leader=self._gateway.status().leader_id is not None)
         if self._leader_watch is not None:
             self._leader_watch.check()
+        if self._outage_watch is not None:
+            self._outage_watch.check(self.connections, now_s)
         self._timer = state.loop.call_later(CHECK_INTERVAL_S, self._check_connections, state)
 
 

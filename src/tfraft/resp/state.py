@@ -16,6 +16,7 @@ from tfraft.record import record
 from tfraft.resp.authentication import DEFAULT_USER, Authentication
 from tfraft.resp.blocked_clients import BlockedClients, BlockingCommand
 from tfraft.resp.gateway.gateway import Gateway
+from tfraft.resp.gateway.leader_contact import LeaderContact
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.pubsub import ALL_COMMANDS, Subscribers, SubscriptionKind, Subscriptions, monitor_line
 from tfraft.resp.redis_addresses import Advertised, RedisAddresses
@@ -53,6 +54,7 @@ class ServerState:
         "gateway",
         "host",
         "last_id",
+        "leader_contact",
         "limits",
         "loop",
         "pause",
@@ -78,6 +80,7 @@ class ServerState:
         subscribers: Subscribers | None = None,
     ) -> None:
         self.gateway = gateway
+        self.leader_contact = LeaderContact(gateway)
         self.limits = limits
         self.remembered: dict[str, str] = {}
         """Settings that were changed with CONFIG SET but have no effect here."""

@@ -359,8 +359,8 @@ def test_requests_wait_for_the_next_leader() -> None:
 
 
 def test_requests_wait_for_two_of_the_longest_election_timeouts_and_for_a_second_at_least() -> None:
-    assert leader_wait_s(IN_PROCESS) == 1.0
-    assert leader_wait_s(RaftConfig()) == 2.0
+    assert leader_wait_s(IN_PROCESS.election_timeout_s) == 1.0
+    assert leader_wait_s(RaftConfig().election_timeout_s) == 2.0
 
 
 def test_without_a_leader_in_time_the_request_is_refused_as_not_executed() -> None:

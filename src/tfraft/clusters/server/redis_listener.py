@@ -73,7 +73,7 @@ class RedisListener:
         """Open both ports. Raises SettingError if one is taken; then neither is open."""
         assert isinstance(handler, RaftNode), "the Redis server needs the status of the node, too"
         loop = asyncio.get_running_loop()
-        gateway = NodeGateway(handler, self._connect, leader_wait_s(self._config), loop)
+        gateway = NodeGateway(handler, self._connect, leader_wait_s(self._config.election_timeout_s), loop)
         redis = RespServer(
             host_of(self._listen),
             port_of(self._listen),

@@ -3,6 +3,9 @@
 Such clients ask one of their Sentinels for the address of the master before they connect, and again when the connection
 breaks. There is one master, the leader. Lists show its advertised name, but questions may use any name. Clients
 that subscribe to `+switch-master` get a message when the leader changes.
+
+During an election, a server names itself, since it holds requests until there is a leader. Once it is cut off (see
+`resp.outage`), it names no master, so that clients ask the next Sentinel.
 """
 
 from collections.abc import Mapping
@@ -13,6 +16,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.node.status import NodeStatus
 from tfraft.resp.commands.cluster import ClusterNode, map_of, node_id, reply_about_servers, text
 from tfraft.resp.commands.declaration import Declarations, DelayedReply
+from tfraft.resp.protocol.resp2 import NIL_ARRAY
 from tfraft.resp.pubsub import SubscriptionKind
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.rank import Rank
@@ -31,8 +35,10 @@ _DOWN_AFTER_MS: Final = 30_000
 
 
 @command("SENTINEL GET-MASTER-ADDR-BY-NAME name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
-def master_address(client: ClientState, args: list[bytes]) -> DelayedReply:
+def master_address(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     """Return host and port of the leader."""
+    if _is_cut_off(client.server):
+        return NIL_ARRAY if client.in_resp2 else replies.NIL
 
     def show(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
         return replies.array([text(servers[0].host), text(str(servers[0].port))])
@@ -41,8 +47,10 @@ def master_address(client: ClientState, args: list[bytes]) -> DelayedReply:
 
 
 @command("SENTINEL MASTERS", arity=2, flags="noscript loading stale fast", rank=Rank.READ)
-def masters(client: ClientState, args: list[bytes]) -> DelayedReply:
+def masters(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     """Return the state of the leader, as a list."""
+    if _is_cut_off(client.server):
+        return replies.array([])
     name = client.server.advertised.master
     return reply_about_servers(lambda *servers: replies.array([_master(name, *servers)]), client)
 
@@ -50,6 +58,8 @@ def masters(client: ClientState, args: list[bytes]) -> DelayedReply:
 @command("SENTINEL MASTER name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
 def master(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the state of the leader."""
+    if _is_cut_off(client.server):
+        raise CommandFailed(b"ERR No such master with that name")
     return reply_about_servers(partial(_master, args[2].decode(errors="replace")), client)
 
 
@@ -93,6 +103,10 @@ def check_quorum(client: ClientState, args: list[bytes]) -> bytes:
 def my_id(client: ClientState, args: list[bytes]) -> bytes:
     """Return the id of this server."""
     return text(node_id(client.server.gateway.status().server_id))
+
+
+def _is_cut_off(server: ServerState) -> bool:
+    return server.leader_contact.is_cut_off(server.loop.time())
 
 
 def _instance(server: ClusterNode, flags: str) -> dict[str, bytes]:

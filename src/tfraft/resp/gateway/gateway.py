@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Callable
 from typing import Final, Protocol
 
-from tfraft.core.config import RaftConfig
 from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, ClientRequest, Consistency
 from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
@@ -77,9 +76,9 @@ class Gateway(Protocol):
         """The current status of this node, without metrics, since clients may ask for it at any rate."""
 
 
-def leader_wait_s(config: RaftConfig) -> float:
+def leader_wait_s(election_timeout_s: float) -> float:
     """How long requests wait for a leader by default: two election timeouts at their longest, and at least 1 s."""
-    return max(1.0, 4 * config.election_timeout_s)
+    return max(1.0, 4 * election_timeout_s)
 
 
 class NodeGateway:

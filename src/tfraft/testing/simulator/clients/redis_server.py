@@ -125,7 +125,7 @@ class SimulatedRedisServer(RespServer):
         self, node: RaftNode, ask: Ask, connect: PeerFactory, loop: TaskLoop, coverage: Coverage, life: str
     ) -> None:
         judged = cast(RaftNode, CheckedNode(node, ask, loop, coverage))
-        wait_s = leader_wait_s(node.raft.state.config)
+        wait_s = leader_wait_s(node.raft.state.config.election_timeout_s)
         as_asyncio = cast(asyncio.AbstractEventLoop, loop)
         self.gateway = NodeGateway(judged, connect, wait_s, as_asyncio, answer_wait_s=ANSWER_WAIT_S)
         super().__init__(*ADDRESS, self.gateway)
