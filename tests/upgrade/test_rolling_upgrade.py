@@ -241,6 +241,13 @@ def test_version_does_not_move_while_a_server_is_missing(site, old):
         cluster.replace("n3", old)
 
 
+def test_old_client_works_with_a_new_cluster(site, old):
+    site.serve("n1", "--bootstrap")
+    eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
+    done = site.run("prompt", "--connect", site.address("n1"), script="SET a 1\nGET a\n", source=old)
+    assert done.stdout.split() == ["OK", "1"], done.stderr
+
+
 def test_old_server_cannot_join_a_new_cluster(site, old):
     site.serve("n1", "--bootstrap")
     n2 = site.serve("n2", "--join", site.address("n1"), source=old)

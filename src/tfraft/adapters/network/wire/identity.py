@@ -1,6 +1,6 @@
 """Identification of nodes: what a node sends with every call, and the checks of the receiver. No I/O here.
 
-Over gRPC, the claim is sent as metadata. Clients send none: any server forwards them to the leader.
+Over gRPC, the claim is sent as metadata. That of a client, if it sends one, has no caller.
 
 Two nodes refuse each other if one has a cluster version in its log that the other does not support (see
 `node/cluster_version.py`). Releases without cluster versions compare only the version of the protocol, so a caller with
@@ -131,7 +131,8 @@ class Identity:
             return ""
         if objection := claim.objection(self.cluster_id, self.server_id):
             return objection
-        if not claim.called:  # A node that only asks for the status, for example to find out whether it was removed.
+        # Clients name no caller. A node names no server if it only asks for the status, such as whether it was removed.
+        if not (claim.caller and claim.called):
             return ""
         if self.versions.excludes(claim.versions):
             return f"the cluster has version {self.versions.logged}, which {claim.caller} does not support: upgrade it"
