@@ -11,6 +11,7 @@ from tests.differential.real_redis import Command, Connection, milliseconds
 from tests.differential.resp3 import Answer, read_whole
 from tests.differential.start import FURNISHED
 from tests.differential.words import KEYS, render
+from tests.support.script_lab import Leader
 from tfraft.store import Store, codec
 
 MAX_CALLS_OF_A_SCAN = 1000
@@ -30,6 +31,7 @@ class Replicas:
 
     def __init__(self, now_ms: int) -> None:
         self.first, self.second = Store(), Store()
+        self.leader = Leader(self.first)
         self.advance(now_ms)
 
     def advance(self, time_ms: int) -> None:
@@ -49,7 +51,7 @@ class Replicas:
         return read_whole(reply)
 
     def apply(self, command: Command) -> bytes:
-        encoded = codec.encode(command)
+        encoded = self.leader.prepare(codec.encode(command))
         reply, other_reply = self.first.apply(encoded), self.second.apply(encoded)
         assert reply == other_reply, f"{command}: one replica answers {reply!r}, the other {other_reply!r}"
         return reply

@@ -215,6 +215,7 @@ class ClusterVersion:
         # A server that is catching up to become a member has not been asked.
         if agreed > self.logged and raft.role is Role.LEADER and raft.change is None and raft.transfer is None:
             self._raft.propose(b"%d" % agreed, lambda answer: None, EntryKind.VERSION)
+            self.update()  # Commands that arrive before the turn follow the entry.
             self._schedule_turn()
 
     async def _ask(self, server: ServerId) -> Support | None:

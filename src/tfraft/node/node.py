@@ -52,16 +52,19 @@ from tfraft.node.cluster_version import QUESTION, ClusterVersion
 from tfraft.node.compaction import Compaction
 from tfraft.node.counters import Counters
 from tfraft.node.deadline_timer import DeadlineTimer
+from tfraft.node.drafts import DraftStage
 from tfraft.node.event_reporter import EventReporter
 from tfraft.node.limits import Limits
 from tfraft.node.log_time import LogTime
 from tfraft.node.opening import ListeningServer, close, open_state
 from tfraft.node.peers import Peers
 from tfraft.node.repair_monitor import RepairMonitor
+from tfraft.node.scripts import Scripts
 from tfraft.node.settings import NodeSettings
 from tfraft.node.shutdown import HAND_OVER_TIMEOUTS, GracefulShutdown
 from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, log_entries, status_of
 from tfraft.ports import OnAnswer, OnReply, OnSnapshot, PeerFactory, Server, SnapshotStore, StateMachine, StateManager
+from tfraft.store.scripting.finding import FIRST_VERSION, contains_script
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
 
@@ -74,7 +77,8 @@ class RaftNode:
     """One server: the `ports.Handler` of its network server, and the only user of its state manager and state machine.
 
     Create it with `create`, and use it as an async context manager, which stops it at the end. Simulations use the
-    constructor and `start`, which need no coroutine; `machine` must then contain the state of the `latest` snapshot."""
+    constructor and `start`, which need no coroutine; `machine` must then contain the state of the `latest` snapshot.
+    `work_clock` measures how long scripts run: the clock of an event loop may stand still during a callback."""
 
     def __init__(
         self,
@@ -93,6 +97,7 @@ class RaftNode:
         snapshots: SnapshotStore | None = None,
         latest: Snapshot | None = None,
         warn: Callable[[str], None] = logger.warning,
+        work_clock: Callable[[], float] = time.monotonic,
     ) -> None:
         settings = settings or NodeSettings()
         self.server_id = server_id
@@ -102,6 +107,8 @@ class RaftNode:
         self._clock = LogClock(wall_clock, loop.time, machine.time_ms, warn)
         self._applier = Applier(machine, settings, self._clock, self.request, loop)
         self._log_time = LogTime(machine, self._clock, loop, self.request)
+        self.drafts = DraftStage(self.raft, machine, self._clock.now_ms, work_clock)
+        self.scripts = Scripts(machine.machine, settings, self.limits, work_clock)
         self._state = state
         self._loop = loop
         self._config = config
@@ -233,7 +240,7 @@ class RaftNode:
                 case ClientBatch():
                     request_all(request, self.request, on_answer)
                 case RegisterClient():
-                    self.raft.propose(self._applier.entry_of_registration(), on_answer, EntryKind.REGISTER_CLIENT)
+                    self.drafts.propose(self._applier.entry_of_registration(), on_answer, EntryKind.REGISTER_CLIENT)
                 case TransferLeadership():
                     self.raft.transfer_leadership(request, on_answer)
                 case PubSub():
@@ -270,6 +277,10 @@ class RaftNode:
                 if (admitted := shortage.admit(request, on_answer, self.version.allowed)) is None:
                     return
                 request, on_answer = admitted
+            needs_draft = self.version.logged >= FIRST_VERSION and contains_script(request.command)
+            if needs_draft or self.drafts.held:
+                self.drafts.hold(request, on_answer, self.scripts.prepare if needs_draft else None)
+                return
         self.raft.propose(self._applier.entry_of(request), on_answer)
 
     def _release_held(self) -> None:
@@ -291,7 +302,7 @@ class RaftNode:
             self._loop.call_soon(self._turn)
 
     def _schedule_turn_unless_idle(self) -> None:
-        if not self._turn_due and not is_idle(self.raft.state):
+        if not self._turn_due and (self.drafts.held or not is_idle(self.raft.state)):
             self._schedule_turn()
 
     def _turn(self) -> None:
@@ -310,6 +321,8 @@ class RaftNode:
                 self._release_held()
             if self._events.on_event is not None:
                 self._events.observe(effects)
+            if self.drafts.held and self.drafts.advance(is_stopping=self._shutdown.is_drained):
+                self._schedule_turn()
             if self._shutdown.is_waiting:
                 self._shutdown.after_turn()
             self._stop_if_removed()
@@ -414,6 +427,7 @@ class RaftNode:
         if self._version_watch is not None:
             self._version_watch.cancel()
         self._release_held()
+        self.drafts.advance(is_stopping=True)
         for settled in self.raft.halt():
             settled.token(settled.answer)
         self._shutdown.end()

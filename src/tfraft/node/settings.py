@@ -1,7 +1,10 @@
-"""Settings for snapshots, client sessions, repair and upgrades."""
+"""Settings for snapshots, client sessions, scripts, repair and upgrades."""
 
 from tfraft.errors import SettingError
 from tfraft.record import record
+
+MIN_SCRIPT_MEMORY_BYTES = 4 * 1024 * 1024
+"""With less, the libraries of Lua would leave too little for scripts."""
 
 
 @record
@@ -22,15 +25,24 @@ class NodeSettings:
     """Maximum time that a server with a damaged disk waits for a leader to repair it, before it stops."""
     max_cluster_version: int = 0
     """The cluster does not move beyond this version while this server is a member; 0 for no limit."""
+    script_time_limit_s: float = 4.0
+    """A script that runs for longer is stopped. Servers wait 5 s for the answer to a request of a Redis client."""
+    script_memory_bytes: int = 256 * 1024 * 1024
+    """A script is stopped if its variables, or the values that it writes, need more memory."""
+    script_effect_bytes: int = 64 * 1024 * 1024
+    """A script is stopped if the arguments of its writes and messages are larger in total."""
 
     def __post_init__(self) -> None:
-        for name in ("snapshot_log_bytes", "snapshot_log_entries", "max_sessions"):
+        for name in ("snapshot_log_bytes", "snapshot_log_entries", "max_sessions", "script_effect_bytes"):
             if getattr(self, name) < 1:
                 raise SettingError(f"{name} must be at least 1, not {getattr(self, name)}")
+        if self.script_memory_bytes < MIN_SCRIPT_MEMORY_BYTES:
+            limit = MIN_SCRIPT_MEMORY_BYTES
+            raise SettingError(f"script_memory_bytes must be at least {limit}, not {self.script_memory_bytes}")
         if self.max_cluster_version < 0:
             raise SettingError(f"max_cluster_version must be at least 0, not {self.max_cluster_version}")
         if self.mark_every < 1 or self.mark_every & (self.mark_every - 1):
             raise SettingError(f"mark_every must be a power of two, not {self.mark_every}")
-        for name in ("session_timeout_s", "repair_patience_s"):
+        for name in ("session_timeout_s", "repair_patience_s", "script_time_limit_s"):
             if not 0 < getattr(self, name) < 1e12:
                 raise SettingError(f"{name} must be above 0, not {getattr(self, name)}")

@@ -78,6 +78,12 @@ class Subscribers:
                 count += self._send(SubscriptionKind.PATTERN, pattern, (b"pmessage", pattern, channel, message))
         return count
 
+    def count_receivers(self, kind: SubscriptionKind, channel: bytes) -> int:
+        """What `publish` would return."""
+        patterns = self._patterns.items() if kind is SubscriptionKind.CHANNEL else ()
+        by_pattern = (self.count(SubscriptionKind.PATTERN, name) for name, glob in patterns if glob.matches(channel))
+        return self.count(kind, channel) + sum(by_pattern)
+
     def names(self, kind: SubscriptionKind) -> Collection[bytes]:
         """All names that have subscribers."""
         return self._clients[kind]

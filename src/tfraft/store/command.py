@@ -43,6 +43,7 @@ _PRIVATE_FLAGS: Final = {
     "moves": "only moves an item, so it is accepted despite `denyoom`: workers take their jobs this way",
     "may_replicate": "is treated like `write`, although Redis does not show that flag for it",
     "uses_time": "has a reply that depends on log time if one of its keys has a deadline or, for streams, always",
+    "runs_lua": "is executed on a draft since cluster version 3, and only its effects enter the log",
     "reads_others": "may also read keys that are not among its arguments",
 }
 _CATEGORIES: Final = {"key": "keyspace", "script": "scripting", "sorted set": "sortedset"}

@@ -360,7 +360,7 @@ class Database:
             return None
         group, number = row_of(self.chance(count), self._sizes)
         first = group << _GROUP_BITS
-        buckets = self._buckets[first : first + (1 << _GROUP_BITS)]
+        buckets = [self._buckets[place] for place in range(first, first + (1 << _GROUP_BITS))]
         row, number = row_of(number, [len(bucket.values) for bucket in buckets])
         return next(islice(buckets[row].values, number, None))
 

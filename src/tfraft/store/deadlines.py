@@ -24,6 +24,11 @@ class Deadlines:
         self._heap: list[Item] = []
         self._counts: dict[int, int] = {}
 
+    def __copy__(self) -> "Deadlines":
+        copy = Deadlines()
+        copy._heap, copy._counts = self._heap.copy(), self._counts.copy()
+        return copy
+
     def add(self, deadline_ms: int, place: int) -> None:
         """Make sure that the valid item of the bucket at `place` is not later than `deadline_ms`."""
         earliest_ms = self._counts.get(place)

@@ -154,6 +154,16 @@ class Sessions:
             self._sessions.popitem(last=False)
         return Outcome(OutcomeKind.DONE, b"%d" % index)
 
+    def draft(self, machine: Machine, time_ms: int, client_ids: Iterable[int]) -> "Sessions":
+        """A draft of these sessions around `machine`, a draft of the state machine at `time_ms`.
+
+        It supports only `apply`, for commands of these clients with this timestamp."""
+        draft = Sessions.__new__(Sessions)
+        draft._machine, draft.time_ms, draft.error = machine, max(time_ms, self.time_ms), None
+        draft._sessions = OrderedDict((one, self._sessions[one]) for one in client_ids if one in self._sessions)
+        draft._generation = -1  # Each session is copied before it changes.
+        return draft
+
     def query(self, query: bytes) -> bytes:
         """Answer a query from the state machine without changing the state."""
         return self._machine.query(query)

@@ -38,7 +38,18 @@ class Taken:
 class Shared:
     """The replicated state outside single databases."""
 
-    __slots__ = ("caches", "databases", "first", "is_extended", "on_change", "scripts", "taken", "version", "waiting")
+    __slots__ = (
+        "caches",
+        "databases",
+        "first",
+        "is_extended",
+        "on_change",
+        "run_script",
+        "scripts",
+        "taken",
+        "version",
+        "waiting",
+    )
 
     def __init__(self, first: "Database") -> None:
         self.first = first
@@ -51,6 +62,8 @@ class Shared:
         """What was taken for clients, by ticket, until it is confirmed. The earliest deadline comes first."""
         self.caches: dict[type, Any] = {}
         """What commands keep on this server only, by type, such as the Lua interpreter. Not part of the state."""
+        self.run_script: Callable[[Database, bytes], bytes | None] = lambda database, number: None
+        """On a draft, runs a script of the current request and returns its reply (see `scripting/effects.py`)."""
         self.version = CLUSTER_VERSION
         """The cluster version. Newer commands are unknown, and a handler whose behaviour has changed checks it. It is 2
         at least, because logs of version 1 look the same."""

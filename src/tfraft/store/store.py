@@ -9,9 +9,10 @@ import hashlib
 import re
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
+from copy import copy
 from itertools import islice
 from operator import itemgetter
-from typing import Final
+from typing import Final, Self
 
 import msgspec
 
@@ -21,10 +22,12 @@ from tfraft.store.changes import OnChange, observe
 from tfraft.store.command import Command
 from tfraft.store.commands.waiting import put_back_late
 from tfraft.store.database import Database
+from tfraft.store.draft import draft_of
 from tfraft.store.failures import CommandFailed
 from tfraft.store.fingerprint import Fingerprint, members_of
 from tfraft.store.numbers import MAX_INTEGER
 from tfraft.store.registry import COMMANDS, is_read, newest_version, resolve, version_needed
+from tfraft.store.scripting.finding import FIRST_VERSION, has_script
 from tfraft.store.selection import selected
 from tfraft.store.shared import ignore
 from tfraft.store.snapshot import (
@@ -62,11 +65,13 @@ _ENCODER = msgspec.msgpack.Encoder()
 class Store:
     """The key-value store, an implementation of the port StateMachine."""
 
-    __slots__ = ("_shared",)
+    __slots__ = ("_shared", "query_script")
 
     def __init__(self) -> None:
         self._shared = Database().shared
         self.version = self.newest_version
+        self.query_script: Callable[[bytes, int], bytes] | None = None
+        """Replaces `query_at` for queries with scripts, since cluster version 3. Their time limit needs a clock."""
 
     @property
     def newest_version(self) -> int:
@@ -125,21 +130,35 @@ class Store:
         except CommandError as error:
             return _refusal(error)
         shared = self._shared
-        # The first two conditions save calls for most reads: without them, nothing expires.
-        may_expire = shared.first.expiring or shared.is_extended
-        if may_expire and self._may_need_time(query) and self._needs_time(args, now_ms):
-            return None
         found = resolve(args, shared.version)
         if isinstance(found, bytes):
             return found
         if found.writes and found.is_write(args):
             return replies.error(b"ERR %b writes, and a query may only read" % found.name.encode())
+        if found.keys is None and self.query_script and shared.version >= FIRST_VERSION and has_script(args):
+            return self.query_script(query, now_ms)
+        # The first two conditions save calls for most reads: without them, nothing expires.
+        may_expire = shared.first.expiring or shared.is_extended
+        if may_expire and self._may_need_time(query) and self._needs_time(args, now_ms):
+            return None
         try:
             return found.handler(shared.first, args)
         except CommandFailed as failure:
             return failure.reply
         except PackageMissing as error:
             return _refusal(error)
+
+    def draft(self, time_ms: int) -> Self:
+        """A store with the same state at log time `time_ms`, or the current one if that is later. Changes to it do not
+        affect this one. It is valid until this one changes, and its time must not advance (see `draft`)."""
+        draft, time_ms = copy(self), max(time_ms, self._shared.first.time_ms)
+        draft._shared = draft_of(self._shared, time_ms)
+        draft.advance(time_ms)
+        return draft
+
+    def run_scripts_with(self, run: Callable[[Database, bytes], bytes | None]) -> None:
+        """Let `run` execute the scripts on this draft (see `scripting/effects.py`)."""
+        self._shared.run_script = run
 
     @staticmethod
     def is_read(args: list[bytes]) -> bool:

@@ -9,7 +9,7 @@ from tfraft.store import Store, codec
 from tfraft.store.codec import encode
 from tfraft.store.commands import scripts
 from tfraft.store.envelope import CommandEnvelope
-from tfraft.store.scripting import runtime
+from tfraft.store.scripting import runtime, stored
 from tfraft.store.sessions import Sessions
 
 NO_SCRIPT = b"-NOSCRIPT No matching script. Please use EVAL.\r\n"
@@ -41,7 +41,7 @@ def test_a_restored_store_runs_the_scripts_of_the_snapshot(store):
 
 
 def test_the_script_cache_keeps_recently_used_scripts_and_all_loaded_ones(monkeypatch, store):
-    monkeypatch.setattr(scripts, "MAX_UNLOADED", 2)
+    monkeypatch.setattr(stored, "MAX_UNLOADED", 2)
     run(store, b"SCRIPT", b"LOAD", b"return 0")
     for script in (b"return 1", b"return 2", b"return 1", b"return 3"):
         run(store, b"EVAL", script, b"0")

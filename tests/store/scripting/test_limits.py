@@ -1,10 +1,12 @@
 """Scripts that take too long or need too much memory are stopped, and cannot prevent it."""
 
+from dataclasses import replace
+
 import pytest
 
-from tfraft.store import Store, codec
+from tfraft.store import COMMANDS, Store, codec
 from tfraft.store.commands.scripts import interpreter_of
-from tfraft.store.scripting import interpreter
+from tfraft.store.compat import scripts as interpreter
 from tfraft.store.scripting.calls import _usual_calls
 
 TOO_LONG = b"the script was stopped: it may execute up to 20000000 instructions and 200000 commands"
@@ -89,7 +91,7 @@ def test_an_exception_in_a_command_ends_the_script(monkeypatch, store):
         raise ZeroDivisionError
 
     evaluated(store, "return 1")
-    monkeypatch.setitem(_usual_calls(store.version), b"PING", (1, fail))
+    monkeypatch.setitem(_usual_calls(store.version), b"DBSIZE", replace(COMMANDS[b"DBSIZE"], handler=fail))
     with pytest.raises(ZeroDivisionError):
-        evaluated(store, "redis.pcall('PING') return 1")
+        evaluated(store, "redis.pcall('DBSIZE') return 1")
     assert evaluated(store, "return 1") == b":1\r\n"

@@ -1,8 +1,11 @@
 """The Lua interpreter."""
 
+from hashlib import sha256
+
 import pytest
 
 from tfraft.store import Store, codec
+from tfraft.store.scripting import runtime
 from tfraft.store.scripting.bytecode import without_lines
 from tfraft.store.scripting.runtime import Runtime
 
@@ -24,3 +27,9 @@ def test_an_error_during_the_conversion_of_a_reply_is_returned():
 
 def test_lua_has_no_debug_library():
     assert Store().query(codec.encode([b"SCRIPT", b"DEBUG", b"YES"])) == b"-ERR there is no debugger for scripts\r\n"
+
+
+def test_the_libraries_of_scripts_in_old_logs_are_unchanged():
+    """Their instructions and their memory decide where such a script was stopped. Changes belong into draft.lua."""
+    sources = b"".join(source for name, source in sorted(runtime._SOURCES.items()) if name != "draft")
+    assert sha256(sources).hexdigest() == "8f5d574ff7649256f549f63b4be5342af052c1c360d46d1757345c5b7fe1def7"

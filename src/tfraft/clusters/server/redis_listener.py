@@ -10,13 +10,15 @@ from tfraft.clusters.server.resource_limits import raise_file_limit
 from tfraft.core.config import RaftConfig
 from tfraft.core.requests import NodeRequest, PubSub
 from tfraft.node.node import RaftNode
+from tfraft.node.scripts import Scripts
 from tfraft.ports import Handler, OnAnswer, PeerFactory, Server
 from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
-from tfraft.resp.gateway.pubsub_peers import answer_queries
+from tfraft.resp.gateway.pubsub_peers import answer_queries, answer_query
 from tfraft.resp.limits import RespLimits
-from tfraft.resp.pubsub import Subscribers
+from tfraft.resp.pubsub import Subscribers, SubscriptionKind
 from tfraft.resp.redis_addresses import Advertised, GetAddress, RedisAddresses
 from tfraft.resp.server import RespServer
+from tfraft.store import codec
 
 FLUSH_S: Final = 0.1
 """How long to wait for the replies to aborted requests to be sent."""
@@ -92,6 +94,7 @@ class RedisListener:
             raise
         self._open = redis, gateway
         handler.counters.parts.append(redis)
+        _publish_for_scripts(handler.scripts, redis.subscribers, gateway)
 
     async def drain(self, patience_s: float) -> None:
         """See `Server`. The node must still be running, since it answers the remaining requests."""
@@ -113,6 +116,21 @@ class RedisListener:
             await redis.stop()
             await gateway.close()
         await self._server.stop()
+
+
+def _publish_for_scripts(scripts: Scripts, subscribers: Subscribers, gateway: NodeGateway) -> None:
+    """Deliver the messages of scripts on all servers. As in a transaction, only the receivers here are counted."""
+
+    def kind_of(words: list[bytes]) -> SubscriptionKind:
+        return SubscriptionKind(words[0].lower().removesuffix(b"publish"))
+
+    def publish(words: list[bytes]) -> None:
+        query = [b"PUBLISH", kind_of(words).value, *words[1:]]
+        answer_query(subscribers, query)
+        gateway.query_peers(codec.encode(query), lambda peer_replies: None)
+
+    scripts.publish = publish
+    scripts.runner.count_receivers = lambda words: subscribers.count_receivers(kind_of(words), words[1])
 
 
 class _PubSubHandler:

@@ -213,6 +213,15 @@ class ServeSettings:
     max_sessions: Annotated[
         Count, _count("N", "Maximum number of client sessions; the least recently used ones expire (§6.3).")
     ] = _NODE.max_sessions
+    script_time_limit_s: Annotated[
+        float, msgspec.Meta(gt=0, le=3600), _seconds("Stop a Lua script that runs for longer.", 3600)
+    ] = _NODE.script_time_limit_s
+    script_memory_bytes: Annotated[
+        Count, _count("BYTES", "Stop a Lua script whose variables, or the values that it writes, need more memory.")
+    ] = _NODE.script_memory_bytes
+    script_effect_bytes: Annotated[
+        Count, _count("BYTES", "Stop a Lua script whose write commands and messages are larger in total.")
+    ] = _NODE.script_effect_bytes
     lease_reads: Annotated[bool, _switch("Allow lease reads (§6.4.1); must be the same on all servers.")] = (
         _RAFT.lease_reads
     )
@@ -334,6 +343,9 @@ class ServeSettings:
             session_timeout_s=self.session_timeout_s,
             max_sessions=self.max_sessions,
             max_cluster_version=self.max_cluster_version,
+            script_time_limit_s=self.script_time_limit_s,
+            script_memory_bytes=self.script_memory_bytes,
+            script_effect_bytes=self.script_effect_bytes,
         )
 
 

@@ -1,30 +1,24 @@
-"""EVAL, EVALSHA and SCRIPT.
+"""EVAL, EVALSHA and SCRIPT, and the internal commands that take their place in the log.
 
-A script is one command, and so one entry in the log: every server runs it. Scripts are stored in the replicated state
-under their SHA-1. Those that were only passed to EVAL are removed when there are too many.
+Since cluster version 3, the handlers of the commands with the flag `runs_lua` are not used: the leader runs scripts on
+a draft, and logs their effects (see `scripting/effects.py`).
 """
 
 from functools import cache
-from hashlib import sha1
 from importlib.util import find_spec
-from typing import Final
 
 from tfraft.errors import PackageMissing
 from tfraft.store import replies
-from tfraft.store.arguments import to_integer
 from tfraft.store.command import Declarations, counted_keys
+from tfraft.store.compat.scripts import Interpreter
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
-from tfraft.store.scripting.interpreter import Interpreter
+from tfraft.store.scripting.effects import apply_effects
+from tfraft.store.scripting.runtime import NEEDS_LUPA
+from tfraft.store.scripting.stored import note_use, parse_call, sha_of
 from tfraft.store.shared import Script, Shared
 
 command = Declarations("script")
-
-MAX_UNLOADED: Final = 500
-"""Maximum number of scripts that were not stored by SCRIPT LOAD, as in Redis since 7.4."""
-
-_NO_SCRIPT: Final = b"NOSCRIPT No matching script. Please use EVAL."
-_SHA_BYTES: Final = 40
 
 
 @cache
@@ -46,7 +40,7 @@ def _declared_keys(args: list[bytes]) -> list[bytes]:
     "EVAL script numkeys [key …] [arg …]",
     since=2,
     arity=-3,
-    flags="noscript stale skip_monitor no_mandatory_keys movablekeys may_replicate uses_time",
+    flags="noscript stale skip_monitor no_mandatory_keys movablekeys may_replicate uses_time runs_lua",
     keys=None,
     access="RW access update",
     example="\"return redis.call('GET', KEYS[1])\" 1 greeting",
@@ -55,14 +49,14 @@ def _declared_keys(args: list[bytes]) -> list[bytes]:
 )
 def eval_(database: Database, args: list[bytes]) -> bytes:
     """Run a script in Lua."""
-    return _run(database, args, by_sha=False, only_reads=False)
+    return _run(database, args)
 
 
 @command(
     "EVALSHA sha1 numkeys [key …] [arg …]",
     since=2,
     arity=-3,
-    flags="noscript stale skip_monitor no_mandatory_keys movablekeys may_replicate uses_time",
+    flags="noscript stale skip_monitor no_mandatory_keys movablekeys may_replicate uses_time runs_lua",
     keys=None,
     access="RW access update",
     example="d3c21d0c2b9ca22f82737626a27bcaf5d288f99f 1 greeting",
@@ -71,63 +65,45 @@ def eval_(database: Database, args: list[bytes]) -> bytes:
 )
 def evalsha(database: Database, args: list[bytes]) -> bytes:
     """Run a stored script."""
-    return _run(database, args, by_sha=True, only_reads=False)
+    return _run(database, args)
 
 
 @command(
     "EVAL_RO script numkeys [key …] [arg …]",
     since=2,
     arity=-3,
-    flags="readonly noscript stale skip_monitor no_mandatory_keys movablekeys uses_time",
+    flags="readonly noscript stale skip_monitor no_mandatory_keys movablekeys uses_time runs_lua",
     keys=None,
     example="\"return redis.call('GET', KEYS[1])\" 1 greeting",
     find_keys=_declared_keys,
 )
 def eval_ro(database: Database, args: list[bytes]) -> bytes:
     """Run a script that only reads."""
-    return _run(database, args, by_sha=False, only_reads=True)
+    return _run(database, args)
 
 
 @command(
     "EVALSHA_RO sha1 numkeys [key …] [arg …]",
     since=2,
     arity=-3,
-    flags="readonly noscript stale skip_monitor no_mandatory_keys movablekeys uses_time",
+    flags="readonly noscript stale skip_monitor no_mandatory_keys movablekeys uses_time runs_lua",
     keys=None,
     example="d3c21d0c2b9ca22f82737626a27bcaf5d288f99f 1 greeting",
     find_keys=_declared_keys,
 )
 def evalsha_ro(database: Database, args: list[bytes]) -> bytes:
     """Run a stored script that only reads."""
-    return _run(database, args, by_sha=True, only_reads=True)
+    return _run(database, args)
 
 
-def _run(database: Database, args: list[bytes], by_sha: bool, only_reads: bool) -> bytes:
-    """Run the script in `args`, as text or by its SHA-1. If `only_reads`, nothing changes, and it is not stored."""
-    sha = args[1].lower() if by_sha else _sha_of(args[1])
-    if len(sha) != _SHA_BYTES:
-        raise CommandFailed(_NO_SCRIPT)
-    script = database.shared.scripts.get(sha) or (None if by_sha else Script(args[1], is_loaded=False))
-    count = to_integer(args[2])
-    if count < 0:
-        raise CommandFailed(b"ERR Number of keys can't be negative")
-    if count > len(args) - 3:
-        raise CommandFailed(b"ERR Number of keys can't be greater than number of args")
-    if script is None:
-        raise CommandFailed(_NO_SCRIPT)
+def _run(database: Database, args: list[bytes]) -> bytes:
+    call = parse_call(database.shared, args)
     interpreter = interpreter_of(database.shared)
-    compiled = interpreter.scripts.get(sha) or interpreter.compile(sha, script.text)
-    flags = compiled.flags
-    if only_reads:
-        if flags.is_declared and flags.may_write:
-            raise CommandFailed(b"ERR Can not execute a script with write flag using *_ro command.")
-    elif not script.is_loaded:
-        _note_use(database, sha, script)
-    return interpreter.run(compiled, count, args[3:], database, flags.may_write and not only_reads)
-
-
-def _sha_of(text: bytes) -> bytes:
-    return sha1(text, usedforsecurity=False).hexdigest().encode()
+    compiled = interpreter.scripts.get(call.sha) or interpreter.compile(call.sha, call.script.text)
+    may_write = call.may_write(compiled.flags)
+    if not call.only_reads and not call.script.is_loaded:
+        note_use(database.shared, call.sha, call.script)
+    return interpreter.run(compiled, call.key_count, args[3:], database, may_write)
 
 
 def interpreter_of(shared: Shared) -> Interpreter:
@@ -135,30 +111,16 @@ def interpreter_of(shared: Shared) -> Interpreter:
     interpreter: Interpreter | None = shared.caches.get(Interpreter)
     if interpreter is None:
         if not is_installed():
-            raise PackageMissing(
-                "Lua scripts need the Python package lupa: run `pip install lupa` for all servers, and restart them"
-            )
+            raise PackageMissing(NEEDS_LUPA)
         interpreter = shared.caches[Interpreter] = Interpreter()
     return interpreter
-
-
-def _note_use(database: Database, sha: bytes, script: Script) -> None:
-    """Make a script the most recently used one. If it is new, store it, and remove the oldest if there are too many."""
-    scripts = database.shared.scripts
-    is_new = scripts.pop(sha, None) is None
-    scripts[sha] = script
-    if is_new:
-        database.shared.is_extended = True
-        unloaded = [name for name, each in scripts.items() if not each.is_loaded]
-        for name in unloaded[:-MAX_UNLOADED]:
-            del scripts[name]
 
 
 @command(
     "SCRIPT LOAD script",
     since=2,
     arity=3,
-    flags="noscript stale may_replicate",
+    flags="noscript stale may_replicate runs_lua",
     keys=None,
     example="\"return redis.call('GET', KEYS[1])\"",
     is_read=_lacks_lua,
@@ -166,12 +128,11 @@ def _note_use(database: Database, sha: bytes, script: Script) -> None:
 def script_load(database: Database, args: list[bytes]) -> bytes:
     """Store a script and return its SHA-1."""
     text = args[2]
-    sha = _sha_of(text)
+    sha = sha_of(text)
     interpreter = interpreter_of(database.shared)
     if sha not in interpreter.scripts:
         interpreter.compile(sha, text)
-    database.shared.is_extended = True
-    database.shared.scripts[sha] = Script(text, is_loaded=True)
+    note_use(database.shared, sha, Script(text, is_loaded=True))
     return replies.bulk(sha)
 
 
@@ -199,7 +160,7 @@ def script_flush(database: Database, args: list[bytes]) -> bytes:
 
 @command("SCRIPT KILL", since=2, arity=2, flags="noscript allow_busy", keys=None)
 def script_kill(database: Database, args: list[bytes]) -> bytes:
-    """Return an error, since no script runs for long."""
+    """Return an error: a script that runs for too long is stopped anyway."""
     raise CommandFailed(b"NOTBUSY No scripts in execution right now.")
 
 
@@ -232,3 +193,27 @@ def script_help(database: Database, args: list[bytes]) -> bytes:
         b"HELP",
         b"    Print this help.",
     )
+
+
+# --- In the log ---
+
+
+@command("TF.EVAL number", since=3, arity=2, flags="write", keys=None)
+def tf_eval(database: Database, args: list[bytes]) -> bytes:
+    """On a draft, run one of the scripts of the request. In the log, it stands for a script that was not executed."""
+    return database.shared.run_script(database, args[1]) or b"-ERR the script was not executed\r\n"
+
+
+@command("TF.EFFECTS sha1 reply checksum [command …]", since=3, arity=-4, flags="write", keys=None)
+def tf_effects(database: Database, args: list[bytes]) -> bytes:
+    """Execute the writes of a script that the leader has run, and return its reply."""
+    return apply_effects(database, args)
+
+
+@command("TF.KEEP sha1 [script USED|LOADED]", since=3, arity=-2, max_args=3, args_step=2, flags="write", keys=None)
+def tf_keep(database: Database, args: list[bytes]) -> bytes:
+    """Store a script, or make a stored one the most recently used."""
+    script = Script(args[2], args[3] == b"LOADED") if len(args) > 2 else database.shared.scripts.get(args[1])
+    if script is not None:
+        note_use(database.shared, args[1], script)
+    return replies.OK

@@ -2,9 +2,11 @@
 
 Lua replaces the frame of a function that ends with `return f(…)` with that of `f` if `f` is written in Lua, as our
 libraries are. Errors in `return redis.call(…)` would then have no line number. So scripts are changed to make ordinary
-calls, which use the same operands. Our libraries have no line numbers, so that Lua does not add theirs to errors.
+calls, which use the same operands. Their inner functions keep tail calls, because they may recurse without limit. Our
+libraries have no line numbers, so that Lua does not add theirs to errors.
 """
 
+from collections.abc import Callable, Iterator, Sequence
 from struct import Struct, unpack_from
 from typing import Final
 
@@ -15,22 +17,28 @@ _SIZE: Final = Struct("<Q")
 _OPCODES: Final = 0x3F
 _CALL: Final = 28
 _TAIL_CALL: Final = 29
+_SET_LIST: Final = 34
+_OPERAND_C: Final = 0x1FF << 14
 _CONSTANT_BYTES: Final = {0: 0, 1: 1, 3: 8}  # nil, boolean, number
+
+Change = Callable[[Sequence[int], bool], Iterator[int]]
+"""Returns the new instructions of a function, given the old ones, and whether it is the outermost function."""
 
 
 class _Reader:
     """Copies a compiled function, with changes."""
 
-    def __init__(self, bytecode: bytes, has_lines: bool) -> None:
+    def __init__(self, bytecode: bytes, change: Change, has_lines: bool) -> None:
         self._bytecode = bytecode
+        self._change = change
         self._has_lines = has_lines
         self._at = len(_HEADER)
         self.parts = [bytecode[: self._at]]
 
-    def function(self) -> None:
+    def function(self, is_outermost: bool = False) -> None:
         self._string()  # The name of the source.
         self._copy(2 * _INT.size + 4)  # Lines, and the numbers of variables.
-        self._instructions()
+        self._instructions(is_outermost)
         for _ in range(self._int()):
             self._constant()
         for _ in range(self._int()):
@@ -55,11 +63,11 @@ class _Reader:
         (size,) = _SIZE.unpack_from(self._bytecode, self._at)
         self._copy(_SIZE.size + size)
 
-    def _instructions(self) -> None:
+    def _instructions(self, is_outermost: bool) -> None:
         count = self._int()
         format_ = Struct(f"<{count}I")
         instructions = unpack_from(format_.format, self._bytecode, self._at)
-        self.parts.append(format_.pack(*(_without_tail_call(instruction) for instruction in instructions)))
+        self.parts.append(format_.pack(*self._change(instructions, is_outermost)))
         self._at += format_.size
 
     def _constant(self) -> None:
@@ -83,19 +91,32 @@ def _without_tail_call(instruction: int) -> int:
     return instruction - _TAIL_CALL + _CALL if instruction & _OPCODES == _TAIL_CALL else instruction
 
 
-def without_tail_calls(bytecode: bytes) -> bytes:
-    """A compiled function whose calls all return to it."""
-    return _changed(bytecode, has_lines=True)
+def in_all_functions(instructions: Sequence[int], is_outermost: bool) -> Iterator[int]:
+    """Replace all tail calls. In a table constructor with over 25,550 items, this can also change an index."""
+    return map(_without_tail_call, instructions)
+
+
+def in_outermost_function(instructions: Sequence[int], is_outermost: bool) -> Iterator[int]:
+    """Replace the tail calls of a script itself."""
+    is_operand = False  # If the operand C of SETLIST is 0, the next word is a number, and not an instruction.
+    for word in instructions:
+        yield _without_tail_call(word) if is_outermost and not is_operand else word
+        is_operand = not is_operand and word & (_OPCODES | _OPERAND_C) == _SET_LIST
+
+
+def without_tail_calls(bytecode: bytes, change: Change) -> bytes:
+    """A compiled function with ordinary calls in place of the tail calls that `change` replaces."""
+    return _changed(bytecode, change, has_lines=True)
 
 
 def without_lines(bytecode: bytes) -> bytes:
-    """The same, without line numbers."""
-    return _changed(bytecode, has_lines=False)
+    """A compiled function without any tail calls or line numbers."""
+    return _changed(bytecode, in_all_functions, has_lines=False)
 
 
-def _changed(bytecode: bytes, *, has_lines: bool) -> bytes:
+def _changed(bytecode: bytes, change: Change, *, has_lines: bool) -> bytes:
     if not bytecode.startswith(_HEADER):
         return bytecode  # On other machines, some errors have other positions.
-    reader = _Reader(bytecode, has_lines)
-    reader.function()
+    reader = _Reader(bytecode, change, has_lines)
+    reader.function(is_outermost=True)
     return b"".join(reader.parts)

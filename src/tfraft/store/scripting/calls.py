@@ -1,11 +1,11 @@
 """The commands that scripts execute with redis.call and redis.pcall."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from functools import cache
 from typing import Any, Final
 
 from tfraft.store import replies
-from tfraft.store.command import AS_NULL_ARRAY, Command, Run
+from tfraft.store.command import AS_NULL_ARRAY, Command
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.registry import COMMANDS, resolve
@@ -15,9 +15,9 @@ from tfraft.store.selection import parse_database
 _NO_ARGUMENTS: Final = b"-ERR Please specify at least one argument for this redis lib call\r\n"
 _WRONG_TYPE: Final = b"-ERR Lua redis lib command arguments must be strings or integers\r\n"
 _UNKNOWN: Final = b"-ERR Unknown Redis command called from script\r\n"
-_WRONG_COUNT: Final = b"-ERR Wrong number of args calling Redis command from script\r\n"
+WRONG_COUNT: Final = b"-ERR Wrong number of args calling Redis command from script\r\n"
 _FORBIDDEN: Final = b"-ERR This Redis command is not allowed from script\r\n"
-_ONLY_READS: Final = b"-ERR Write commands are not allowed from read-only scripts.\r\n"
+ONLY_READS: Final = b"-ERR Write commands are not allowed from read-only scripts.\r\n"
 
 _OF_CONNECTIONS: Final = frozenset(
     b"""
@@ -36,21 +36,10 @@ _SHORT_BYTES: Final = 512
 
 
 class ScriptCalls:
-    """The functions that a script can call, one script at a time.
-
-    The results are kept, so that the script can be repeated in another interpreter without executing its commands
-    twice."""
+    """The functions that a script can call, one script at a time."""
 
     def __init__(self) -> None:
-        self._direct: dict[bytes, tuple[int, Run]] = {}
-        """The number of words and the function of commands that need no further checks, by name."""
-        self._may_write = False
-        self._is_resp3 = False
-        self._results: list[Any] = []
-        self._repeated: Iterator[Any] | None = None
-        self._arguments: tuple[Any, ...] = ()
         self._reply: bytes | bool = False
-        self._replied_bytes = 0
         self.runtime: Runtime
         """The interpreter that runs the script."""
         self.failure: BaseException | None = None
@@ -59,23 +48,10 @@ class ScriptCalls:
     def begin(self, database: Database, may_write: bool) -> None:
         """Prepare for a script."""
         self._database = database
+        self._may_write = may_write
         self._direct = _usual_calls(database.shared.version) if may_write else {}
-        self._results = []
-        self._replied_bytes = 0
-        if self._may_write is not may_write or self._repeated is not None or self._is_resp3 or self._arguments:
-            self._may_write, self._repeated, self._arguments = may_write, None, ()
-            self._set_resp3(False)
-
-    def repeat(self, runtime: Runtime) -> None:
-        """Prepare for running the same script again, in `runtime`.
-
-        It gets the same results, and new ones after the last of them."""
-        results = self._results
-        # The database is the one that the script had selected when it was interrupted.
-        self.begin(self._database, self._may_write)
-        self._repeated = iter(results)
-        self._direct = {}
-        self.runtime = runtime
+        self._is_resp3 = False
+        self._arguments: tuple[Any, ...] = ()
 
     def functions(self) -> dict[str, LuaFunction]:
         """The functions by the names that redis.lua uses."""
@@ -83,10 +59,13 @@ class ScriptCalls:
             "call": self._call,
             "add": self._add,
             "reply": lambda: self._reply,
-            "seed": lambda: self._result(lambda: self._database.chance(1 << 32)),
+            "seed": self._seed,
             "check": self._check,
             "set_resp3": self._set_resp3,
         }
+
+    def _seed(self) -> int:
+        return self._database.chance(1 << 32)
 
     def _set_resp3(self, is_resp3: bool) -> None:
         """Choose the protocol of the following replies."""
@@ -101,7 +80,7 @@ class ScriptCalls:
         words = _words(list(arguments))
         if isinstance(words, bytes):
             return words[5:-2]
-        is_known = self._find(words) not in (_UNKNOWN, _WRONG_COUNT)
+        is_known = self._find(words) not in (_UNKNOWN, WRONG_COUNT)
         return None if is_known else b"Invalid command passed to redis.acl_check_cmd()"
 
     def _call(self, *arguments: Any) -> bytes | int | bool | None:
@@ -109,13 +88,14 @@ class ScriptCalls:
 
         Otherwise, it is None. Lua then gets the reply from the function `reply`, or False if there is no memory left
         for it."""
+        if self._arguments:
+            arguments, self._arguments = self._arguments + arguments, ()
         try:
-            reply = self._reply_to(arguments)
+            reply = self._execute([*arguments])
             if len(reply) > _SHORT_BYTES:
                 self._check_size(len(reply))
         except BaseException as error:
-            # Lua stops the script, which could catch the exception itself.
-            self.failure = None if isinstance(error, OutOfMemory) else error
+            self._fail(error)  # Lua stops the script, which could catch the exception itself.
             self._reply = False
             return None
         kind = reply[0]
@@ -130,51 +110,28 @@ class ScriptCalls:
         self._reply = reply
         return None
 
-    def _reply_to(self, arguments: tuple[Any, ...]) -> bytes:
-        for argument in arguments:
-            if type(argument) is not bytes:
-                break
-        else:
-            run = self._direct.get(arguments[0]) if arguments else None
-            if run is not None and run[0] == len(arguments):  # Saves several calls for nearly all commands.
-                reply = run[1](self._database, [*arguments])
-                self._results.append(reply)
-                return reply
-        if self._arguments:
-            arguments, self._arguments = self._arguments + arguments, ()
-        reply = self._result(lambda: self._execute([*arguments]))
-        assert isinstance(reply, bytes), "the script makes the same calls each time"
-        return reply
+    def _fail(self, error: BaseException) -> None:
+        self.failure = None if isinstance(error, OutOfMemory) else error
 
     def _check_size(self, size_bytes: int) -> None:
-        """Raise OutOfMemory if Lua has no room for a reply, or if all replies together are too large.
-
-        Lua stores equal strings only once, but here all of them are kept."""
-        self._replied_bytes += size_bytes
-        if self._replied_bytes > self.runtime.memory_bytes:
-            raise OutOfMemory
+        """Raise OutOfMemory if Lua has no room for a reply."""
         self.runtime.reserve(size_bytes)
-
-    def _result(self, compute: Callable[[], Any]) -> Any:
-        """The result of the first run or, if there is none, a new one."""
-        for result in self._repeated or ():
-            return result
-        result = compute()
-        self._results.append(result)
-        return result
 
     def _execute(self, arguments: list[Any]) -> bytes:
         """Execute a command. The reply is in RESP3, or in RESP2 if the two differ in more than types."""
         words = _words(arguments)
         if isinstance(words, bytes):
             return words
+        usual = self._direct.get(words[0])
+        if usual is not None and usual.takes(len(words) - 1):  # Saves several calls for nearly all commands.
+            return self._run(usual, words)
         found = self._find(words)
         if isinstance(found, bytes):
             return found
         if not isinstance(found, Command):
             return found(self, words)
         if found.writes and not self._may_write:
-            return _ONLY_READS
+            return ONLY_READS
         if found.group == "stream" and found.wait is not None and found.wait(words) is not None:
             return replies.error(b"ERR %b command is not allowed with BLOCK option from scripts" % words[0])
         # Scripts see no difference between the two nulls of RESP2.
@@ -182,20 +139,23 @@ class ScriptCalls:
             words[0] = found.in_resp2
             found = resolve(words)
             assert isinstance(found, Command), "the command for RESP2 takes the same arguments"
-        return found.run(self._database, words)
+        return self._run(found, words)
+
+    def _run(self, command: Command, words: list[bytes]) -> bytes:
+        return command.run(self._database, words)
 
     def _find(self, words: list[bytes]) -> "Command | Own | bytes":
         name = words[0].upper()
         own = _OWN.get(name)
         if own is not None:
             run, least, most = own
-            return run if least <= len(words) - 1 <= most else _WRONG_COUNT
+            return run if least <= len(words) - 1 <= most else WRONG_COUNT
         version = self._database.shared.version
         if name in _forbidden(version):
             return _FORBIDDEN
         resolved = resolve(words, version)
         if isinstance(resolved, bytes):
-            return _UNKNOWN if resolved.startswith(b"-ERR unknown") else _WRONG_COUNT
+            return _UNKNOWN if resolved.startswith(b"-ERR unknown") else WRONG_COUNT
         return _UNKNOWN if resolved.internal else resolved
 
     # Commands that a connection answers itself outside of scripts.
@@ -240,10 +200,10 @@ def _forbidden(version: int) -> frozenset[bytes]:
 
 
 @cache
-def _usual_calls(version: int) -> dict[bytes, tuple[int, Run]]:
-    """Ordinary commands with the minimum number of arguments, in upper and lower case."""
+def _usual_calls(version: int) -> dict[bytes, Command]:
+    """The commands that need no further checks, by their names in upper and lower case."""
     return {
-        name: (command.min_args + 1, command.run)
+        name: command
         for command in COMMANDS.values()
         if command.since <= version
         and not command.in_resp2

@@ -1,9 +1,8 @@
 """A Lua 5.1 interpreter with the libraries of Redis, which runs one script at a time.
 
-Scripts must give the same result on every server, whatever these have run before. Time and memory are therefore not
-measured: a script is stopped after a fixed number of instructions, and may allocate a fixed amount of memory. Garbage
-counts, too: the collector runs only between scripts, because its timing would depend on earlier scripts, and can
-change the order of the keys in a table.
+The libraries are the files in the directory `lua`. Scripts in old logs were stopped after a number of instructions,
+including those of the libraries, so these files must never change (see `compat/scripts.py`). The exception is
+draft.lua, which only new scripts get: it has all changes since.
 """
 
 import struct
@@ -11,29 +10,26 @@ from collections.abc import Callable
 from functools import cache
 from hashlib import sha1
 from pkgutil import get_data
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 
 from tfraft.errors import PackageMissing
-from tfraft.store.scripting.bytecode import without_lines, without_tail_calls
+from tfraft.store import replies
+from tfraft.store.failures import CommandFailed
+from tfraft.store.scripting.bytecode import in_outermost_function, without_lines, without_tail_calls
 
-MAX_INSTRUCTIONS: Final = 20_000_000
-"""Takes 0.1 to 0.3 s."""
 MAX_SEARCH_STEPS: Final = 10_000_000
 """Maximum steps of one search for a pattern in C, where instructions are not counted. Takes up to 0.1 s."""
-MAX_CALLS: Final = 200_000
-"""Maximum number of commands that a script may execute. Short ones take about 0.5 s."""
+NEEDS_LUPA: Final = "Lua scripts need the Python package lupa: run `pip install lupa` for all servers, and restart them"
 
 _KIB: Final = 1024
 _RESERVE_BYTES: Final = 256 * _KIB
 """Memory that must be free when Lua calls a Python function, which an error in Lua must not interrupt."""
-_GARBAGE_BYTES: Final = _KIB * _KIB
-"""How much garbage is collected at a time. This takes 0.3 ms, and memory that is used again soon is in a cache."""
 _DIRECT_ARGUMENTS: Final = 1000
 """More arguments are passed in several steps, as Lua's stack has room for only 8,000."""
 
 _BASE: Final = ("support", "patterns", "replies", "sandbox")
 _LIBRARIES: Final = ("bit", "struct", "cmsgpack", "cjson")
-_SOURCES: Final = {name: get_data(__package__, f"lua/{name}.lua") for name in (*_BASE, *_LIBRARIES, "redis")}
+_SOURCES: Final = {name: get_data(__package__, f"lua/{name}.lua") for name in (*_BASE, *_LIBRARIES, "redis", "draft")}
 """The files in the directory `lua`. They are read when the process starts: an upgrade may replace them while it runs,
 and scripts would then have other results than on the other servers."""
 _FLOATS: Final = {4: struct.Struct(">f"), 8: struct.Struct(">d")}
@@ -46,20 +42,22 @@ class OutOfMemory(Exception):
     """The script needs more memory than this interpreter has left."""
 
 
-class InvalidScript(Exception):
-    """The script is not valid Lua. The message is that of Lua."""
-
-
 class Runtime:
     """An interpreter that may use `memory_bytes`, in addition to what its libraries need.
 
     `host` has the functions that Lua calls, by name; redis.lua describes them. They must not raise exceptions, which a
-    script could catch. Raises PackageMissing if Lua or the libraries cannot be loaded: the other servers can execute
-    the script, so this one must not go on with an error instead."""
+    script could catch. Raises PackageMissing if Lua or the libraries cannot be loaded."""
+
+    _COUNTS: ClassVar = {"instructions": 100, "calls": 1 << 53}
+    """After this many instructions or commands, the libraries call `lib.exhaust`."""
+    _ADDITIONS: ClassVar[tuple[str, ...]] = ("draft",)
+    _change_calls = staticmethod(in_outermost_function)
 
     def __init__(self, memory_bytes: int, host: dict[str, LuaFunction]) -> None:
         try:
             self._start(memory_bytes, host)
+        except ModuleNotFoundError as error:
+            raise PackageMissing(NEEDS_LUPA) from error
         except Exception as error:
             raise PackageMissing(f"Lua scripts cannot run on this server: {error!r}") from error
 
@@ -79,29 +77,27 @@ class Runtime:
         self.used_bytes: Callable[[], int] = lua.get_memory_used
         """Returns how much memory is in use, including garbage."""
         self.memory_bytes = memory_bytes
-        self.most_bytes = _GARBAGE_BYTES
-        """How much memory may be in use before the garbage is collected."""
         total_bytes = lua.get_memory_used(total=True) - lua.get_memory_used() + memory_bytes
         limits = {
-            "instructions": MAX_INSTRUCTIONS,
-            "calls": MAX_CALLS,
+            **self._COUNTS,
             "search_steps": MAX_SEARCH_STEPS,
             "memory_kib": (total_bytes - _RESERVE_BYTES) // _KIB,
         }
-        self._run, self._compile, self._load, self._add_arguments, self._collect = _set_up(lua, host | _HELPERS, limits)
+        functions = _set_up(lua, host | _HELPERS, limits, self._ADDITIONS)
+        self._run, self._compile, self._load, self._add_arguments, self._collect = functions
 
     def close(self) -> None:
         """Free the memory at once. The interpreter cannot be used afterwards."""
         self.__dict__.clear()
 
     def compile(self, text: bytes) -> LuaFunction:
-        """Compile a script. Raises InvalidScript or OutOfMemory."""
+        """Compile a script. Raises CommandFailed if it is not valid, or OutOfMemory."""
         self.reserve(len(text))
         bytecode = self._protected(self._compile, text)
         if type(bytecode) is tuple:
-            raise InvalidScript(bytecode[1])
+            raise CommandFailed(b"ERR Error compiling script (new function): " + bytecode[1])
         self.reserve(len(bytecode))
-        script: LuaFunction = self._protected(self._load, without_tail_calls(bytecode))
+        script: LuaFunction = self._protected(self._load, without_tail_calls(bytecode, self._change_calls))
         return script
 
     def run(self, script: LuaFunction, key_count: int, arguments: list[bytes]) -> Any:
@@ -119,10 +115,8 @@ class Runtime:
         return result
 
     def collect_garbage(self) -> None:
-        """Free unused memory. Call this if `used_bytes` exceeds `most_bytes` after a script."""
+        """Free all unused memory."""
         self._collect(b"collect")
-        self._collect(b"stop")  # The collection has started the collector.
-        self.most_bytes = self.used_bytes() + _GARBAGE_BYTES
 
     def reserve(self, size_bytes: int) -> None:
         """Raise OutOfMemory unless this much can be passed to Lua. If it did not fit, the process would be aborted."""
@@ -134,6 +128,28 @@ class Runtime:
             return function(*args)
         except self._lua_error as error:
             raise OutOfMemory from error
+
+
+def reply_of(name: bytes, result: Any) -> bytes:
+    """The reply for the result of `Runtime.run`."""
+    match result:
+        case int() if not isinstance(result, bool):
+            return b":%d\r\n" % result
+        case bytes():
+            return b"$%d\r\n%b\r\n" % (len(result), result)
+        case None | False:
+            return replies.NIL
+        case True:
+            return b":1\r\n"
+        case float():
+            # Outside of this range, the result is that of the cast in C.
+            return b":%d\r\n" % (int(result) if -(2.0**63) <= result < 2.0**63 else -(2**63))
+        case (b"reply", reply):
+            return bytes(reply)
+        case (b"error", text, position):
+            return replies.error(b"%b script: %b, on %b." % (text, name, position))
+        case _:
+            return replies.error(result[1])
 
 
 _LOADER: Final = b"""
@@ -155,7 +171,9 @@ def _library(name: str) -> bytes:
     return without_lines(LuaRuntime(encoding=None).eval(_COMPILER)(_SOURCES[name]))
 
 
-def _set_up(lua: Any, host: dict[str, LuaFunction], limits: dict[str, int]) -> tuple[LuaFunction, ...]:
+def _set_up(
+    lua: Any, host: dict[str, LuaFunction], limits: dict[str, int], additions: tuple[str, ...]
+) -> tuple[LuaFunction, ...]:
     """Load the libraries. Returns the functions to run, compile and load scripts, to add arguments, and to collect
     garbage."""
     load_library, collect = lua.execute(_LOADER)
@@ -169,6 +187,8 @@ def _set_up(lua: Any, host: dict[str, LuaFunction], limits: dict[str, int]) -> t
     libraries = {name: library(name) for name in _LIBRARIES}
     libraries["redis"], run, compile_, load, add_arguments = library("redis")
     shared[b"finish"](_table(lua, libraries))
+    for name in additions:
+        library(name)
     return run, compile_, load, add_arguments, collect
 
 

@@ -18,6 +18,11 @@ class FieldDeadlines:
     def __init__(self) -> None:
         self._keys = SortedSetValue()
 
+    def __copy__(self) -> "FieldDeadlines":
+        copy = FieldDeadlines()
+        copy._keys = self._keys.copy()
+        return copy
+
     def note(self, key: bytes, fields: ExpiringHashValue) -> None:
         """Must be called when `fields` is stored under `key`, or when a field gets a deadline."""
         deadline_ms = fields.next_deadline_ms()

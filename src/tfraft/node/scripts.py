@@ -1,0 +1,132 @@
+"""Runs the scripts of clients on drafts: those in writes as the leader (see `drafts`), and those in queries anywhere.
+
+`store/scripting/effects.py` explains what enters the log. A script that is stopped leaves only its error: the draft is
+rewound, and the request is executed again, with the recorded effects in place of the scripts that have already run.
+"""
+
+import logging
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+from tfraft.core.config import MAX_ENTRY_BYTES
+from tfraft.node.drafts import Draft, Prepared
+from tfraft.node.limits import Limits
+from tfraft.node.settings import NodeSettings
+from tfraft.store import replies
+from tfraft.store.database import Database
+from tfraft.store.envelope import CommandEnvelope
+from tfraft.store.scripting.effects import Effects, apply_effects
+from tfraft.store.scripting.finding import has_script, is_script, replace_scripts
+from tfraft.store.scripting.runner import Result, ScriptLimits, ScriptRunner, ScriptStopped
+from tfraft.store.store import Store
+
+logger = logging.getLogger(__name__)
+
+LIMITS_PER_REQUEST: Final = 3
+"""No further script of a request starts after this many time limits: a pipeline may have a thousand endless ones."""
+
+_TOO_LATE: Final = b"-BUSY the script was not executed, because the scripts before it took too long\r\n"
+_MISPLACED: Final = [b"TF.REFUSE", b"ERR a script cannot be part of this command"]
+_FRAME_BYTES: Final = 256
+"""Room in an entry for the rest of a TF.EFFECTS, or for the error of a script that is stopped."""
+_SHOWN_BYTES: Final = 100
+
+
+class Scripts:
+    """The scripts of one node, if its state `machine` is the store. `clock` returns seconds."""
+
+    def __init__(self, machine: object, settings: NodeSettings, limits: Limits, clock: Callable[[], float]) -> None:
+        own = ScriptLimits(settings.script_time_limit_s, settings.script_memory_bytes, settings.script_effect_bytes)
+        self.runner = ScriptRunner(own, clock)
+        self._limits = limits
+        self.publish: Callable[[list[bytes]], None] = lambda words: None
+        """Executes a PUBLISH or SPUBLISH."""
+        if isinstance(machine, Store):
+            machine.query_script = partial(self._answer, machine)
+
+    def prepare(self, draft: Draft, entry: CommandEnvelope) -> Prepared:
+        """See `Preparer`."""
+        shortage = self._limits.shortage
+        request = _Request(entry.command, self.runner, b"" if shortage is None else shortage.error)
+        while True:  # Each repetition has one more script whose outcome is known.
+            request.is_spoiled = False
+            draft.store.run_scripts_with(request.run)
+            draft.execute(replace(entry, command=request.command))
+            draft.store.run_scripts_with(lambda database, number: None)
+            if not request.is_spoiled:
+                break
+            draft.rewind()
+        return Prepared(request.with_effects(), partial(self._publish, request.messages) if request.messages else None)
+
+    def _answer(self, store: Store, query: bytes, now_ms: int) -> bytes:
+        """The reply to a query with scripts. It needs no entry to advance log time: only the draft advances."""
+        request, draft = _Request(query, self.runner, b"", is_query=True), store.draft(now_ms)
+        draft.run_scripts_with(request.run)
+        return draft.apply(request.command)
+
+    def _publish(self, messages: list[list[bytes]]) -> None:
+        for words in messages:
+            self.publish(words)
+
+
+class _Request:
+    """The scripts of one request. `command` has a TF.EVAL in place of each."""
+
+    def __init__(self, command: bytes, runner: ScriptRunner, shortage: bytes, *, is_query: bool = False) -> None:
+        self._runner, self._shortage, self._is_query = runner, shortage, is_query
+        self._scripts: dict[bytes, list[bytes]] = {}
+        self._effects: dict[bytes, list[bytes]] = {}
+        """The TF.EFFECTS of the scripts that have run, by number."""
+        self.command = replace_scripts(command, self._numbered)
+        self.messages: list[list[bytes]] = []
+        self.is_spoiled = False
+        """Whether the draft may have writes of a script that was stopped."""
+        self._room_bytes = MAX_ENTRY_BYTES - len(self.command) - _FRAME_BYTES * len(self._scripts)
+        self._ends_at = runner.clock() + LIMITS_PER_REQUEST * runner.limits.time_s
+
+    def _numbered(self, args: list[bytes]) -> list[bytes]:
+        if not is_script(args):
+            return _MISPLACED if has_script(args) else args
+        number = b"%d" % len(self._scripts)
+        self._scripts[number] = args
+        return [b"TF.EVAL", number]
+
+    def with_effects(self) -> bytes:
+        """The command for the log."""
+        return replace_scripts(
+            self.command, lambda args: self._effects.get(args[-1], args) if args[0] == b"TF.EVAL" else args
+        )
+
+    def run(self, database: Database, number: bytes) -> bytes | None:
+        """Execute a TF.EVAL."""
+        if self.is_spoiled or number not in self._scripts:
+            return None
+        if number in self._effects:
+            return apply_effects(database, self._effects[number])
+        runner = self._runner
+        if runner.clock() > self._ends_at:
+            return self._record(number, Result(b"", _TOO_LATE, Effects()))
+        try:
+            return self._record(number, runner.run(database, self._scripts[number], self._shortage))
+        except Exception as error:
+            is_bug = not isinstance(error, ScriptStopped)
+            reason = f"one of its commands raised {type(error).__name__}" if is_bug else str(error)
+            name = f"{runner.sha.decode()} ({runner.text[:_SHOWN_BYTES].decode(errors='replace')!r})"
+            logger.warning("script %s was stopped, and has changed nothing: %s", name, reason, exc_info=is_bug)
+        self.is_spoiled = not self._is_query
+        reply = replies.error(b"ERR the script was stopped, and has changed nothing: " + reason.encode())
+        self._effects[number] = Effects().as_command(runner.sha, reply)
+        return reply
+
+    def _record(self, number: bytes, result: Result) -> bytes:
+        if not self._is_query:
+            effects = result.effects.as_command(result.sha, result.reply)
+            size_bytes = sum(map(len, effects)) + 5 * len(effects)  # Each word has a header.
+            if size_bytes > max(self._room_bytes, _FRAME_BYTES):
+                raise ScriptStopped(f"its writes and its reply do not fit into an entry of {MAX_ENTRY_BYTES:,} bytes")
+            self._room_bytes -= size_bytes
+            self._effects[number] = effects
+            self.messages += result.effects.messages
+        return result.reply

@@ -1,0 +1,176 @@
+"""Runs the scripts that are in the log itself, with the same result on every server.
+
+These are the scripts of cluster version 2, and of a store that is applied without a node's drafts. Their outcomes must
+never change, including the bugs that new scripts do not have (see `scripting/effects.py`).
+
+Time and memory are not measured: a script is stopped after a fixed number of instructions, and may allocate a fixed
+amount of memory. What it has written remains. Garbage counts, too: the collector runs only between scripts, because its
+timing would depend on earlier scripts, and can change the order of the keys in a table.
+
+A server runs scripts in an interpreter that it keeps, with all that earlier ones have left in memory. So it cannot tell
+exactly whether a script needs too much memory. If a script uses up the memory of this interpreter, it is run again in a
+new one, which is the same on all servers and has much more. Its commands are not executed twice: the second run gets
+the results of the first one.
+"""
+
+from collections.abc import Callable, Iterator
+from typing import Any, ClassVar, Final
+
+from tfraft.record import record
+from tfraft.store import replies
+from tfraft.store.database import Database
+from tfraft.store.failures import CommandFailed
+from tfraft.store.scripting.bytecode import in_all_functions
+from tfraft.store.scripting.calls import ScriptCalls
+from tfraft.store.scripting.runtime import LuaFunction, OutOfMemory, Runtime, reply_of
+from tfraft.store.scripting.shebang import Flags, parse_shebang
+
+MEMORY_BYTES: Final = 128 * 1024 * 1024
+"""All that a script may allocate, including garbage."""
+_KEPT_MEMORY_BYTES: Final = MEMORY_BYTES // 4
+"""The memory of the interpreter that is kept. Scripts that fit into the rest of it also fit into a new interpreter."""
+_GARBAGE_BYTES: Final = 1024 * 1024
+"""How much garbage is collected at a time. This takes 0.3 ms, and memory that is used again soon is in a cache."""
+
+_TOO_LARGE: Final = b"ERR the script was stopped after it had allocated %d MiB" % (MEMORY_BYTES >> 20)
+
+
+class _CountingRuntime(Runtime):
+    """An interpreter that stops a script after 20 million instructions (0.1 to 0.3 s) or 200,000 commands (0.5 s)."""
+
+    _COUNTS: ClassVar = {"instructions": 20_000_000, "calls": 200_000}
+    _ADDITIONS = ()
+    _change_calls = staticmethod(in_all_functions)
+
+    most_bytes = _GARBAGE_BYTES
+    """How much memory may be in use before the garbage is collected."""
+
+    def collect_garbage(self) -> None:
+        super().collect_garbage()
+        self._collect(b"stop")  # The collection has started the collector.
+        self.most_bytes = self.used_bytes() + _GARBAGE_BYTES
+
+
+class _RepeatableCalls(ScriptCalls):
+    """Keeps the results, so that the script can be repeated in another interpreter without executing its commands
+    twice."""
+
+    def begin(self, database: Database, may_write: bool) -> None:
+        super().begin(database, may_write)
+        self._results: list[Any] = []
+        self._repeated: Iterator[Any] = iter(())
+        self._replied_bytes = 0
+
+    def repeat(self, runtime: Runtime) -> None:
+        """Prepare for running the same script again, in `runtime`.
+
+        It gets the same results, and new ones after the last of them."""
+        results = self._results
+        # The database is the one that the script had selected when it was interrupted.
+        self.begin(self._database, self._may_write)
+        self._repeated = iter(results)
+        self.runtime = runtime
+
+    def _seed(self) -> int:
+        return int(self._result(super()._seed))
+
+    def _execute(self, arguments: list[Any]) -> bytes:
+        return bytes(self._result(super()._execute, arguments))
+
+    def _check_size(self, size_bytes: int) -> None:
+        """Also limits all replies together: Lua stores equal strings only once, but here all of them are kept."""
+        self._replied_bytes += size_bytes
+        if self._replied_bytes > self.runtime.memory_bytes:
+            raise OutOfMemory
+        super()._check_size(size_bytes)
+
+    def _result(self, compute: Callable[..., Any], *args: Any) -> Any:
+        """The result of the first run or, if there is none, a new one."""
+        for result in self._repeated:
+            return result
+        result = compute(*args)
+        self._results.append(result)
+        return result
+
+
+@record
+class CompiledScript:
+    """A valid script. `function` is None if it needs too much memory to be kept, and has to be compiled again."""
+
+    name: bytes
+    text: bytes
+    flags: Flags
+    function: LuaFunction | None
+
+
+class Interpreter:
+    """Compiles and runs scripts, and keeps the compiled ones."""
+
+    def __init__(self) -> None:
+        self._calls = _RepeatableCalls()
+        self._runtime: _CountingRuntime | None = None
+        self.scripts: dict[bytes, CompiledScript] = {}
+        """Scripts that have been compiled, by their SHA-1."""
+
+    def compile(self, name: bytes, text: bytes) -> CompiledScript:
+        """Compile the script whose SHA-1 is `name`. Raises CommandFailed if it is not valid."""
+        flags, code = parse_shebang(text)
+        runtime = self._kept_runtime()
+        try:
+            try:
+                self.scripts[name] = script = CompiledScript(name, text, flags, runtime.compile(code))
+            except OutOfMemory:
+                self._forget_all()
+                runtime = self._new_runtime()
+                runtime.compile(code)
+                runtime.close()
+                script = CompiledScript(name, text, flags, None)
+        except OutOfMemory:
+            raise CommandFailed(_TOO_LARGE) from None
+        return script
+
+    def run(
+        self, script: CompiledScript, key_count: int, arguments: list[bytes], database: Database, may_write: bool
+    ) -> bytes:
+        """Run a script and return its reply in RESP3. The first `key_count` arguments are keys."""
+        calls, runtime = self._calls, self._runtime or self._kept_runtime()
+        calls.begin(database, may_write)
+        try:
+            if script.function is None:
+                raise OutOfMemory
+            result = runtime.run(script.function, key_count, arguments)
+            if runtime.used_bytes() > runtime.most_bytes:
+                runtime.collect_garbage()
+                if runtime.used_bytes() > _KEPT_MEMORY_BYTES // 8:
+                    self._forget_all()
+        except OutOfMemory:
+            self._forget_all()
+            result = None if calls.failure else self._run_again(script, key_count, arguments)
+        if calls.failure is not None:
+            failure, calls.failure = calls.failure, None
+            raise failure
+        return reply_of(script.name, result)
+
+    def _run_again(self, script: CompiledScript, key_count: int, arguments: list[bytes]) -> Any:
+        runtime = self._new_runtime()
+        self._calls.repeat(runtime)
+        try:
+            return runtime.run(runtime.compile(parse_shebang(script.text)[1]), key_count, arguments)
+        except OutOfMemory:
+            return b"reply", replies.error(_TOO_LARGE)
+        finally:
+            runtime.close()
+
+    def _kept_runtime(self) -> _CountingRuntime:
+        if self._runtime is None:
+            self._runtime = self._calls.runtime = _CountingRuntime(_KEPT_MEMORY_BYTES, self._calls.functions())
+        return self._runtime
+
+    def _new_runtime(self) -> _CountingRuntime:
+        return _CountingRuntime(MEMORY_BYTES, self._calls.functions())
+
+    def _forget_all(self) -> None:
+        self.scripts.clear()
+        assert self._runtime is not None, "it has just been used"
+        self._runtime.close()
+        self._runtime = None

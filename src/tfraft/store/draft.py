@@ -1,0 +1,114 @@
+"""A draft of the store: commands have the same effects on it as on the real state, which does not change.
+
+A draft is a second set of databases that share their buckets with the real ones. To them, the real buckets are frozen,
+so the copy-on-write that protects snapshots (see `database`) protects the real data, too. Creating a draft takes some
+microseconds whatever the size of the store, and to undo its changes, it is simply dropped.
+
+A draft is valid only until the real state changes, and its log time stands still. It has no observers.
+"""
+
+from collections.abc import Collection
+from copy import copy
+from typing import Final, cast
+from zlib import crc32
+
+from tfraft.store.buckets import BUCKETS, Bucket
+from tfraft.store.database import Database
+from tfraft.store.deadlines import Deadlines
+from tfraft.store.shared import Shared
+from tfraft.store.types.overlay import overlay_of
+from tfraft.store.types.values import Value
+
+OVERLAID_FROM: Final = 1_000
+"""Hashes and sets with this many members get an overlay. Smaller ones are copied, which is faster."""
+MEMBER_BYTES: Final = 64
+"""The approximate memory for a member of a value, or a key, in addition to its text."""
+
+
+class _Buckets(dict[int, Bucket]):
+    """Replaces a copy of the list of buckets, which would take longer than most scripts."""
+
+    def __init__(self, real: list[Bucket]) -> None:
+        self._real = real
+
+    def __missing__(self, place: int) -> Bucket:
+        return self._real[place]
+
+
+class DraftDatabase(Database):
+    """A database of a draft. `held_bytes` estimates the memory for the whole values that were stored in it."""
+
+    __slots__ = ("held_bytes",)
+
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self.held_bytes = 0
+
+    @classmethod
+    def over(cls, real: Database, time_ms: int) -> "DraftDatabase":
+        """A draft of `real` that can advance to `time_ms`, but no further."""
+        draft = cls.__new__(cls)
+        for name in Database.__slots__:
+            setattr(draft, name, getattr(real, name))
+        draft._buckets, draft._frozen = cast(list[Bucket], _Buckets(real._buckets)), real._buckets
+        draft._versions, draft._sizes = real._versions[:], real._sizes[:]
+        draft._used, draft._filled = real._used[:], real._filled[:]
+        deadline_ms = real.next_deadline_ms()
+        if deadline_ms is not None and deadline_ms <= time_ms:
+            draft._deadlines, draft._field_deadlines = copy(real._deadlines), copy(real._field_deadlines)
+        else:  # They are needed only to find what expires.
+            draft._deadlines, draft._field_deadlines = Deadlines(), None
+        draft.free = lambda steps: None  # The steps would destroy values that the real database still has.
+        draft.held_bytes = 0
+        return draft
+
+    def for_change(self, key: bytes, names: Collection[bytes] | None = None) -> Value | None:
+        value = self.get(key)
+        if isinstance(value, dict) and len(value) >= OVERLAID_FROM and self._is_real(key, value):
+            self._own(crc32(key) % BUCKETS).values[key] = overlay_of(value)
+        return super().for_change(key)
+
+    def put(self, key: bytes, value: Value, deadline_ms: int | None = None) -> None:
+        self._count(key, value)
+        super().put(key, value, deadline_ms)
+
+    def put_back(self, key: bytes, value: Value) -> None:
+        self._count(key, value)
+        super().put_back(key, value)
+
+    def take(self, key: bytes) -> Value | None:
+        self._count(key, None)
+        return super().take(key)
+
+    def _count(self, key: bytes, value: Value | None) -> None:
+        """Count the memory for replacing the value of `key`. That of a real value is not freed."""
+        before = self.get(key)
+        if before is not value:
+            self.held_bytes += _size_of(value) - (0 if self._is_real(key, before) else _size_of(before))
+
+    def _is_real(self, key: bytes, value: Value | None) -> bool:
+        return self._frozen[crc32(key) % BUCKETS].values.get(key) is value
+
+
+def _size_of(value: Value | None) -> int:
+    if value is None:
+        return 0
+    return MEMBER_BYTES + len(value) * (1 if isinstance(value, bytes) else MEMBER_BYTES)
+
+
+def draft_of(real: Shared, time_ms: int) -> Shared:
+    """A draft of the state, which can advance to `time_ms`, but no further."""
+    databases: dict[int, Database] = {
+        number: DraftDatabase.over(one, time_ms) for number, one in real.databases.items()
+    }
+    draft = Shared(databases[0])
+    for database in databases.values():
+        database.shared = draft
+    draft.databases, draft.version, draft.is_extended = databases, real.version, real.is_extended
+    draft.scripts, draft.taken = real.scripts.copy(), real.taken.copy()
+    return draft
+
+
+def held_bytes(draft: Shared) -> int:
+    """The approximate memory for the whole values that were stored in a draft."""
+    return sum(cast(DraftDatabase, database).held_bytes for database in draft.databases.values())

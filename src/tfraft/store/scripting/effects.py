@@ -1,0 +1,88 @@
+"""The effects of a script, which enter the log instead of the script itself.
+
+If every server ran every script, each would have to stop at the same instruction, and keep what it had written until
+then. A script that hangs would do so on all servers, and again after each restart. So only the leader runs a script, on
+a draft of the store (see `node/scripts.py`), and records its writes:
+
+1. In the request, each script is replaced with `TF.EVAL number`. The request is then executed on the draft like any
+   other, so sessions, WATCH and the selected database need no rules of their own.
+2. Each TF.EVAL that was executed is replaced with `TF.EFFECTS sha1 reply checksum command …`. The commands are encoded
+   by `codec`, and name their database. If they are long, they are compressed into one word.
+3. After the commit, every server executes these commands, and the client gets the recorded reply.
+
+The checksum covers the replies to the commands. It reveals a server on which they have other effects than on the draft.
+"""
+
+import zlib
+from typing import Final
+
+from tfraft.errors import CommandError
+from tfraft.store import codec, registry
+from tfraft.store.command import Run
+from tfraft.store.database import Database
+from tfraft.store.failures import CommandFailed
+from tfraft.store.selection import in_database
+
+COMPRESSED_FROM_BYTES: Final = 1024 * 1024
+"""A script that changes 100,000 keys repeats their prefix in each command, and would not fit into an entry."""
+_COMPRESSED: Final = b"\x78"
+"""The first byte of the format of zlib, and of no command."""
+
+
+class Effects:
+    """What one script has done so far."""
+
+    __slots__ = ("_checksum", "_commands", "messages", "size_bytes")
+
+    def __init__(self) -> None:
+        self._commands: list[bytes] = []
+        self._checksum = 0
+        self.messages: list[list[bytes]] = []
+        """The calls of PUBLISH and SPUBLISH. They are not logged: the leader executes them after the commit."""
+        self.size_bytes = 0
+
+    def write(self, database: Database, number: int, run: Run, words: list[bytes]) -> bytes:
+        """Execute and record a command that `run` handles, in the database with this number. Returns its reply."""
+        self._commands.append(codec.encode(in_database(number, words)))
+        self.size_bytes += len(self._commands[-1])
+        reply = _write(database, run, words)
+        self._checksum = zlib.crc32(reply, self._checksum)
+        return reply
+
+    def publish(self, words: list[bytes]) -> None:
+        """Record a message."""
+        self.messages.append(words)
+        self.size_bytes += sum(map(len, words))
+
+    def as_command(self, sha: bytes, reply: bytes) -> list[bytes]:
+        """The TF.EFFECTS for the script with this SHA-1 and reply."""
+        commands = self._commands
+        if commands and self.size_bytes >= COMPRESSED_FROM_BYTES:
+            commands = [zlib.compress(codec.encode(commands), level=1)]
+        return [b"TF.EFFECTS", sha, reply, b"%d" % self._checksum, *commands]
+
+
+def apply_effects(database: Database, args: list[bytes]) -> bytes:
+    """Execute a TF.EFFECTS. Raises RuntimeError afterwards if the replies differ from those on the leader's draft."""
+    _, sha, reply, expected, *commands = args
+    try:
+        if commands and commands[0].startswith(_COMPRESSED):
+            commands = codec.decode(zlib.decompress(commands[0]))
+        writes = [*map(codec.decode, commands)]
+    except (CommandError, zlib.error):
+        raise CommandFailed(b"ERR the effects of a script must be commands") from None
+    checksum = 0
+    for words in writes:
+        checksum = zlib.crc32(_write(database.shared.first, registry.run, words), checksum)
+    if b"%d" % checksum != expected:
+        raise RuntimeError(f"the writes of script {sha[:40]!r} had other results on the leader")
+    return reply
+
+
+def _write(database: Database, run: Run, words: list[bytes]) -> bytes:
+    """Execute a write. Its random choices do not depend on the script's other ones, which only the leader makes."""
+    first = database.shared.first
+    draws, first.draws = first.draws, 0
+    reply = run(database, words)
+    first.draws = draws
+    return reply

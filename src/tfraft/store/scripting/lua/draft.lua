@@ -1,0 +1,58 @@
+-- What differs for scripts that only the leader runs, on a draft. They need not give the same result everywhere, so
+-- they are limited by time, garbage is collected, and tables are traversed by Lua's own `next`.
+
+local lib, python = ...
+local collectgarbage, raw_error, raw_next, rawget, type = collectgarbage, error, next, rawget, type
+local raw_getmetatable = debug.getmetatable
+local globals, must_stop = lib.globals, python.must_stop
+
+collectgarbage("restart")
+
+-- Asking for the time takes as long as some hundred instructions. But with large strings and tables, a single
+-- instruction can take milliseconds.
+local ASK_EVERY, LARGE_KIB = 10, 4096
+local skipped = 0
+
+-- The other files call this whenever one of their counters has reached `limits.instructions`.
+function lib.exhaust()
+  lib.moves, lib.coroutine_instructions, skipped = 0, 0, skipped + 1
+  if skipped >= ASK_EVERY or lib.is_exhausted or collectgarbage("count") > LARGE_KIB then
+    skipped = 0
+    if must_stop() then
+      lib.is_exhausted = true
+      raw_error("the script was stopped", 0)
+    end
+  end
+end
+
+-- Read-only tables are empty, and only the functions of the sandbox reach their contents.
+local refuse_change = raw_getmetatable(lib.environment).__newindex
+local sandbox_next, sandbox_pairs = globals.next, globals.pairs
+
+local function is_ordinary(values)
+  local metatable = raw_getmetatable(values)
+  return type(values) == "table" and not (metatable and rawget(metatable, "__newindex") == refuse_change)
+end
+
+function globals.next(...)
+  return (is_ordinary((...)) and raw_next or sandbox_next)(...)
+end
+
+function globals.pairs(...)
+  if is_ordinary((...)) then
+    return raw_next, (...), nil
+  end
+  return sandbox_pairs(...)
+end
+
+function lib.keys_of(values)
+  local keys, count = {}, 0
+  for key in raw_next, values do
+    count = count + 1
+    keys[count] = key
+  end
+  return keys, count
+end
+
+-- In Redis, JSON's null is the null pointer. Errors would show the address of ours.
+debug.setmetatable(lib.null, { __metatable = false, __tostring = globals.tostring })

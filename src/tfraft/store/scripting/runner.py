@@ -1,0 +1,173 @@
+"""Runs scripts on a draft of the store, within limits, and records their effects (see `effects`)."""
+
+from collections.abc import Callable
+from typing import Final
+
+from tfraft.errors import PackageMissing
+from tfraft.record import record
+from tfraft.store import registry, replies
+from tfraft.store.command import Command
+from tfraft.store.database import Database
+from tfraft.store.draft import MEMBER_BYTES, held_bytes
+from tfraft.store.failures import CommandFailed
+from tfraft.store.scripting.calls import ONLY_READS, WRONG_COUNT, Own, ScriptCalls
+from tfraft.store.scripting.effects import Effects
+from tfraft.store.scripting.runtime import LuaFunction, OutOfMemory, Runtime, reply_of
+from tfraft.store.scripting.shebang import Flags, parse_shebang
+from tfraft.store.scripting.stored import parse_call, sha_of
+
+_KEPT_SHARE: Final = 8
+"""Compiled scripts are forgotten when they take more than one eighth of the memory."""
+
+
+@record
+class ScriptLimits:
+    """The limits of one script. `NodeSettings` describes them."""
+
+    time_s: float
+    memory_bytes: int
+    effect_bytes: int
+
+
+@record
+class Result:
+    """The outcome of a script."""
+
+    sha: bytes
+    reply: bytes
+    effects: Effects
+
+
+class ScriptStopped(Exception):
+    """A script has not ended by itself, and its draft must be dropped. The message says why."""
+
+
+class ScriptRunner(ScriptCalls):
+    """Runs one script at a time, in an interpreter that it keeps. `clock` returns seconds."""
+
+    def __init__(self, limits: ScriptLimits, clock: Callable[[], float]) -> None:
+        super().__init__()
+        self.limits = limits
+        self.clock = clock
+        self.count_receivers: Callable[[list[bytes]], int] = lambda words: 0
+        """Returns the reply to a PUBLISH or SPUBLISH, without sending the message."""
+        self._has_runtime = False
+        self._compiled: dict[bytes, tuple[Flags, LuaFunction]] = {}
+
+    def run(self, database: Database, args: list[bytes], shortage: bytes = b"") -> Result:
+        """Execute a command with the flag `runs_lua` on a draft. Raises ScriptStopped.
+
+        `shortage` is the error for commands that add data, if there is no room for them."""
+        self.sha, self.text = b"", b""
+        """The script that runs, or ran last."""
+        self._effects, self._shortage, self._added_bytes = Effects(), shortage, 0
+        self._deadline = self.clock() + self.limits.time_s
+        self.failure, draws = None, database.shared.first.draws
+        try:
+            reply = self._load(database, args[2]) if args[0].upper() == b"SCRIPT" else self._evaluate(database, args)
+        except CommandFailed as failure:
+            reply = failure.reply
+        except PackageMissing as error:
+            reply = replies.error(b"ERR " + str(error).encode())
+        except (OutOfMemory, MemoryError) as error:
+            reply = b""
+            self._fail(error)
+        database.shared.first.draws = draws  # The other servers execute only the writes.
+        self._free_memory()
+        if self.failure is not None:
+            raise self.failure
+        return Result(self.sha, reply, self._effects)
+
+    def _load(self, database: Database, text: bytes) -> bytes:
+        self._compile(sha_of(text), text)
+        self._keep(database, text, b"LOADED")
+        return replies.bulk(self.sha)
+
+    def _evaluate(self, database: Database, args: list[bytes]) -> bytes:
+        call = parse_call(database.shared, args)
+        flags, function = self._compile(call.sha, call.script.text)
+        self.begin(database, call.may_write(flags))
+        if flags.allows_oom:
+            self._shortage = b""
+        elif self._shortage and flags.is_declared and flags.may_write:
+            raise CommandFailed(self._shortage)
+        if not call.only_reads and not call.script.is_loaded:
+            self._keep(database, *(() if call.sha in database.shared.scripts else (call.script.text, b"USED")))
+        return reply_of(call.sha, self.runtime.run(function, call.key_count, args[3:]))
+
+    def _keep(self, database: Database, *words: bytes) -> None:
+        self._effects.write(database, 0, registry.run, [b"TF.KEEP", self.sha, *words])
+
+    # --- The interpreter ---
+
+    def _compile(self, sha: bytes, text: bytes) -> tuple[Flags, LuaFunction]:
+        self.sha, self.text = sha, text
+        if sha not in self._compiled:
+            flags, code = parse_shebang(text)
+            if not self._has_runtime:
+                self.runtime = Runtime(self.limits.memory_bytes, self.functions() | {"must_stop": self._must_stop})
+                self._has_runtime = True
+            self._compiled[sha] = flags, self.runtime.compile(code)
+        return self._compiled[sha]
+
+    def _free_memory(self) -> None:
+        """Close the interpreter if a script was interrupted in it, or if the next one would not get enough memory."""
+        if not self._has_runtime:
+            return
+        most_bytes = self.limits.memory_bytes // _KEPT_SHARE
+        if self.failure is None and self.runtime.used_bytes() > most_bytes:
+            self.runtime.collect_garbage()
+        if self.failure is not None or self.runtime.used_bytes() > most_bytes:
+            self._compiled.clear()
+            self.runtime.close()
+            self._has_runtime = False
+
+    # --- Limits ---
+
+    def _must_stop(self) -> bool:
+        """Called by Lua at intervals."""
+        if self.clock() > self._deadline:
+            self._fail(ScriptStopped(f"it ran for more than {self.limits.time_s:g} s (script_time_limit_s)"))
+        return self.failure is not None
+
+    def _fail(self, error: BaseException) -> None:
+        if isinstance(error, OutOfMemory | MemoryError):
+            error = ScriptStopped(f"it needs more than {self.limits.memory_bytes:,} bytes (script_memory_bytes)")
+        self.failure = self.failure or error
+
+    def _check_effects(self) -> None:
+        if self._effects.size_bytes > self.limits.effect_bytes:
+            raise ScriptStopped(f"it writes more than {self.limits.effect_bytes:,} bytes (script_effect_bytes)")
+        if self._added_bytes + held_bytes(self._database.shared) > self.limits.memory_bytes:
+            raise OutOfMemory
+
+    # --- Commands ---
+
+    def _run(self, command: Command, words: list[bytes]) -> bytes:
+        if self._must_stop():
+            raise ScriptStopped
+        database = self._database
+        if not command.is_write(words):
+            return command.run(database, words)
+        if command.adds_data(words):
+            if self._shortage:
+                return replies.error(self._shortage)
+            self._added_bytes += MEMBER_BYTES * (len(words) - 2)
+        self._shortage = b""  # As in Redis, a script that has written is not refused halfway.
+        number = next(number for number, each in database.shared.databases.items() if each is database)
+        reply = self._effects.write(database, number, command.run, words)
+        self._check_effects()
+        return reply
+
+    def _find(self, words: list[bytes]) -> Command | Own | bytes:
+        if words[0].upper() not in (b"PUBLISH", b"SPUBLISH"):
+            return super()._find(words)
+        return (lambda _, words: self._publish(words)) if len(words) == 3 else WRONG_COUNT
+
+    def _publish(self, words: list[bytes]) -> bytes:
+        if not self._may_write:
+            return ONLY_READS
+        self._effects.publish(words)
+        self._added_bytes += MEMBER_BYTES * len(words)
+        self._check_effects()
+        return replies.integer(self.count_receivers(words))

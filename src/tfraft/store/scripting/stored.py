@@ -1,0 +1,70 @@
+"""The scripts in the replicated state, under their SHA-1, and the arguments that call one.
+
+Those that were only passed to EVAL are removed when there are too many.
+"""
+
+from hashlib import sha1
+from typing import Final
+
+from tfraft.record import record
+from tfraft.store.arguments import to_integer
+from tfraft.store.failures import CommandFailed
+from tfraft.store.scripting.shebang import Flags
+from tfraft.store.shared import Script, Shared
+
+MAX_UNLOADED: Final = 500
+"""Maximum number of scripts that were not stored by SCRIPT LOAD, as in Redis since 7.4."""
+
+_NO_SCRIPT: Final = b"NOSCRIPT No matching script. Please use EVAL."
+_SHA_BYTES: Final = 40
+
+
+@record
+class Call:
+    """A call of a script. If it `only_reads`, as with EVAL_RO, nothing changes, and the script is not stored."""
+
+    sha: bytes
+    script: Script
+    key_count: int
+    only_reads: bool
+
+    def may_write(self, flags: Flags) -> bool:
+        """Whether the script, which has these flags, may write. Raises CommandFailed if they forbid the call."""
+        if self.only_reads and flags.is_declared and flags.may_write:
+            raise CommandFailed(b"ERR Can not execute a script with write flag using *_ro command.")
+        return flags.may_write and not self.only_reads
+
+
+def parse_call(shared: Shared, args: list[bytes]) -> Call:
+    """The call in the arguments of EVAL, EVALSHA, EVAL_RO or EVALSHA_RO. Raises CommandFailed."""
+    name = args[0].upper()
+    by_sha = name.startswith(b"EVALSHA")
+    sha = args[1].lower() if by_sha else sha_of(args[1])
+    if len(sha) != _SHA_BYTES:
+        raise CommandFailed(_NO_SCRIPT)
+    script = shared.scripts.get(sha) or (None if by_sha else Script(args[1], is_loaded=False))
+    count = to_integer(args[2])
+    if count < 0:
+        raise CommandFailed(b"ERR Number of keys can't be negative")
+    if count > len(args) - 3:
+        raise CommandFailed(b"ERR Number of keys can't be greater than number of args")
+    if script is None:
+        raise CommandFailed(_NO_SCRIPT)
+    return Call(sha, script, count, name.endswith(b"_RO"))
+
+
+def sha_of(text: bytes) -> bytes:
+    """The SHA-1 in hexadecimal."""
+    return sha1(text, usedforsecurity=False).hexdigest().encode()
+
+
+def note_use(shared: Shared, sha: bytes, script: Script) -> None:
+    """Store a script. Unless it is loaded, it becomes the most recently used one, and may replace the oldest."""
+    scripts = shared.scripts
+    is_new = not script.is_loaded and scripts.pop(sha, None) is None
+    scripts[sha] = script
+    shared.is_extended = True
+    if is_new:
+        unloaded = [name for name, each in scripts.items() if not each.is_loaded]
+        for name in unloaded[:-MAX_UNLOADED]:
+            del scripts[name]
