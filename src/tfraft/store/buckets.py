@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from itertools import accumulate
 from typing import Final
 
+from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.moments import Moments
 from tfraft.store.types.values import HashValue, SetValue, Value
 
@@ -72,6 +73,23 @@ def free_buckets(buckets: list[Bucket]) -> Iterator[None]:
         if freed >= FREED_AT_ONCE:
             freed = 0
             yield
+
+
+def free_flushed(buckets: list[Bucket]) -> Iterator[None]:
+    """Like `free_buckets`, but large lists, sorted sets and streams are freed in steps, too.
+
+    A snapshot may still read them, so they must not change. Copies, which share their chunks, are dissolved instead."""
+    copies: list[ChunkedValue] = []
+    seen = 0
+    for values in (bucket.values.values() for bucket in buckets):
+        copies += [value.copy() for value in values if isinstance(value, ChunkedValue) and len(value) > FREED_AT_ONCE]
+        seen += len(values)
+        if seen >= FREED_AT_ONCE:
+            seen = 0
+            yield
+    yield from free_buckets(buckets)
+    for copy in copies:
+        yield from copy.dissolve()
 
 
 def free_members(members: HashValue | SetValue) -> Iterator[None]:

@@ -28,7 +28,7 @@ from tfraft.store.buckets import (
     NO_DEADLINES,
     Bucket,
     Frozen,
-    free_buckets,
+    free_flushed,
     free_members,
     places_in,
     row_of,
@@ -290,7 +290,7 @@ class Database:
         self._deadlines = Deadlines()
         self._field_deadlines = None
         self.expiring = self._sum_of_deadlines_ms = 0
-        self.free(free_buckets(old))
+        self.free(free_flushed(old))
         if self.shared.waiting.queues:
             self.shared.waiting.on_called(None)  # Clients that wait for entries of a consumer group get an error.
 

@@ -1,13 +1,14 @@
 """The commands for sets. SSET, SHAS and SDEL are specific to tf-raft; SADD, SISMEMBER and SREM are the Redis names."""
 
 from collections.abc import Callable, Collection, Iterable, Iterator
-from itertools import filterfalse, islice
+from itertools import chain, filterfalse, islice
 
 from tfraft.store import replies
 from tfraft.store.arguments import empty_if_missing, option_pairs, to_count, to_key_count, to_limit
 from tfraft.store.command import ALL_KEYS, COUNTED_KEYS, TWO_KEYS, Declarations
 from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed
+from tfraft.store.interruptible import interruptible
 from tfraft.store.sampling import one_of, parse_sample, sample_of, several_of
 from tfraft.store.scanning import parse_cursor, scan_members
 from tfraft.store.types.values import SetValue
@@ -192,16 +193,13 @@ def sscan(database: Database, args: list[bytes]) -> bytes:
 
 def union(sets: list[SetValue]) -> Iterator[bytes]:
     """The members of any set, without duplicates."""
-    members: dict[bytes, None] = {}
-    for each in sets:
-        members.update(each)
-    return iter(members)
+    return iter(dict.fromkeys(interruptible(chain.from_iterable(sets))))
 
 
 def intersection(sets: list[SetValue]) -> Iterator[bytes]:
     """The members of all sets."""
     smallest, *others = sorted(sets, key=len)
-    names = iter(smallest)
+    names = interruptible(smallest)
     for other in others:
         names = filter(other.__contains__, names)
     return names
@@ -210,7 +208,7 @@ def intersection(sets: list[SetValue]) -> Iterator[bytes]:
 def difference(sets: list[SetValue]) -> Iterator[bytes]:
     """The members of the first set that are not in any other."""
     first, *others = sets
-    names = iter(first)
+    names = interruptible(first)
     for other in others:
         names = filterfalse(other.__contains__, names)
     return names

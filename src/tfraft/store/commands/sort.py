@@ -13,6 +13,7 @@ from tfraft.store.arguments import to_double, to_integer
 from tfraft.store.command import Declarations
 from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, WrongType
+from tfraft.store.interruptible import interruptible
 from tfraft.store.types.list_value import ListValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.values import HashValue, SetValue, Value
@@ -134,9 +135,9 @@ def _members_of(value: Value | None) -> list[bytes]:
         case None:
             return []
         case ListValue():
-            return list(value.items)
+            return list(interruptible(value.items))
         case SetValue():
-            return list(value)
+            return list(interruptible(value))
         case SortedSetValue():
             return [member for _, member in value.order]
         case _:
