@@ -6,6 +6,7 @@ from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import (
     AppendEntries,
     AppendEntriesReply,
+    Busy,
     InstallSnapshot,
     InstallSnapshotReply,
     Message,
@@ -73,6 +74,7 @@ MESSAGES: list[Message] = [
     InstallSnapshotReply(term=7, server_id="n2", last_index=9, offset=65_540),
     ReadIndex(term=7, server_id="n2", number=4),
     ReadIndexReply(term=7, leader_id="n1", number=4, read_index=15),
+    Busy(term=7, server_id="n1", sent_at=12.5),
 ]
 ANSWERS = [
     Answer(AnswerStatus.OK, response=b"\x00+OK\r\n"),

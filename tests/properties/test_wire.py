@@ -24,6 +24,7 @@ from tfraft.core.entry import NO_ENTRIES, Entries, Entry, EntryKind
 from tfraft.core.messages import (
     AppendEntries,
     AppendEntriesReply,
+    Busy,
     InstallSnapshot,
     InstallSnapshotReply,
     Message,
@@ -93,6 +94,7 @@ MESSAGES: dict[type[Message], st.SearchStrategy[Any]] = {
     InstallSnapshotReply: st.builds(InstallSnapshotReply, numbers, server_ids, numbers, numbers),
     ReadIndex: st.builds(ReadIndex, numbers, server_ids, numbers),
     ReadIndexReply: st.builds(ReadIndexReply, numbers, server_ids, numbers, numbers),
+    Busy: st.builds(Busy, numbers, server_ids, times),
 }
 messages: st.SearchStrategy[Message] = st.one_of(*MESSAGES.values())
 each_kind = pytest.mark.parametrize("kind", MESSAGES, ids=lambda kind: kind.__name__)
@@ -227,7 +229,7 @@ PIECE = InstallSnapshot(
         (b"", "the message is empty"),
         (b"GET / HTTP/1.1", "0x47"),
         (b"\x21" + bytes(26), "0x21"),
-        (b"\x1c" + bytes(26), "0x1c"),
+        (b"\x1d" + bytes(26), "0x1d"),
         (b"\x11\x01", "header of 34 bytes, found 2"),
         (b"\x12" + H + b"\x01" + H + b"\x02\0\0\0n", "server_id has 2 bytes, but only 1 follow"),
         (b"\x13" + 6 * H + b"\x01\0\0\0\x05\0\0\0n:", "leader_address has 5 bytes, but only 1 follow"),
@@ -374,6 +376,7 @@ def test_the_encoding_of_messages_is_stable() -> None:
         InstallSnapshotReply(1, "n2", 3, 4): b"\x19" + number(1) + number(3) + number(4) + length(2) + b"n2",
         ReadIndex(1, "n2", 3): b"\x1a" + number(1) + number(3) + length(2) + b"n2",
         ReadIndexReply(1, "n1", 3, 4): b"\x1b" + number(1) + number(3) + number(4) + length(2) + b"n1",
+        Busy(1, "n1", 0.0): b"\x1c" + number(1) + number(0) + length(2) + b"n1",
     }
     assert {type(message) for message in formats} == set(MESSAGES)
     for message, data in formats.items():

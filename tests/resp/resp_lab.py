@@ -12,6 +12,7 @@ import uvloop
 from tests.support.recorder import eventually, run
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, ClientRequest, PubSub, RegisterClient
+from tfraft.node.slow_log import SlowLog
 from tfraft.node.status import NodeStatus, PeerStatus
 from tfraft.ports import OnAnswer
 from tfraft.resp.gateway.pubsub_peers import PeerReply, answer_queries, decode_replies
@@ -58,6 +59,7 @@ class StoreGateway:
         self.store = Store()
         self.sessions = Sessions(self.store)
         self.waiting = self.store.waiting
+        self.slow_log = SlowLog(lambda: 1_700_000_000.5)
         self.index = 0
         self.time_ms = 1_000
         self.holds = False

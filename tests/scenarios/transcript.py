@@ -22,6 +22,7 @@ from tfraft.core.entry import Entry, EntryKind
 from tfraft.core.messages import (
     AppendEntries,
     AppendEntriesReply,
+    Busy,
     InstallSnapshot,
     InstallSnapshotReply,
     Message,
@@ -271,6 +272,8 @@ def message_text(message: Message) -> str:
             return f"ReadIndex, term {message.term}"
         case ReadIndexReply():
             return f"read at {message.read_index}, term {message.term}"
+        case Busy():
+            return f"Busy, term {message.term}"
         case _:
             assert_never(message)
 

@@ -2,6 +2,7 @@
 against disruptive servers (§4.2.3).
 """
 
+from tfraft.core.busy import leader_is_busy
 from tfraft.core.messages import PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from tfraft.core.roles import become_candidate, become_follower, become_leader, become_pre_candidate
 from tfraft.core.state import RaftState, Role
@@ -9,7 +10,7 @@ from tfraft.core.state import RaftState, Role
 
 def on_election_timeout(raft: RaftState) -> None:
     """Start an election after an election timeout without a leader, unless we may not become leader (§3.4)."""
-    if not may_stand(raft):
+    if not may_stand(raft) or leader_is_busy(raft):
         raft.reset_election_timer()
     elif raft.config.pre_vote:
         become_pre_candidate(raft)
@@ -94,6 +95,8 @@ def on_request_vote(raft: RaftState, request: RequestVote) -> None:
 
 def hears_leader(raft: RaftState) -> bool:
     """Whether we had contact with a leader within the minimum election timeout; always true for a leader (§4.2.3)."""
+    if leader_is_busy(raft):
+        return True
     return raft.role is Role.LEADER or raft.now - raft.leader_heard_at < raft.config.election_timeout_s
 
 

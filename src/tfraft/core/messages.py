@@ -159,7 +159,16 @@ class ReadIndexReply:
     read_index: int
 
 
-Request = RequestVote | PreVote | AppendEntries | InstallSnapshot | TimeoutNow | ReadIndex
+@record
+class Busy:
+    """The sender is running, but executes a long command (see `busy`). `sent_at` is its clock. There is no reply."""
+
+    term: int
+    server_id: ServerId
+    sent_at: float
+
+
+Request = RequestVote | PreVote | AppendEntries | InstallSnapshot | TimeoutNow | ReadIndex | Busy
 Reply = RequestVoteReply | PreVoteReply | AppendEntriesReply | InstallSnapshotReply | ReadIndexReply
 Message = Request | Reply
 
@@ -178,7 +187,7 @@ def address_in(message: Message) -> str:
 def sender_of(message: Message) -> ServerId:
     """The id of the server that sent `message`."""
     match message:
-        case AppendEntriesReply() | InstallSnapshotReply() | RequestVoteReply() | PreVoteReply() | ReadIndex():
+        case AppendEntriesReply() | InstallSnapshotReply() | RequestVoteReply() | PreVoteReply() | ReadIndex() | Busy():
             return message.server_id
         case AppendEntries() | InstallSnapshot() | TimeoutNow() | ReadIndexReply():
             return message.leader_id

@@ -68,6 +68,9 @@ class Progress:
     """The latest heartbeat round that the server has answered (§6.4)."""
     acked_sent_at: float = float("-inf")
     """When the latest answered AppendEntries was sent, on our clock (§6.4.1)."""
+    busy_at: float = float("-inf")
+    busy_until: float = float("-inf")
+    """When the server's latest `Busy` notice arrived, and until when it is valid."""
     sending: Sending | None = None
     incarnation: int = 0
     """How often the server's disk has lost its data. Replies from earlier incarnations are ignored."""

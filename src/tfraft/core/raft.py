@@ -14,7 +14,7 @@ from itertools import repeat
 from random import Random
 from typing import Final, assert_never
 
-from tfraft.core import election, membership, reads, repair, replication, snapshot, transfer
+from tfraft.core import busy, election, membership, reads, repair, replication, snapshot, transfer
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.config import MAX_ENTRY_BYTES, RaftConfig
 from tfraft.core.configuration import ServerId
@@ -25,6 +25,7 @@ from tfraft.core.log import Log
 from tfraft.core.messages import (
     AppendEntries,
     AppendEntriesReply,
+    Busy,
     InstallSnapshot,
     InstallSnapshotReply,
     Message,
@@ -158,8 +159,15 @@ class Raft:
                 reads.on_read_index(raft, message)
             case ReadIndexReply():
                 reads.on_read_index_reply(raft, message)
+            case Busy():
+                busy.on_busy(raft, message)
             case _:
                 assert_never(message)
+
+    def was_busy(self, busy_s: float, now: float) -> None:
+        """Report that a long command has kept this server from sending and receiving for `busy_s` seconds."""
+        self.state.time_is(now)
+        busy.was_busy(self.state, busy_s)
 
     def propose(self, data: bytes, token: Token, kind: EntryKind = EntryKind.COMMAND) -> None:
         """Append an entry to the log if this server is the leader and can accept it; otherwise the result is

@@ -8,6 +8,9 @@ and the leader moves nextIndex back by a whole term at a time. A successful repl
 current term is committed once a majority has stored it.
 """
 
+from math import inf
+
+from tfraft.core.busy import present_at
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import AppendEntries, AppendEntriesReply
 from tfraft.core.progress import Progress
@@ -28,6 +31,8 @@ def on_append_entries(raft: RaftState, request: AppendEntries) -> None:
         raft.replies.append((request.leader_id, reply))
         return
     hear_leader(raft, request.term, request.leader_id)
+    if request.sent_at > raft.leader_busy_sent_at:
+        raft.leader_busy_until = -inf
     if raft.now - raft.woke_at >= raft.config.heartbeat_interval_s:  # Others were delayed by our pause.
         raft.clock_offset_s = min(raft.clock_offset_s, raft.now - request.sent_at)
     if raft.repairing and raft.repair_index is None:
@@ -159,7 +164,7 @@ def steps_down_without_quorum(raft: RaftState) -> bool:
     A leader that cannot commit must step down: clients would keep waiting, and followers would take its heartbeats as a
     sign that all is well."""
     limit = raft.now - raft.config.election_timeout_s
-    heard = {server: progress.heard_at for server, progress in raft.speaking()}
+    heard = {server: present_at(progress) for server, progress in raft.speaking()}
     heard[raft.server_id] = raft.now
     disk_hangs = raft.save_under_way is not None and raft.save_started_at < limit
     return disk_hangs or raft.configuration.agreed(heard) < limit

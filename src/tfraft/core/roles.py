@@ -46,7 +46,7 @@ def follow(raft: RaftState, leader_id: ServerId | None) -> None:
     if raft.leader_id != leader_id:
         raft.leader_id = leader_id
         raft.clock_offset_s = float("inf")
-        raft.fresh_at = float("-inf")
+        raft.fresh_at = raft.leader_busy_until = float("-inf")
     if leader_id is not None:
         settle_transfer(raft)
 

@@ -137,6 +137,10 @@ class RaftState:
     """The cluster version that this server records instead of its no-op if it starts the log; 0 for none."""
     leader_heard_at: float = float("-inf")
     """The last contact with a current leader (§4.2.3)."""
+    leader_busy_until: float = float("-inf")
+    """Until when the leader's latest `Busy` notice is valid."""
+    leader_busy_sent_at: float = float("-inf")
+    """When that notice was sent, on the leader's clock."""
 
     # Volatile on candidates and leaders.
     votes_granted: set[ServerId] = field(default_factory=set)

@@ -48,6 +48,7 @@ METRICS: Final[Mapping[str, tuple[str, str]]] = {
         "The time from appending an entry on the leader to its commit, for a sample of entries.",
     ),
     "apply_duration_seconds": ("histogram", "The time to apply the committed entries of a turn."),
+    "slow_command_seconds": ("gauge", "The longest duration of each command in the slow log of the node."),
     "wal_fsync_duration_seconds": ("histogram", "The time to sync a write to the log."),
     "wal_bytes_total": ("counter", "Bytes written to the log on disk."),
     "wal_segments": ("gauge", "Number of log files."),

@@ -12,6 +12,7 @@ from tfraft.doctor.facts import Facts
 from tfraft.doctor.leadership import no_leader
 from tfraft.doctor.mismatches import clock_behind, clocks_apart, diverged, timeouts_apart, two_clusters
 from tfraft.doctor.quorum import down, nobody_answers, too_few_voters
+from tfraft.doctor.slow_commands import slow_commands
 from tfraft.doctor.versions import held_back, too_old, versions
 
 Rule = Callable[[Facts], Iterable[Diagnosis]]
@@ -20,7 +21,7 @@ RULES: Final[tuple[Rule, ...]] = (
     *(nobody_answers, no_leader, too_few_voters, writes_refused, diverged, two_clusters, too_old, damaged_data),
     *(down, cut_off, never_catches_up, repairing, no_member),
     *(slow_disk, full_disk, slow_answers, clocks_apart, clock_behind, timeouts_apart),
-    *(versions, held_back, removed_server, data_remarks),
+    *(slow_commands, versions, held_back, removed_server, data_remarks),
 )
 """The rules whose results explain other problems come first."""
 

@@ -14,6 +14,7 @@ from tfraft.node.clock import LogClock
 from tfraft.node.counters import Histogram, Sample
 from tfraft.node.fingerprints import Fingerprints
 from tfraft.node.settings import NodeSettings
+from tfraft.node.slow_log import SlowLog
 from tfraft.ports import OnAnswer
 from tfraft.record import record
 from tfraft.store.envelope import CommandEnvelope, Registration
@@ -32,6 +33,9 @@ DONE = Answer(AnswerStatus.OK)
 NOTHING_TO_DO = Outcome(OutcomeKind.DONE)
 """The outcome of entries that do not concern the state machine."""
 
+_OK: Final = AnswerStatus.OK
+_COMMAND: Final = EntryKind.COMMAND
+"""Looking up a member of an enum takes longer than timing the command for the slow log."""
 _AT_A_LEADER: Final = (Consistency.LINEARIZABLE, Consistency.LEASE)
 
 
@@ -92,7 +96,9 @@ class Applier:
         clock: LogClock,
         request: Callable[[ClientRequest, OnAnswer], None],
         loop: asyncio.AbstractEventLoop,
+        slow_log: SlowLog,
     ) -> None:
+        self._slow_log = slow_log
         self.fingerprints = Fingerprints(sessions, loop, settings.mark_every)
         self._clock = clock
         self._times = Histogram()
@@ -122,8 +128,11 @@ class Applier:
         for run in self.fingerprints.runs(committed) if has_mark else (committed,):
             rows = zip(run.entries.kinds, run.entries.data, run.tokens or repeat(None), strict=False)
             for index, (kind, data, token) in enumerate(rows, run.first_index):
-                if kind == EntryKind.COMMAND:
+                if kind == _COMMAND:
+                    entry_began = perf_counter()
                     outcome = self._sessions.apply(data)
+                    if (took_s := perf_counter() - entry_began) >= self._slow_log.threshold_s:
+                        self._slow_log.add_entry(data, took_s)
                 elif kind == EntryKind.REGISTER_CLIENT:
                     outcome = self._sessions.register(index, data)
                 else:
@@ -168,7 +177,7 @@ class Applier:
     def _answer_each(self, reads: list[QueryWithCallback], now_ms: int) -> None:
         """Answer these reads as of `now_ms`. If the state machine raises an exception, its state is unchanged, and the
         node continues."""
-        query_at = self._sessions.query_at
+        query_at, threshold_s, began = self._sessions.query_at, self._slow_log.threshold_s, perf_counter()
         for query, on_answer in reads:
             try:
                 response = query_at(query, now_ms)
@@ -181,4 +190,8 @@ class Applier:
             if response is None:
                 self._request(ClientRequest(query), on_answer)
             else:
-                on_answer(Answer(AnswerStatus.OK, response))
+                on_answer(Answer(_OK, response))
+            ended = perf_counter()
+            if ended - began >= threshold_s:
+                self._slow_log.add(query, ended - began)
+            began = ended

@@ -47,6 +47,7 @@ from tfraft.core.state import Role
 from tfraft.errors import ForeignData, StorageFailed, TfRaftError, Unavailable
 from tfraft.node.applying import Applier, Read, ReadBatch
 from tfraft.node.batch import request_all
+from tfraft.node.busy import BusyWatch
 from tfraft.node.clock import LogClock
 from tfraft.node.cluster_version import QUESTION, ClusterVersion
 from tfraft.node.compaction import Compaction
@@ -62,6 +63,7 @@ from tfraft.node.repair_monitor import RepairMonitor
 from tfraft.node.scripts import Scripts
 from tfraft.node.settings import NodeSettings
 from tfraft.node.shutdown import HAND_OVER_TIMEOUTS, GracefulShutdown
+from tfraft.node.slow_log import SlowLog
 from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, log_entries, status_of
 from tfraft.ports import OnAnswer, OnReply, OnSnapshot, PeerFactory, Server, SnapshotStore, StateMachine, StateManager
 from tfraft.store.scripting.finding import FIRST_VERSION, contains_script
@@ -105,7 +107,8 @@ class RaftNode:
         self.raft = Raft(config, server_id, rng, loop.time(), saved, latest)
         self._machine = machine
         self._clock = LogClock(wall_clock, loop.time, machine.time_ms, warn)
-        self._applier = Applier(machine, settings, self._clock, self.request, loop)
+        self.slow_log = SlowLog(wall_clock)
+        self._applier = Applier(machine, settings, self._clock, self.request, loop, self.slow_log)
         self._log_time = LogTime(machine, self._clock, loop, self.request)
         self.drafts = DraftStage(self.raft, machine, self._clock.now_ms, work_clock)
         self.scripts = Scripts(machine.machine, settings, self.limits, work_clock)
@@ -119,13 +122,14 @@ class RaftNode:
         self._leads = False
         self._running = False
         self._shutdown = GracefulShutdown(self.raft, loop, self._schedule_turn)
-        self.counters = Counters(loop.time, state, machine.machine, self._peers, self._applier)
+        self.counters = Counters(loop.time, state, machine.machine, self._peers, self._applier, self.slow_log)
         self._events = EventReporter(self.raft.state, observe, wall_clock)
         self.version = ClusterVersion(
             self.raft, machine, settings.max_cluster_version, self._peers, loop.time, self._schedule_turn
         )
         self._reported_version = self.version.logged
         self.version.observers.append(self._report_version)
+        self.busy = BusyWatch(self.raft, self.version, loop)
         self._version_watch: asyncio.Task[None] | None = None
         self._held: list[tuple[ClientRequest, OnAnswer]] = []
         """Writes that wait until the cluster version is known, and all that arrived after them."""
@@ -388,6 +392,7 @@ class RaftNode:
             self._state.wait()
 
     def _tick(self, now: float) -> None:
+        self.busy.catch_up(now)
         self.raft.tick(now)
         self._schedule_turn()
 
@@ -421,6 +426,7 @@ class RaftNode:
         if self._compaction is not None:
             self._compaction.stop()
         self._timer.cancel()
+        self.busy.stop()
         self._log_time.cancel()
         self._repair.stop()
         self._peers.stop()

@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from tfraft.node.slow_log import MAX_COMMANDS, THRESHOLD_US
 from tfraft.record import record
 from tfraft.store.registry import MAX_COMMAND_BYTES
 
@@ -56,3 +57,6 @@ class RespLimits:
     """Idle time before TCP keepalive probes; 0 disables them. A worker that vanished during BLPOP would take a job."""
     timeout_s: int = 0
     request_timeout_s: float = 60.0
+    slow_command_us: int = THRESHOLD_US
+    """Commands that take this long enter the slow log; none if it is negative."""
+    max_slow_commands: int = MAX_COMMANDS

@@ -6,6 +6,7 @@ from typing import Final
 from tfraft.core.effects import Effects, Envelope
 from tfraft.core.messages import (
     AppendEntries,
+    Busy,
     InstallSnapshot,
     Message,
     PreVote,
@@ -75,7 +76,8 @@ class TracedRaft(Raft):
 
     def receive(self, message: Message, now: float) -> None:
         raft = self.state
-        is_reported = self._allows(message, now)
+        # Notices are not among the effects of their sender, so the trace would show only their arrival.
+        is_reported = type(message) is not Busy and self._allows(message, now)
         if is_reported:
             self._report_appended()
         role, term, last_index = raft.role, raft.current_term, raft.log.last_index

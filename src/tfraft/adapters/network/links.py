@@ -83,6 +83,10 @@ class Links:
         self._travel_s = travel_s
         self._set(*self._open)
 
+    def delivers_to(self, target: ServerId) -> bool:
+        """Whether a message that is sent to `target` by other means would survive the faults."""
+        return link_faults(self._network, self.source, target).copies(self._rng) > 0
+
     def _set(self, *links: "_Link") -> None:
         for link in links:
             faults = link_faults(self._network, self.source, link.server_id)

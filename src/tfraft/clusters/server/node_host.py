@@ -14,13 +14,14 @@ from tfraft.adapters.network.connector import Connector
 from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.grpc.server import identify
 from tfraft.adapters.network.links import Links
-from tfraft.adapters.network.tcp.server import MAX_CONNECTIONS, TcpServer
+from tfraft.adapters.network.tcp.server import MAX_CONNECTIONS, TcpServer, connector
 from tfraft.adapters.network.wire.identity import LeaderInfo, Versions
 from tfraft.adapters.state.slow_disk import SlowDisk
 from tfraft.clusters.addresses import host_of, is_everywhere, port_of
 from tfraft.clusters.moved_members import MovedMembers
 from tfraft.clusters.node_storage import is_durable
 from tfraft.clusters.server.access import NO_GUARDS, Guards
+from tfraft.clusters.server.busy_notices import NoticeSender
 from tfraft.clusters.server.redis_listener import RedisListener
 from tfraft.clusters.server.resource_limits import raise_file_limit
 from tfraft.clusters.transports import Transport, connector_of
@@ -121,7 +122,9 @@ async def start_node(
         observe=publish,
         repair=repair,
     )
-    _refuse_older_nodes(node, server, connect)
+    connect_for_notices = connector(host.cluster_id, host.server_id, host.guards.credentials)
+    _refuse_older_nodes(node, server, connect, connect_for_notices)
+    NoticeSender(node, connect_for_notices, partial(_current_address, host), links).start()
     node.raft.lead_off()
     raft = node.raft.state
     redis = "" if redis_listener is None else redis_listener.redis_address
@@ -142,12 +145,19 @@ def _connect_to_known_address(
     return connect(server, host.known_addresses.get(server, address))
 
 
-def _refuse_older_nodes(node: RaftNode, server: TcpServer, connect: Connector[Any]) -> None:
+def _current_address(host: HostSettings, server: ServerId, address: str) -> str:
+    """Where to reach a server that has `address` in the configuration."""
+    return host.moved_members.current_address(server, host.known_addresses.get(server, address))
+
+
+def _refuse_older_nodes(node: RaftNode, server: TcpServer, *connectors: Connector[Any]) -> None:
     """Keep the handshakes in both directions up to date with the cluster version of `node`."""
 
     def update() -> None:
-        connect.versions = Versions(node.version.logged, node.version.own.newest)
-        server.set_versions(connect.versions)
+        versions = Versions(node.version.logged, node.version.own.newest)
+        server.set_versions(versions)
+        for connect in connectors:
+            connect.versions = versions
 
     node.version.observers.append(update)
     update()
@@ -178,7 +188,7 @@ def _default_redis_host(host: HostSettings) -> str:
 
 async def _find_redis_address(host: HostSettings, server_id: ServerId, address: str) -> str:
     """The address of this server for Redis clients; empty if it has none or does not answer."""
-    address = host.moved_members.current_address(server_id, host.known_addresses.get(server_id, address))
+    address = _current_address(host, server_id, address)
     try:
         redis = (await identify(address, 0.5, host.guards.credentials)).redis
     except Unavailable:

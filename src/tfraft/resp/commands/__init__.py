@@ -17,6 +17,7 @@ from tfraft.resp.commands import (
     replication,
     sentinel,
     sessions,
+    slowlog,
     tracking,
     transactions,
 )
@@ -24,6 +25,6 @@ from tfraft.resp.commands import (
 # In the order of the reference.
 _MODULES = (
     *(basics, login, client, clients, tracking, config, info, replication, cluster, sentinel, read_mode),
-    *(sessions, transactions, debug, pubsub, absent, docs),
+    *(sessions, transactions, debug, pubsub, slowlog, absent, docs),
 )
 registry.register(*(module.command for module in _MODULES))

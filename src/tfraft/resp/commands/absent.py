@@ -1,4 +1,4 @@
-"""Commands for features that do not exist here: functions, modules, the slow log and latency monitoring.
+"""Commands for features that do not exist here: functions, modules and latency monitoring.
 
 Tools query or clear these before they start. They get the replies of a Redis that has no entries. Commands that would
 create entries do not exist.
@@ -8,12 +8,10 @@ from tfraft.resp.commands.declaration import Declarations
 from tfraft.resp.state import ClientState
 from tfraft.security.rank import Rank
 from tfraft.store import replies
-from tfraft.store.arguments import to_integer
 from tfraft.store.failures import CommandFailed
 
 command = Declarations("server")
 command.container("FUNCTION", "A container for function commands. Functions are not supported.")
-command.container("SLOWLOG", "A container for slow log commands. The slow log is always empty.")
 command.container("LATENCY", "A container for latency commands. Latencies are not recorded.")
 command.container("MODULE", "A container for module commands. Modules are not supported.")
 
@@ -52,26 +50,6 @@ def function_kill(client: ClientState, args: list[bytes]) -> bytes:
 def function_list(client: ClientState, args: list[bytes]) -> bytes:
     """Return an empty list."""
     return _EMPTY
-
-
-@command("SLOWLOG GET [count]", arity=-2, max_args=2, flags="admin loading stale", rank=Rank.READ)
-def slowlog_get(client: ClientState, args: list[bytes]) -> bytes:
-    """Return an empty list, since slow commands are not logged."""
-    if len(args) > 2:
-        to_integer(args[2], b"ERR count should be greater than or equal to -1", minimum=-1)
-    return _EMPTY
-
-
-@command("SLOWLOG LEN", arity=2, flags="admin loading stale", rank=Rank.READ)
-def slowlog_len(client: ClientState, args: list[bytes]) -> bytes:
-    """Return 0."""
-    return replies.integer(0)
-
-
-@command("SLOWLOG RESET", arity=2, flags="admin loading stale", rank=Rank.READ)
-def slowlog_reset(client: ClientState, args: list[bytes]) -> bytes:
-    """No effect."""
-    return replies.OK
 
 
 @command("LATENCY HISTORY event", arity=3, flags="admin noscript loading stale", rank=Rank.READ)

@@ -86,6 +86,8 @@ CHANGEABLE: Final[dict[str, Number | OutputLimit]] = {
     "timeout": Number("timeout_s", 0, 2**31 - 1),
     "client-query-buffer-limit": Number("max_request_bytes", 1024 * 1024, _LARGEST, in_bytes=True),
     "client-output-buffer-limit": OutputLimit(),
+    "slowlog-log-slower-than": Number("slow_command_us", -1, _LARGEST),
+    "slowlog-max-len": Number("max_slow_commands", 0, _LARGEST),
 }
 
 
@@ -110,6 +112,8 @@ OWN: Final[dict[str, Callable[[ServerState], object]]] = {
     "proto-max-bulk-len": lambda server: MAX_BULK_BYTES,
     "requirepass": lambda server: "",
     "save": lambda server: "",
+    "slowlog-log-slower-than": lambda server: server.limits.slow_command_us,
+    "slowlog-max-len": lambda server: server.limits.max_slow_commands,
     "tcp-keepalive": lambda server: server.limits.keepalive_s,
     "timeout": lambda server: server.limits.timeout_s,
 }
@@ -147,8 +151,6 @@ REMEMBERED: Final = {
     "rdbchecksum": "yes",
     "rdbcompression": "yes",
     "set-max-intset-entries": "512",
-    "slowlog-log-slower-than": "10000",
-    "slowlog-max-len": "128",
     "stop-writes-on-bgsave-error": "yes",
     "stream-node-max-bytes": "4096",
     "stream-node-max-entries": "100",
@@ -197,6 +199,7 @@ class Draft:
     def keep(self) -> None:
         """Apply the new settings."""
         self._server.limits, self._server.remembered = self._limits, self._remembered
+        self._server.gateway.slow_log.configure(self._limits.slow_command_us, self._limits.max_slow_commands)
 
 
 def _fault_in(usual: str, text: str) -> str | None:

@@ -7,6 +7,7 @@ from typing import Final, Protocol
 from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, ClientRequest, Consistency
 from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
+from tfraft.node.slow_log import SlowLog
 from tfraft.node.status import NodeStatus
 from tfraft.ports import OnAnswer, PeerFactory
 from tfraft.resp.gateway.leader_queue import LeaderQueue, RequestTimeouts
@@ -65,6 +66,10 @@ class Gateway(Protocol):
     @property
     def waiting(self) -> WaitQueues:
         """Tells when it is the turn of a client that waits for members of a key."""
+
+    @property
+    def slow_log(self) -> SlowLog:
+        """The commands that took this node long to execute."""
 
     def observe(self, on_change: OnChange | None) -> None:
         """Call `on_change` with each key that changes on this node (see `store.changes`); None ends this."""
@@ -146,6 +151,11 @@ class NodeGateway:
     def waiting(self) -> WaitQueues:
         """See `Gateway`."""
         return self._waiting
+
+    @property
+    def slow_log(self) -> SlowLog:
+        """See `Gateway`."""
+        return self._node.slow_log
 
     def observe(self, on_change: OnChange | None) -> None:
         """See `Gateway`."""

@@ -81,7 +81,7 @@ class TcpPeerConnection:
             self._outbox.lose()
         else:
             self._outbox.put(message)
-            self._keep_connected()
+            self.keep_connected()
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
         """Send a request. It counts as delivered once it was written to a connection."""
@@ -119,6 +119,11 @@ class TcpPeerConnection:
             return UNKNOWN
         return Answer(AnswerStatus.REFUSED, reason=self.refusal) if self.refusal else _NOT_DELIVERED
 
+    def keep_connected(self) -> None:
+        """Connect now, without waiting for the first message."""
+        if self._connect_task is None:
+            self._connect_task = self._loop.create_task(self._reconnect(), name=f"link to {self.server_id}")
+
     def samples(self) -> Iterable[Sample]:
         """The number of dropped messages."""
         return self._outbox.samples(self.server_id)
@@ -136,13 +141,9 @@ class TcpPeerConnection:
         """The link, once the latest attempt to connect has ended; None if it failed."""
         if self._closed:
             return None
-        self._keep_connected()
+        self.keep_connected()
         await self._attempt_done.wait()
         return self._link
-
-    def _keep_connected(self) -> None:
-        if self._connect_task is None:
-            self._connect_task = self._loop.create_task(self._reconnect(), name=f"link to {self.server_id}")
 
     async def _reconnect(self) -> None:
         """Keep a link to the server, and reconnect when it ends."""

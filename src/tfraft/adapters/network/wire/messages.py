@@ -21,6 +21,7 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.messages import (
     AppendEntries,
     AppendEntriesReply,
+    Busy,
     InstallSnapshot,
     InstallSnapshotReply,
     Message,
@@ -61,7 +62,7 @@ def decode(data: bytes) -> Message:
 def checked(message: M) -> M:
     """Return `message`. Raises `MalformedMessage` for values that no server sends, whatever the encoding."""
     match message:
-        case AppendEntries() | AppendEntriesReply():
+        case AppendEntries() | AppendEntriesReply() | Busy():
             time_s = message.sent_at
             # -0.0 equals 0.0, so a message with either would have two encodings.
             if not isfinite(time_s) or (time_s == 0 and copysign(1, time_s) < 0):
@@ -100,6 +101,7 @@ _KINDS: Final[dict[int, tuple[type[Message], Callable[..., Message]]]] = {
     9: (InstallSnapshotReply, InstallSnapshotReply),
     10: (ReadIndex, ReadIndex),
     11: (ReadIndexReply, ReadIndexReply),
+    12: (Busy, Busy),
 }
 """For each kind, which is part of the first byte (the maximum is 15): the record, and a function that creates it from
 its fields in order."""

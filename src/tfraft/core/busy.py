@@ -1,0 +1,63 @@
+"""Servers that are busy with a long command are not taken for failed. This is an addition to the dissertation.
+
+While a server executes a command, it sends neither heartbeats nor replies. If that takes long, it sends `Busy` notices
+by other means (see `node/busy.py`). A follower with a busy leader then starts no election and supports none, and a
+leader counts a busy follower as present. Afterwards, the busy server postpones its own timeouts, since the others had
+nothing to answer.
+
+A notice only delays elections, so it cannot affect safety. It changes no term, renews no lease, confirms no read, and
+makes no state fresher.
+"""
+
+from typing import Final
+
+from tfraft.core.messages import Busy
+from tfraft.core.progress import Progress
+from tfraft.core.state import RaftState
+
+GRACE_S: Final = 3.0
+"""How long a notice is valid, at least. It cannot be repeated during a call that holds the global interpreter lock."""
+LIMIT_S: Final = 60.0
+"""Notices are valid for at most this long after the last other message, so that a server that hangs is replaced."""
+
+
+def on_busy(raft: RaftState, notice: Busy) -> None:
+    """Wait for our leader, or for one of our followers. Notices of other servers and terms are ignored."""
+    if notice.term != raft.current_term:
+        return
+    if (progress := raft.progress.get(notice.server_id)) is not None:
+        progress.busy_at, progress.busy_until = raft.now, valid_until(raft.now, progress.heard_at)
+    elif notice.server_id == raft.leader_id:
+        raft.leader_busy_until = valid_until(raft.now, raft.leader_heard_at)
+        raft.leader_busy_sent_at = notice.sent_at
+
+
+def valid_until(now: float, heard_at: float) -> float:
+    """When a notice expires that arrives now, from a server whose last other message arrived at `heard_at`.
+
+    The longer a command has run, the longer its calls may be: ZUNIONSTORE spends a third of its time in one sort."""
+    return min(now + GRACE_S + (now - heard_at), heard_at + LIMIT_S)
+
+
+def leader_is_busy(raft: RaftState) -> bool:
+    """Whether a notice of our leader is valid. An AppendEntries that was sent after the notice ends it."""
+    return raft.leader_id is not None and raft.now < raft.leader_busy_until
+
+
+def present_at(progress: Progress) -> float:
+    """Until when a follower counts as present. The reply to a message that was sent after its notice ends that."""
+    has_ended = progress.acked_sent_at >= progress.busy_at
+    return progress.heard_at if has_ended else max(progress.heard_at, progress.busy_until)
+
+
+def was_busy(raft: RaftState, busy_s: float) -> None:
+    """Do not count the last `busy_s` seconds, in which we were busy, as silence of the others or of our disk."""
+    now = raft.now
+    # The timers may have been restarted since we were busy, and then need no more time.
+    latest = max(raft.election_deadline, now + raft.config.election_timeout_s)
+    raft.election_deadline = min(raft.election_deadline + busy_s, latest)
+    raft.save_started_at = min(raft.save_started_at + busy_s, now)
+    raft.leader_busy_until += busy_s
+    for progress in raft.progress.values():
+        progress.busy_until += busy_s
+        progress.heard_at = min(progress.heard_at + busy_s, now)

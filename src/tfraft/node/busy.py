@@ -1,0 +1,76 @@
+"""Detects that a node is busy: its event loop computes for a long time without running its timers.
+
+A timer, the *beat*, notes how much processor time the thread of the event loop has used. If that thread has used much
+more since the last beat, and still does, the node is busy. Another thread asks for this with `notice`, and tells the
+peers (see `core/busy.py`). So requests pay nothing, and it does not matter what takes the time: a command, a script,
+the conversion of a reply, or garbage collection. A node that is frozen, or waits for its disk, uses no processor time,
+and is never busy.
+"""
+
+import asyncio
+from collections.abc import Callable
+from math import inf
+from typing import Final
+
+from tfraft.core.messages import Busy
+from tfraft.core.raft import Raft
+from tfraft.node.cluster_version import ClusterVersion
+
+BEAT_S: Final = 0.025
+"""The interval between two beats, and between two calls of `notice`."""
+BUSY_S: Final = 2 * BEAT_S
+"""The processor time without a beat after which a node is busy. Any number of short requests takes less."""
+REPEAT_S: Final = 0.1
+"""The interval between two notices."""
+FIRST_VERSION: Final = 3
+"""The first cluster version whose servers understand notices."""
+
+
+class BusyWatch:
+    """Watches the event loop of one node, from `start` to `stop`."""
+
+    def __init__(self, raft: Raft, version: ClusterVersion, loop: asyncio.AbstractEventLoop) -> None:
+        self._raft = raft
+        self._version = version
+        self._loop = loop
+        self._processor_time: Callable[[], float] = lambda: 0.0
+        self._timer: asyncio.Handle | None = None
+        self._beat_at = self._used_at_beat_s = self._used_at_notice_s = 0.0
+        self._notice_at = -inf
+        self.may_notify = False
+        """Whether all servers understand notices."""
+        self.is_stopped = False
+
+    def start(self, processor_time: Callable[[], float]) -> None:
+        """Start the beat. `processor_time` returns the seconds that the event loop has used, in any thread."""
+        self._processor_time = processor_time
+        self._used_at_beat_s = processor_time()
+        self._beat()
+
+    def stop(self) -> None:
+        """Stop the beat and the notices."""
+        self.may_notify, self.is_stopped = False, True
+        if self._timer is not None:
+            self._timer.cancel()
+
+    def catch_up(self, now: float) -> None:
+        """Postpone the timeouts if the node has been busy since the last beat. Call this before they are checked."""
+        used_s = self._processor_time()
+        if used_s - self._used_at_beat_s >= BUSY_S:
+            # Some time always counts, so that timeouts also expire during a series of long commands.
+            self._raft.was_busy(max(now - self._beat_at - BEAT_S, 0.0), now)
+        self._beat_at, self._used_at_beat_s, self._notice_at = now, used_s, -inf
+
+    def notice(self) -> Busy | None:
+        """The notice to send to all peers now, if any. Called in another thread, so it only reads single values."""
+        now, used_s = self._loop.time(), self._processor_time()
+        is_busy = used_s - self._used_at_beat_s >= BUSY_S and used_s > self._used_at_notice_s
+        if not (is_busy and self.may_notify) or now - self._notice_at < REPEAT_S:
+            return None
+        self._notice_at, self._used_at_notice_s = now, used_s
+        return Busy(self._raft.state.current_term, self._raft.state.server_id, now)
+
+    def _beat(self) -> None:
+        self.catch_up(self._loop.time())
+        self.may_notify = self._version.allowed >= FIRST_VERSION
+        self._timer = self._loop.call_at(self._beat_at + BEAT_S, self._beat)

@@ -1,0 +1,111 @@
+"""The latest commands that took this server long to execute, for SLOWLOG, the metrics and the doctor."""
+
+from collections import deque
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from math import inf
+from typing import Final
+
+from tfraft.errors import CommandError
+from tfraft.node.counters import Sample
+from tfraft.record import record
+from tfraft.store import codec, registry
+from tfraft.store.command import AS_TWIN
+from tfraft.store.envelope import CommandEnvelope, EnvelopeError
+from tfraft.store.transactions import EACH, EXEC
+
+THRESHOLD_US: Final = 10_000
+MAX_COMMANDS: Final = 128
+"""The default settings, as in Redis."""
+MAX_WORDS: Final = 32
+MAX_WORD_BYTES: Final = 128
+"""Longer commands are abbreviated, as in Redis."""
+_MAX_DEPTH: Final = 8
+"""Servers nest at most four internal commands."""
+
+
+@record
+class SlowCommand:
+    """An entry of the slow log. `time_s` is the time since 1970 at which the command ended."""
+
+    number: int
+    time_s: float
+    duration_s: float
+    name: str
+    words: list[bytes]
+
+
+class SlowLog:
+    """`commands` has the newest first. Callers measure the time, and call `add` if it has reached `threshold_s`."""
+
+    def __init__(self, wall_clock: Callable[[], float]) -> None:
+        self.commands: deque[SlowCommand] = deque(maxlen=MAX_COMMANDS)
+        self.threshold_s = THRESHOLD_US / 1e6
+        self._wall_clock = wall_clock
+        self._count = 0
+
+    def configure(self, threshold_us: int, max_length: int) -> None:
+        """Change the settings. With a negative threshold, nothing is logged."""
+        self.threshold_s = threshold_us / 1e6 if threshold_us >= 0 else inf
+        self.commands = deque(list(self.commands)[:max_length], maxlen=max_length)
+
+    def add(self, command: bytes, duration_s: float) -> None:
+        """Log an encoded command, unless it is none that a client has sent to the store."""
+        try:
+            name, words = _describe(codec.decode(command), duration_s / self.threshold_s if self.threshold_s else inf)
+        except CommandError:
+            return
+        if name:
+            self.commands.appendleft(SlowCommand(self._count, self._wall_clock(), duration_s, name, _shorten(words)))
+            self._count += 1
+
+    def add_entry(self, data: bytes, duration_s: float) -> None:
+        """Log the command in the data of a log entry."""
+        with suppress(EnvelopeError):
+            self.add(CommandEnvelope.decode(data).command, duration_s)
+
+    def samples(self) -> Iterator[Sample]:
+        """The longest duration of each command in the log."""
+        by_duration = sorted(self.commands, key=lambda one: one.duration_s)
+        for name, duration_s in {one.name: one.duration_s for one in by_duration}.items():
+            yield "slow_command_seconds", {"command": name}, duration_s
+
+
+def _describe(words: list[bytes], thresholds: float, depth: int = 0) -> tuple[str, list[bytes]]:
+    """The name and the words of what the client has sent. The command took `thresholds` times the threshold.
+
+    Writes that share an entry are timed together, since timing each would slow down SET. The time is attributed to
+    those whose duration can depend on the size of the data."""
+    command = registry.find(words)
+    if command is None or not command.takes(len(words) - 1) or depth > _MAX_DEPTH:
+        return "", []
+    if command.wraps is None:
+        name = command.name.encode().removeprefix(AS_TWIN)
+        if name not in registry.COMMANDS:
+            return "", []
+        return name.decode(), [name, *words[1:]] if command.internal else words
+    parts = list(command.wraps(words))
+    if command.name.encode() == EACH and thresholds < len(parts):
+        parts = [part for part in parts if not _is_fast(part)]
+    described = [one for one in (_describe(part, thresholds, depth + 1) for part in parts) if one[0]]
+    is_transaction = command.name.encode() == EXEC
+    if len(described) <= 1 and not (described and is_transaction):
+        return described[0] if described else ("", [])
+    name = b"EXEC" if is_transaction else b"BATCH"
+    return name.decode(), [name, *(b" ".join(_shorten(part)) for _, part in described)]
+
+
+def _is_fast(words: list[bytes]) -> bool:
+    command = registry.find(words)
+    return command is None or (("fast" in command.flags or command.name == "SET") and len(words) <= MAX_WORDS)
+
+
+def _shorten(words: list[bytes]) -> list[bytes]:
+    if len(words) > MAX_WORDS:
+        words = [*words[: MAX_WORDS - 1], b"... (%d more arguments)" % (len(words) - MAX_WORDS + 1)]
+    return [
+        b"%b... (%d more bytes)" % (word[:MAX_WORD_BYTES], len(word) - MAX_WORD_BYTES)
+        if len(word) > MAX_WORD_BYTES
+        else word
+        for word in words
+    ]

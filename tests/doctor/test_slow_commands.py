@@ -1,0 +1,30 @@
+"""What the doctor says about the slow log."""
+
+from dataclasses import replace
+
+from tests.support.node_lab import Lab
+from tfraft.clusters.cluster_status import ClusterStatus
+from tfraft.doctor.facts import Facts
+from tfraft.doctor.rules import examine
+from tfraft.store import codec
+
+
+def node(server, **durations_s):
+    running = Lab().node
+    for name, duration_s in durations_s.items():
+        running.slow_log.add(codec.encode([name.encode(), b"key"]), duration_s)
+    return replace(running.status(), server_id=server)
+
+
+def found(*statuses):
+    facts = Facts(ClusterStatus({}, {status.server_id: status for status in statuses}))
+    return [one.why for one in examine(facts) if one.what.startswith("Slow commands")]
+
+
+def test_each_slow_command_is_named_with_its_longest_duration():
+    why = "SORT took 3 s on b; DUMP took 500 ms on a. A server executes one command at a time."
+    assert found(node("a", SORT=2.0, DUMP=0.5), node("b", SORT=3.0)) == [why]
+
+
+def test_commands_that_clients_hardly_notice_are_not_reported():
+    assert found(node("a", SORT=0.02)) == []

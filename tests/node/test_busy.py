@@ -1,0 +1,85 @@
+"""A node is busy while its event loop computes without running its timers."""
+
+from tests.support.node_lab import Lab
+from tfraft.core.messages import Busy
+from tfraft.core.state import Role
+from tfraft.node.busy import BEAT_S, REPEAT_S
+from tfraft.node.settings import NodeSettings
+
+
+class Watched:
+    """A leader whose processor time the test controls."""
+
+    def __init__(self, **settings):
+        self.lab = Lab(settings=NodeSettings(**settings))
+        self.lab.lead()
+        self.used_s = 0.0
+        self.watch = self.lab.node.busy
+        self.watch.start(lambda: self.used_s)
+
+    def block(self, seconds, *, computing=True):
+        """Let time pass without running the event loop, and return what the other thread would send then."""
+        self.lab.loop.now += seconds
+        self.used_s += seconds * computing
+        return self.watch.notice()
+
+    def role_afterwards(self):
+        self.lab.loop.advance(self.lab.loop.now + 0.05)
+        return self.lab.node.raft.state.role
+
+
+def test_node_that_computes_without_a_break_sends_a_notice():
+    node = Watched()
+    assert node.block(0.0625) == Busy(1, "a", node.lab.loop.now)
+
+
+def test_node_that_is_fully_loaded_with_short_requests_sends_no_notice():
+    node = Watched()
+    for _ in range(20):
+        assert node.block(1.5 * BEAT_S) is None
+        node.lab.loop.pause(node.lab.loop.now)
+
+
+def test_notices_are_repeated_at_intervals():
+    node = Watched()
+    assert [node.block(0.6 * REPEAT_S) is not None for _ in range(5)] == [True, False, True, False, True]
+
+
+def test_node_that_waits_sends_no_notice():
+    assert Watched().block(5.0, computing=False) is None
+
+
+def test_notices_end_when_a_busy_node_starts_to_wait():
+    node = Watched()
+    node.block(1.0)
+    assert node.block(1.0, computing=False) is None
+
+
+def test_no_notice_is_sent_while_older_servers_may_be_members():
+    assert Watched(max_cluster_version=2).block(1.0) is None
+
+
+def test_stopped_node_sends_no_notice():
+    node = Watched()
+    node.lab.node.halt()
+    assert node.block(1.0) is None
+
+
+def test_leader_stays_in_office_after_it_was_busy():
+    node = Watched()
+    node.block(5.0)
+    assert node.role_afterwards() is Role.LEADER
+
+
+def test_leader_steps_down_after_it_was_frozen():
+    node = Watched()
+    node.block(5.0, computing=False)
+    assert node.role_afterwards() is Role.FOLLOWER
+
+
+def test_leader_without_a_majority_steps_down_during_a_series_of_long_commands():
+    node = Watched()
+    for _ in range(50):
+        node.block(0.1)
+        node.lab.loop.pause(node.lab.loop.now)
+    assert node.lab.node.raft.state.role is not Role.LEADER
