@@ -23,7 +23,15 @@ from tfraft.testing.judge.history_files import write_history
 from tfraft.testing.load.plan import seconds_in
 from tfraft.testing.simulator.campaign import Campaign, run_seeds
 from tfraft.testing.simulator.dask_workers import run_on_dask
-from tfraft.testing.simulator.plan import FaultKind, Plan, Workload, draw_plan, limited, with_upgrades
+from tfraft.testing.simulator.plan import (
+    FaultKind,
+    Plan,
+    Workload,
+    draw_plan,
+    limited,
+    with_long_commands,
+    with_upgrades,
+)
 from tfraft.testing.simulator.replays import read_replay, write_replay
 from tfraft.testing.simulator.seeds import SeedResult, run_plan
 from tfraft.testing.simulator.shrink import Shrunk, shrink
@@ -67,6 +75,7 @@ Workloads = Annotated[
     str, _option("--workload", "drawn|LIST", "The operations of clients; by default chosen by each seed.")
 ]
 Upgrades = Annotated[bool, _option("--upgrades", None, "Also upgrade servers to an invented next release, and back.")]
+Long = Annotated[bool, _option("--long-commands", None, "Also keep servers busy with long commands.")]
 Workers = Annotated[int | None, _option("--workers", "N", "Number of processes; by default one per core.")]
 DaskAt = Annotated[str | None, _option("--dask", "ADDRESS", "Run the seeds on the workers of this Dask scheduler.")]
 UntilFailure = Annotated[bool, _option("--until-failure", None, "Stop at the first seed that fails.")]
@@ -98,6 +107,7 @@ def command(
     trace: TraceTo = None,
     replay: ReplayOf = None,
     upgrades: Upgrades = False,
+    long_commands: Long = False,
     as_json: AsJson = False,
 ) -> int:
     """This uses the real node, store, sessions and snapshots, with a simulated network, disks and clocks that fail at
@@ -111,6 +121,7 @@ def command(
         faults=faults_in(faults),
         workloads=workloads_in(workload),
         upgrades=upgrades,
+        long_commands=long_commands,
         workers=above_0("--workers", workers) if workers is not None else os.cpu_count() or 1,
         dask=dask,
         until_failure=until_failure,
@@ -176,6 +187,7 @@ class CampaignSettings:
     faults: frozenset[FaultKind] | None
     workloads: tuple[Workload, ...] | None
     upgrades: bool
+    long_commands: bool
     workers: int
     dask: str | None
     until_failure: bool
@@ -189,6 +201,8 @@ class CampaignSettings:
             plan = replace(plan, workloads=self.workloads)
         if self.upgrades:
             plan = with_upgrades(plan)
+        if self.long_commands:
+            plan = with_long_commands(plan)
         return plan if self.faults is None else limited(plan, self.faults)
 
     def run(self, seed: int) -> SeedResult:
@@ -361,6 +375,7 @@ def features(plan: Plan) -> list[str]:
         "clock drift": plan.clock_rates != (1.0, 1.0),
         "sessions": plan.sessions,
         "upgrades": plan.upgrade_every_s,
+        "long commands": plan.long_command_every_s,
     }
     others = (workload for workload in plan.workloads if workload is not Workload.REGISTER)
     return [*(name for name, is_held in held.items() if is_held), *others]

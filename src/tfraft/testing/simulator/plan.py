@@ -137,6 +137,16 @@ class Plan:
     """The average time between backups; None if there are none."""
     upgrade_every_s: float | None = None
     """The average time between upgrades or rollbacks of a server; None if there are none (see `with_upgrades`)."""
+    long_command_every_s: float | None = None
+    """The average time between long commands; None if there are none (see `with_long_commands`)."""
+
+    @property
+    def is_peaceful(self) -> bool:
+        """Whether there are no faults, and no operator or priority replaces the leader. With a shorter election
+        timeout than the default, the first notice of a busy server may be too late."""
+        operators = self.change_every_s, self.transfer_every_s, self.upgrade_every_s
+        has_usual_timeouts = self.config.election_timeout_s >= RaftConfig().election_timeout_s
+        return has_usual_timeouts and not (self.allowed or self.priorities or any(operators))
 
     def link_quality(self) -> LinkQuality:
         """The initial behaviour of the links."""
@@ -195,6 +205,20 @@ def draw_workloads(streams: RandomStreams) -> tuple[Workload, ...]:
 def with_upgrades(plan: Plan) -> Plan:
     """`plan` with upgrades to an invented next release, and rollbacks."""
     return replace(plan, upgrade_every_s=between(RandomStreams(plan.seed).stream("plan", "upgrade"), 0.5, 4.0))
+
+
+def with_long_commands(plan: Plan) -> Plan:
+    """`plan` with long commands. A third of the seeds become peaceful, with the default timeouts."""
+    draw = RandomStreams(plan.seed).stream("plan", "long commands")
+    plan = replace(plan, long_command_every_s=between(draw, 3.0, 15.0))
+    if draw() < 2 / 3:
+        return plan
+    usual = RaftConfig()
+    config = replace(
+        plan.config, election_timeout_s=usual.election_timeout_s, heartbeat_interval_s=usual.heartbeat_interval_s
+    )
+    plan = replace(plan, config=config, change_every_s=None, transfer_every_s=None, priorities=False)
+    return limited(plan, frozenset())
 
 
 def calm(plan: Plan) -> Plan:

@@ -68,6 +68,8 @@ class SimulatedHost:
         self.life = 0
         self.node: RaftNode | None = None
         self.paused = False
+        self.processor_s = 0.0
+        """The processor time of long commands. All other work takes none."""
         self.awake_since = 0.0
         """When the node was started or last resumed."""
         self._loop = loop
@@ -175,6 +177,8 @@ class SimulatedHost:
         self._watch(self.node)
         self.node.start("the disk" if self.disk.repairing else "")
         self._after_event(self, "start", ())
+        if self._plan.long_command_every_s is not None:
+            self.node.busy.start(lambda: self.processor_s)
         if self._plan.upgrade_every_s is not None:
             self.begin("version", self.node.version.watch)
 

@@ -39,6 +39,7 @@ from tfraft.testing.simulator.clients.workloads import operation_generator
 from tfraft.testing.simulator.coverage import RareState, empty_coverage
 from tfraft.testing.simulator.disk import VirtualDisk
 from tfraft.testing.simulator.fault_injector import FaultInjector
+from tfraft.testing.simulator.long_commands import LongCommands
 from tfraft.testing.simulator.network import SimulatedNetwork
 from tfraft.testing.simulator.operators import MembershipOperator, TransferOperator
 from tfraft.testing.simulator.peers import host_at
@@ -135,6 +136,7 @@ class World:
         self.transfer_operator.begin()
         self.backups.begin()
         self.upgrades.begin()
+        LongCommands(self.loop, self.streams, self.plan, self.hosts, self.network, self.leader).begin()
 
     def end(self) -> None:
         """Cancel everything that is still waiting."""
