@@ -58,8 +58,8 @@ class StoreGateway:
     def __init__(self) -> None:
         self.store = Store()
         self.sessions = Sessions(self.store)
-        self.waiting = self.store.waiting
         self.slow_log = SlowLog(lambda: 1_700_000_000.5)
+        self.absent: set[str] = set()
         self.index = 0
         self.time_ms = 1_000
         self.holds = False
@@ -69,6 +69,7 @@ class StoreGateway:
         self.current = STATUS
         self.others: list[Subscribers] = []
         self.upgrade: UpgradeInProgress | None = None
+        self.sessions.set_version(self.store.newest_version)
 
     def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
         self.asked.append(request)
@@ -94,6 +95,13 @@ class StoreGateway:
 
     def observe(self, on_change):
         self.store.observe(on_change)
+
+    @property
+    def cluster_version(self):
+        return self.store.version
+
+    def is_absent(self, server):
+        return server in self.absent
 
     def announce_commits(self) -> None:
         """Do nothing, as there are no other servers."""

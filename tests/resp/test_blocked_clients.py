@@ -1,18 +1,31 @@
 """Clients that wait for items: the order in which they are served, and how waiting ends."""
 
 import asyncio
+from contextlib import asynccontextmanager
 
 import pytest
 
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
 from tests.support.recorder import eventually
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.resp import blocked_clients
-from tfraft.store import codec
+from tfraft.resp import blocking_command
+from tfraft.resp.limits import RespLimits
+from tfraft.store import codec, replies
+from tfraft.store.commands.serving import CONFIRM_MS
 
 ITEM = b"*2\r\n$1\r\nq\r\n$1\r\n%b\r\n"
 """The reply to BLPOP q for an item with one character."""
 OTHER_SERVER = b"server-2"
+
+
+in_both_versions = pytest.mark.parametrize("version", [2, 3])
+
+
+@asynccontextmanager
+async def cluster(version=3, **limits):
+    async with lab(RespLimits(**limits)) as one:
+        one.gateway.sessions.set_version(version)
+        yield one
 
 
 async def blocked(one, count):
@@ -34,9 +47,10 @@ def apply(one, *words):
     one.gateway.write([codec.encode([word if isinstance(word, bytes) else word.encode() for word in words])], id)
 
 
+@in_both_versions
 @on_both_loops
-async def test_clients_are_served_in_the_order_in_which_they_began_to_wait():
-    async with lab() as one:
+async def test_clients_are_served_in_the_order_in_which_they_began_to_wait(version):
+    async with cluster(version) as one:
         clients = [await waiting(one) for _ in range(3)]
         apply(one, "RPUSH", "q", "1", "2")
         await clients[0].expect(ITEM % b"1")
@@ -55,17 +69,19 @@ async def test_clients_are_served_in_the_order_in_which_they_began_to_wait():
         ("BLMPOP 0 1 q LEFT COUNT 2", b"*2\r\n$1\r\nq\r\n*2\r\n$1\r\na\r\n$1\r\nb\r\n"),
     ],
 )
+@in_both_versions
 @on_both_loops
-async def test_each_blocking_command_gets_its_items(command, reply):
-    async with lab() as one:
+async def test_each_blocking_command_gets_its_items(version, command, reply):
+    async with cluster(version) as one:
         client = await waiting(one, command)
         apply(one, "RPUSH", "q", "a", "b")
         await client.expect(reply)
 
 
+@in_both_versions
 @on_both_loops
-async def test_waiting_takes_no_requests():
-    async with lab() as one:
+async def test_waiting_takes_no_requests(version):
+    async with cluster(version) as one:
         await waiting(one)
         asked = len(one.gateway.asked)
         await asyncio.sleep(0)
@@ -73,50 +89,44 @@ async def test_waiting_takes_no_requests():
         assert len(one.gateway.asked) == asked + 1
 
 
-@on_both_loops
-async def test_an_item_wakes_one_of_many_clients():
-    async with lab() as one:
-        clients = [await waiting(one) for _ in range(30)]
-        asked = len(one.gateway.asked)
-        apply(one, "RPUSH", "q", "a")
-        await clients[0].expect(ITEM % b"a")
-        assert len(one.gateway.asked) == asked + 2
-
-
 @pytest.mark.parametrize("command", ["BLPOP q 0.01", "BLMOVE q to LEFT LEFT 0.01", "BLMPOP 0.01 1 q LEFT"])
+@in_both_versions
 @on_both_loops
-async def test_a_timeout_is_answered_with_nil(command):
-    async with lab() as one:
+async def test_a_timeout_is_answered_with_nil(version, command):
+    async with cluster(version) as one:
         client = await one.client()
         await client.ask(requests(command), b"*-1\r\n")
         await client.replies_to(requests("HELLO 3"))
         await client.ask(requests(command), b"_\r\n")
 
 
+@in_both_versions
 @on_both_loops
-async def test_in_a_transaction_a_command_does_not_wait():
-    async with lab() as one:
+async def test_in_a_transaction_a_command_does_not_wait(version):
+    async with cluster(version) as one:
         client = await one.client()
         commands = requests("MULTI\nBLPOP q 0\nBLMOVE q to LEFT LEFT 0\nBLMPOP 0 1 q LEFT\nLPOP q 1\nEXEC")
         replies = b"*4\r\n*-1\r\n$-1\r\n*-1\r\n*-1\r\n"
         await client.ask(commands, b"+OK\r\n" + b"+QUEUED\r\n" * 4 + replies)
 
 
+@in_both_versions
 @on_both_loops
-async def test_later_requests_of_the_client_are_executed_afterwards():
-    async with lab() as one:
+async def test_later_requests_of_the_client_are_executed_afterwards(version):
+    async with cluster(version) as one:
         client = await waiting(one, "BLPOP q 0\nSET k 1\nGET k")
         apply(one, "SET", "k", "0")
         apply(one, "RPUSH", "q", "a")
         await client.expect(ITEM % b"a" + b"+OK\r\n$1\r\n1\r\n")
 
 
+@in_both_versions
 @on_both_loops
-async def test_client_unblock_ends_the_waiting_of_another_client():
-    async with lab() as one:
+async def test_client_unblock_ends_the_waiting_of_another_client(version):
+    async with cluster(version) as one:
         operator = await one.client()
         for number, (option, reply) in enumerate(
-            [("", b"*-1\r\n"), ("timeout", b"*-1\r\n"), ("ERROR", blocked_clients.UNBLOCKED)], start=2
+            [("", b"*-1\r\n"), ("timeout", b"*-1\r\n"), ("ERROR", blocking_command.UNBLOCKED)], start=2
         ):
             client = await waiting(one)
             assert b" flags=b " in await operator.replies_to(requests(f"CLIENT LIST ID {number}"))
@@ -126,9 +136,10 @@ async def test_client_unblock_ends_the_waiting_of_another_client():
             await operator.ask(requests(f"CLIENT UNBLOCK {number}"), b":0\r\n")
 
 
+@in_both_versions
 @on_both_loops
-async def test_no_item_is_popped_for_a_disconnected_client():
-    async with lab() as one:
+async def test_no_item_is_popped_for_a_disconnected_client(version):
+    async with cluster(version) as one:
         gone, client = await waiting(one), await waiting(one)
         await gone.close()
         await blocked(one, 1)
@@ -136,34 +147,20 @@ async def test_no_item_is_popped_for_a_disconnected_client():
         await client.expect(ITEM % b"a")
 
 
+@in_both_versions
 @on_both_loops
-async def test_an_item_popped_for_a_client_that_has_disconnected_is_returned_to_its_list():
-    async with lab() as one:
-        gone = await waiting(one)
-        one.gateway.holds = True
-        apply(one, "RPUSH", "q", "a", "b")
-        one.gateway.release()
-        await eventually(lambda: one.gateway.held)
-        [state] = one.server.state.clients.values()
-        await gone.close()
-        await eventually(lambda: state.is_closing)
-        one.gateway.holds = False
-        one.gateway.release()
-        await (await one.client()).ask(requests("LRANGE q 0 -1"), b"*2\r\n$1\r\na\r\n$1\r\nb\r\n")
-
-
-@on_both_loops
-async def test_a_delivered_item_is_confirmed():
-    async with lab() as one:
+async def test_a_delivered_item_is_confirmed(version):
+    async with cluster(version) as one:
         client = await one.client()
         await client.ask(requests("RPUSH q 1\nBLPOP q 0"), b":1\r\n" + ITEM % b"1")
         await eventually(lambda: codec.decode(one.gateway.asked[-1].command)[0] == b"TF.DELIVERED")
         assert one.gateway.sessions.machine.next_deadline_ms() is None
 
 
+@in_both_versions
 @on_both_loops
-async def test_a_client_that_closes_its_sending_side_does_not_wait():
-    async with lab() as one:
+async def test_a_client_that_closes_its_sending_side_does_not_wait(version):
+    async with cluster(version) as one:
         client = await waiting(one)
         client.writer.write_eof()
         assert await client.read_until_closed() == b""
@@ -173,38 +170,10 @@ async def test_a_client_that_closes_its_sending_side_does_not_wait():
         assert await late.read_until_closed() == b"+PONG\r\n"
 
 
+@in_both_versions
 @on_both_loops
-async def test_a_command_on_its_way_at_the_timeout_still_returns_its_item():
-    async with lab() as one:
-        client = await waiting(one, "BLPOP q 0.05")
-        one.gateway.holds = True
-        apply(one, "RPUSH", "q", "a")
-        one.gateway.release()
-        await eventually(lambda: one.gateway.held)
-        [command] = one.server.state.blocked_clients.commands.values()
-        command.end(blocked_clients.TIMED_OUT)
-        one.gateway.release()
-        await client.expect(ITEM % b"a")
-
-
-@on_both_loops
-async def test_a_command_on_its_way_at_the_timeout_returns_nil_if_it_finds_nothing():
-    async with lab() as one:
-        client = await waiting(one, "BLPOP q 100")
-        one.gateway.holds = True
-        apply(one, "RPUSH", "q", "a")
-        apply(one, "LPOP", "q")
-        one.gateway.release()
-        await eventually(lambda: one.gateway.held)
-        [command] = one.server.state.blocked_clients.commands.values()
-        command.end(blocked_clients.TIMED_OUT)
-        one.gateway.release()
-        await client.expect(b"*-1\r\n")
-
-
-@on_both_loops
-async def test_an_item_that_arrives_while_the_first_attempt_is_on_its_way_is_not_missed():
-    async with lab() as one:
+async def test_an_item_that_arrives_while_the_first_attempt_is_on_its_way_is_not_missed(version):
+    async with cluster(version) as one:
         client = await one.client()
         one.gateway.holds = True
         client.send(requests("BLPOP q 0"))
@@ -225,109 +194,55 @@ async def test_an_item_that_arrives_while_the_first_attempt_is_on_its_way_is_not
         (Answer(AnswerStatus.TIMEOUT), b"-UNKNOWN outcome: the write may or may not have been executed\r\n"),
     ],
 )
+@in_both_versions
 @on_both_loops
-async def test_the_first_attempt_fails_like_any_write(answer, reply):
-    async with lab() as one:
+async def test_the_first_attempt_fails_like_any_write(version, answer, reply):
+    async with cluster(version) as one:
         one.gateway.refusals.append(answer)
         await (await one.client()).ask(requests("BLPOP q 0"), reply)
 
 
+@in_both_versions
 @on_both_loops
-async def test_a_waiting_client_gets_its_item_from_the_next_leader():
-    async with lab() as one:
-        client = await waiting(one)
-        one.gateway.holds = True
-        apply(one, "RPUSH", "q", "a")
-        one.gateway.release()
-        await eventually(lambda: one.gateway.held)
-        one.gateway.refusals.append(Answer(AnswerStatus.NOT_LEADER))
-        one.gateway.holds = False
-        one.gateway.release()
-        await client.expect(ITEM % b"a")
-
-
-@on_both_loops
-async def test_a_waiting_client_gets_an_error_if_the_outcome_is_unknown():
-    async with lab() as one:
-        client = await waiting(one)
-        one.gateway.holds = True
-        apply(one, "RPUSH", "q", "a")
-        one.gateway.release()
-        await eventually(lambda: one.gateway.held)
-        one.gateway.refusals.append(Answer(AnswerStatus.TIMEOUT))
-        one.gateway.holds = False
-        one.gateway.release()
-        await client.expect(b"-UNKNOWN outcome: the write may or may not have been executed\r\n")
-
-
-@on_both_loops
-async def test_an_item_waits_for_the_client_of_another_server_but_not_forever():
-    async with lab() as one:
-        apply(one, "TF.WAIT", "BLPOP", "q", "0", OTHER_SERVER + b"1")
-        client = await waiting(one)
-        apply(one, "RPUSH", "q", "a")
-        await blocked(one, 1)
-        await client.expect(ITEM % b"a")
-        assert one.gateway.waiting.queues == {}
-
-
-@on_both_loops
-async def test_a_lost_message_that_a_client_has_left_does_not_hold_up_the_next_one():
-    async with lab() as one:
-        state = one.server.state.blocked_clients
-        apply(one, "TF.WAIT", "BLPOP", "q", "0", state.server_token + b"lost")
-        client = await waiting(one)
-        apply(one, "RPUSH", "q", "a")
-        await client.expect(ITEM % b"a")
-
-
-@on_both_loops
-async def test_clients_try_again_after_a_snapshot_has_replaced_the_state():
-    async with lab() as one:
-        client = await waiting(one)
-        apply(one, "SET", "k", "1")
-        snapshot = list(one.gateway.store.snapshot())
-        one.gateway.store.restore(snapshot)
-        await eventually(lambda: one.gateway.waiting.queues)  # It has tried, and waits again.
-        apply(one, "RPUSH", "q", "a")
-        await client.expect(ITEM % b"a")
-
-
-@on_both_loops
-async def test_a_server_that_shuts_down_closes_the_connections_of_waiting_clients():
-    async with lab() as one:
+async def test_a_server_that_shuts_down_closes_the_connections_of_waiting_clients(version):
+    async with cluster(version) as one:
         clients = [await waiting(one), await waiting(one)]
         await one.server.drain(20.0)
         assert [await client.read_until_closed() for client in clients] == [b"", b""]
-        assert one.gateway.waiting.queues == {}
+        assert not one.gateway.store.waiting.queues
+        assert not one.gateway.store.waiting_tickets
 
 
+@in_both_versions
 @on_both_loops
-async def test_a_command_that_begins_to_wait_during_a_shutdown_gets_no_reply():
-    async with lab() as one:
+async def test_a_command_that_begins_to_wait_during_a_shutdown_gets_no_reply(version):
+    async with cluster(version) as one:
         client = await one.client()
         one.gateway.holds = True
         client.send(requests("BLPOP q 0"))
         await eventually(lambda: one.gateway.held)
         draining = asyncio.ensure_future(one.server.drain(20.0))
         await asyncio.sleep(0)
+        one.gateway.holds = False
         one.gateway.release()
         assert await client.read_until_closed() == b""
         await draining
 
 
+@in_both_versions
 @on_both_loops
-async def test_the_time_of_a_command_does_not_include_waiting():
-    async with lab() as one:
+async def test_the_time_of_a_command_does_not_include_waiting(version):
+    async with cluster(version) as one:
         client = await waiting(one)
         assert one.server.state.statistics.timed is None
         apply(one, "RPUSH", "q", "a")
         await client.expect(ITEM % b"a")
 
 
+@in_both_versions
 @on_both_loops
-async def test_a_type_error_is_counted_and_ends_the_command():
-    async with lab() as one:
+async def test_a_type_error_is_counted_and_ends_the_command(version):
+    async with cluster(version) as one:
         client = await one.client()
         apply(one, "SET", "q", "text")
         wrong = b"-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"
@@ -342,9 +257,10 @@ ENTRY = b"$1\r\nx\r\n*1\r\n*2\r\n$3\r\n2-0\r\n*2\r\n$1\r\na\r\n$1\r\n2\r\n"
 @pytest.mark.parametrize(
     "command", ["XREAD BLOCK 0 STREAMS x none $ 0", "XREADGROUP GROUP g c BLOCK 0 COUNT 1 STREAMS x >"]
 )
+@in_both_versions
 @on_both_loops
-async def test_a_client_that_waits_for_a_stream_gets_the_next_entry(command):
-    async with lab() as one:
+async def test_a_client_that_waits_for_a_stream_gets_the_next_entry(version, command):
+    async with cluster(version) as one:
         apply(one, "XADD", "x", "1", "a", "1")
         apply(one, "XGROUP", "CREATE", "x", "g", "$")
         client = await waiting(one, command)
@@ -352,18 +268,20 @@ async def test_a_client_that_waits_for_a_stream_gets_the_next_entry(command):
         await client.expect(b"*1\r\n*2\r\n" + ENTRY)
 
 
+@in_both_versions
 @on_both_loops
-async def test_all_clients_that_wait_for_a_stream_get_an_entry():
-    async with lab() as one:
+async def test_all_clients_that_wait_for_a_stream_get_an_entry(version):
+    async with cluster(version) as one:
         clients = [await waiting(one, "XREAD BLOCK 0 STREAMS x $") for _ in range(3)]
         apply(one, "XADD", "x", "2", "a", "2")
         for client in clients:
             await client.expect(b"*1\r\n*2\r\n" + ENTRY)
 
 
+@in_both_versions
 @on_both_loops
-async def test_a_client_of_a_removed_group_gets_an_error():
-    async with lab() as one:
+async def test_a_client_of_a_removed_group_gets_an_error(version):
+    async with cluster(version) as one:
         apply(one, "XGROUP", "CREATE", "x", "g", "$", "MKSTREAM")
         client = await waiting(one, "XREADGROUP GROUP g c BLOCK 0 STREAMS x >")
         apply(one, "XGROUP", "DESTROY", "x", "g")
@@ -371,12 +289,304 @@ async def test_a_client_of_a_removed_group_gets_an_error():
 
 
 @pytest.mark.parametrize("command", ["XREAD BLOCK 1 STREAMS x $", "XREADGROUP GROUP g c BLOCK 1 STREAMS x >"])
+@in_both_versions
 @on_both_loops
-async def test_without_new_entries_the_reply_is_a_null_array(command):
-    async with lab() as one:
+async def test_without_new_entries_the_reply_is_a_null_array(version, command):
+    async with cluster(version) as one:
         apply(one, "XGROUP", "CREATE", "x", "g", "$", "MKSTREAM")
         client = await one.client()
         await client.ask(requests(command), b"*-1\r\n")
         await client.ask(requests(command.replace("BLOCK 1 ", "")), b"*-1\r\n")
         await client.replies_to(requests("HELLO 3"))
         await client.ask(requests(command), b"_\r\n")
+
+
+# --- From cluster version 3 on ---
+
+
+def items(one):
+    return replies.parse(one.gateway.store.query(codec.encode([b"LRANGE", b"q", b"0", b"-1"])))
+
+
+def apply_unnoticed(one, *words):
+    """Apply a command that the server has not seen yet, like a follower that is behind."""
+    queues = one.gateway.store.waiting
+    on_called, queues.on_called = queues.on_called, id
+    apply(one, *words)
+    queues.on_called = on_called
+
+
+def let_time_pass(one):
+    for _ in range(2):
+        one.gateway.time_ms += CONFIRM_MS
+        apply(one, "SET", "time", "passes")
+
+
+@on_both_loops
+async def test_a_client_gets_its_item_without_a_further_request():
+    async with cluster() as one:
+        client = await waiting(one)
+        apply(one, "RPUSH", "q", "a")
+        one.gateway.holds = True
+        await client.expect(ITEM % b"a")
+
+
+@on_both_loops
+async def test_the_pushing_client_does_not_overtake_a_waiting_one():
+    async with cluster() as one:
+        first, second = await waiting(one), await one.client()
+        await second.ask(requests("RPUSH q x\nBLPOP q 0.01"), b":1\r\n*-1\r\n")
+        await first.expect(ITEM % b"x")
+
+
+@on_both_loops
+async def test_a_client_that_was_served_before_its_timeout_gets_the_item():
+    async with cluster() as one:
+        client = await waiting(one)
+        apply_unnoticed(one, "RPUSH", "q", "a")
+        [command] = one.server.state.blocked_clients.commands.values()
+        command.end(blocking_command.TIMED_OUT)
+        await client.expect(ITEM % b"a")
+
+
+@on_both_loops
+async def test_a_timeout_without_a_leader_returns_nil_and_the_item_is_put_back():
+    async with cluster() as one:
+        client = await waiting(one)
+        apply_unnoticed(one, "RPUSH", "q", "a")
+        one.gateway.refusals += [Answer(AnswerStatus.NOT_LEADER)] * 2
+        [command] = one.server.state.blocked_clients.commands.values()
+        command.end(blocking_command.TIMED_OUT)
+        await client.expect(b"*-1\r\n")
+        await eventually(lambda: items(one) == [b"a"])
+
+
+@pytest.mark.parametrize("command", ["BLPOP q 0", "BLMOVE q to LEFT LEFT 0"])
+@on_both_loops
+async def test_an_item_for_a_client_that_disconnects_is_put_back(command):
+    async with cluster() as one:
+        gone = await waiting(one, command)
+        apply_unnoticed(one, "RPUSH", "q", "a", "b")
+        await gone.close()
+        await eventually(lambda: items(one) == [b"a", b"b"])
+
+
+@on_both_loops
+async def test_ending_all_waits_needs_no_leader_and_loses_nothing():
+    async with cluster() as one:
+        client = await waiting(one)
+        apply_unnoticed(one, "RPUSH", "q", "a")
+        one.gateway.holds = True
+        one.server.state.blocked_clients.end_all(b"-CLUSTERDOWN\r\n")
+        await client.expect(b"-CLUSTERDOWN\r\n")
+        await eventually(lambda: one.gateway.held)
+        one.gateway.release()
+        assert items(one) == [b"a"]
+
+
+@on_both_loops
+async def test_a_shutdown_delivers_what_was_taken_and_waits_for_the_confirmation():
+    async with cluster() as one:
+        client = await waiting(one)
+        apply_unnoticed(one, "RPUSH", "q", "a")
+        one.gateway.holds = True
+        draining = asyncio.ensure_future(one.server.drain(20.0))
+        await eventually(lambda: one.gateway.held)
+        one.gateway.release()
+        assert await client.read_until_closed() == ITEM % b"a"
+        await eventually(lambda: not one.server.connections)
+        assert not (await asyncio.wait([draining], timeout=0.01))[0]
+        one.gateway.holds = False
+        one.gateway.release()
+        await draining
+        let_time_pass(one)
+        assert items(one) == []
+
+
+@on_both_loops
+async def test_a_client_whose_waiter_was_removed_waits_again_until_there_is_a_leader():
+    async with cluster() as one:
+        client = await waiting(one)
+        apply(one, "TF.LEAVE", *one.gateway.store.waiting_tickets)
+        apply(one, "RPUSH", "q", "a")
+        one.gateway.refusals += [Answer(AnswerStatus.NOT_LEADER), Answer(AnswerStatus.TIMEOUT)]
+        await client.expect(ITEM % b"a")
+
+
+@on_both_loops
+async def test_a_client_gets_the_item_that_was_taken_for_it_in_a_snapshot():
+    async with cluster() as one:
+        client = await waiting(one)
+        apply_unnoticed(one, "RPUSH", "q", "a", "b")
+        one.gateway.store.restore(list(one.gateway.store.snapshot()))
+        await client.expect(ITEM % b"a")
+        assert items(one) == [b"b"]
+
+
+@on_both_loops
+async def test_clients_that_wait_while_the_version_moves_are_served_in_the_new_way():
+    async with cluster(2) as one:
+        clients = [await waiting(one) for _ in range(2)]
+        one.gateway.sessions.set_version(3)
+        await eventually(lambda: len(one.gateway.store.waiting_tickets) == 2)
+        apply(one, "RPUSH", "q", "1", "2")
+        assert items(one) == []
+        await clients[0].expect(ITEM % b"1")
+        await clients[1].expect(ITEM % b"2")
+
+
+@on_both_loops
+async def test_waiters_of_absent_servers_and_of_earlier_runs_are_removed():
+    async with cluster() as one:
+        one.gateway.absent = {"b"}
+        for ticket in ("earlier-1@a", "server-b1@b", "server-c1@c"):
+            apply(one, "TF.BLOCK", "BLPOP", "q", "0", ticket, "1", ">=1")
+        await waiting(one)
+        kept = [b"server-c1@c", *one.server.state.blocked_clients.commands]
+        await eventually(lambda: list(one.gateway.store.waiting_tickets) == kept)
+
+
+@on_both_loops
+async def test_at_most_once_a_client_gets_no_item_that_was_put_back_before_its_server_claimed_it():
+    async with cluster(at_most_once_keys=("other", "q*")) as one:
+        client = await waiting(one)
+        apply(one, "RPUSH", "q", "a")
+        one.gateway.holds = True
+        await eventually(lambda: one.gateway.held)
+        one.gateway.holds = False
+        let_time_pass(one)
+        apply(one, "LPOP", "q")
+        one.gateway.release()
+        apply(one, "RPUSH", "q", "b")
+        await client.expect(ITEM % b"b")
+
+
+@pytest.mark.parametrize(("patterns", "left"), [(("q",), []), (("other",), [b"a"])])
+@on_both_loops
+async def test_a_lost_confirmation_doubles_an_item_unless_its_key_is_delivered_at_most_once(patterns, left):
+    async with cluster(at_most_once_keys=patterns) as one:
+        client = await waiting(one)
+        one.server.state.blocked_clients.reports.confirm = id
+        apply(one, "RPUSH", "q", "a")
+        await client.expect(ITEM % b"a")
+        let_time_pass(one)
+        assert items(one) == left
+
+
+# --- Before cluster version 3 ---
+
+
+@on_both_loops
+async def test_an_item_wakes_one_of_many_clients():
+    async with cluster(2) as one:
+        clients = [await waiting(one) for _ in range(30)]
+        asked = len(one.gateway.asked)
+        apply(one, "RPUSH", "q", "a")
+        await clients[0].expect(ITEM % b"a")
+        assert len(one.gateway.asked) == asked + 2
+
+
+@on_both_loops
+async def test_an_item_popped_for_a_client_that_has_disconnected_is_returned_to_its_list():
+    async with cluster(2) as one:
+        gone = await waiting(one)
+        one.gateway.holds = True
+        apply(one, "RPUSH", "q", "a", "b")
+        one.gateway.release()
+        await eventually(lambda: one.gateway.held)
+        [state] = one.server.state.clients.values()
+        await gone.close()
+        await eventually(lambda: state.is_closing)
+        one.gateway.holds = False
+        one.gateway.release()
+        await (await one.client()).ask(requests("LRANGE q 0 -1"), b"*2\r\n$1\r\na\r\n$1\r\nb\r\n")
+
+
+@on_both_loops
+async def test_a_command_on_its_way_at_the_timeout_still_returns_its_item():
+    async with cluster(2) as one:
+        client = await waiting(one, "BLPOP q 0.05")
+        one.gateway.holds = True
+        apply(one, "RPUSH", "q", "a")
+        one.gateway.release()
+        await eventually(lambda: one.gateway.held)
+        [command] = one.server.state.blocked_clients.commands.values()
+        command.end(blocking_command.TIMED_OUT)
+        one.gateway.release()
+        await client.expect(ITEM % b"a")
+
+
+@on_both_loops
+async def test_a_command_on_its_way_at_the_timeout_returns_nil_if_it_finds_nothing():
+    async with cluster(2) as one:
+        client = await waiting(one, "BLPOP q 100")
+        one.gateway.holds = True
+        apply(one, "RPUSH", "q", "a")
+        apply(one, "LPOP", "q")
+        one.gateway.release()
+        await eventually(lambda: one.gateway.held)
+        [command] = one.server.state.blocked_clients.commands.values()
+        command.end(blocking_command.TIMED_OUT)
+        one.gateway.release()
+        await client.expect(b"*-1\r\n")
+
+
+@on_both_loops
+async def test_a_waiting_client_gets_its_item_from_the_next_leader():
+    async with cluster(2) as one:
+        client = await waiting(one)
+        one.gateway.holds = True
+        apply(one, "RPUSH", "q", "a")
+        one.gateway.release()
+        await eventually(lambda: one.gateway.held)
+        one.gateway.refusals.append(Answer(AnswerStatus.NOT_LEADER))
+        one.gateway.holds = False
+        one.gateway.release()
+        await client.expect(ITEM % b"a")
+
+
+@on_both_loops
+async def test_a_waiting_client_gets_an_error_if_the_outcome_is_unknown():
+    async with cluster(2) as one:
+        client = await waiting(one)
+        one.gateway.holds = True
+        apply(one, "RPUSH", "q", "a")
+        one.gateway.release()
+        await eventually(lambda: one.gateway.held)
+        one.gateway.refusals.append(Answer(AnswerStatus.TIMEOUT))
+        one.gateway.holds = False
+        one.gateway.release()
+        await client.expect(b"-UNKNOWN outcome: the write may or may not have been executed\r\n")
+
+
+@on_both_loops
+async def test_an_item_waits_for_the_client_of_another_server_but_not_forever():
+    async with cluster(2) as one:
+        apply(one, "TF.WAIT", "BLPOP", "q", "0", OTHER_SERVER + b"1")
+        client = await waiting(one)
+        apply(one, "RPUSH", "q", "a")
+        await blocked(one, 1)
+        await client.expect(ITEM % b"a")
+        assert one.gateway.store.waiting.queues == {}
+
+
+@on_both_loops
+async def test_a_lost_message_that_a_client_has_left_does_not_hold_up_the_next_one():
+    async with cluster(2) as one:
+        state = one.server.state.blocked_clients
+        apply(one, "TF.WAIT", "BLPOP", "q", "0", state.server_token + b"lost")
+        client = await waiting(one)
+        apply(one, "RPUSH", "q", "a")
+        await client.expect(ITEM % b"a")
+
+
+@on_both_loops
+async def test_clients_try_again_after_a_snapshot_has_replaced_the_state():
+    async with cluster(2) as one:
+        client = await waiting(one)
+        apply(one, "SET", "k", "1")
+        snapshot = list(one.gateway.store.snapshot())
+        one.gateway.store.restore(snapshot)
+        await eventually(lambda: one.gateway.store.waiting.queues)  # It has tried, and waits again.
+        apply(one, "RPUSH", "q", "a")
+        await client.expect(ITEM % b"a")

@@ -1,10 +1,11 @@
-"""Commands that wait for items, and the queues that decide whose turn it is."""
+"""Commands that wait for items, and the queues that decide whose turn it is before cluster version 3."""
 
 import pytest
 
 from tfraft.store import codec, replies
 from tfraft.store.command import Wait
-from tfraft.store.commands.waiting import LATER, parse_timeout
+from tfraft.store.commands.serving import LATER
+from tfraft.store.commands.waiting import parse_timeout
 from tfraft.store.registry import COMMANDS
 
 A1, A2, B1 = "server-a1", "server-a2", "server-b1"
@@ -54,13 +55,12 @@ def test_a_blocking_command_pops_available_items(run, command, reply):
         "BZMPOP 0 1 z MAX COUNT 2",
     ],
 )
-def test_a_blocking_pop_can_be_undone(store, run, command):
+def test_a_blocking_pop_can_be_undone(run, command):
     run("RPUSH l a b c")
     run("ZADD z 0.1 a 2 b inf c")
     before = run("LRANGE l 0 -1"), run("ZRANGE z 0 -1 WITHSCORES")
-    words = command.encode().split()
-    undo = COMMANDS[words[0]].undo(words, run(command))
-    store.apply(codec.encode(undo))
+    run(f"TF.WAIT {command} {A1}")
+    run(f"TF.RETURN {A1}")
     assert (run("LRANGE l 0 -1"), run("ZRANGE z 0 -1 WITHSCORES")) == before
 
 

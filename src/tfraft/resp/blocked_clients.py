@@ -1,132 +1,89 @@
 """Clients that wait for members of a key, as BLPOP does, without polling.
 
-The command is sent to the cluster as usual. If its reply is nil, the client waits: until its turn comes (see
-`store.wait_queues`), when the command is sent again, or until its timeout, CLIENT UNBLOCK or the end of the connection.
-Further requests on the connection are processed afterwards.
+`blocking_command` follows the command of one client, and `store.commands.serving` explains how the cluster serves it.
+This file has what concerns all waiting clients of a server: it passes on the events of the store, reports the tickets
+that have ended, and removes waiters whose clients are gone, before an item is taken for them.
 
-Like every write, the command is sent in the session of this node, so that it is executed once, even if the leader
-changes. The cluster remembers what was taken until this node confirms that the client has the reply, or that it has
-disconnected (see `store.commands.waiting`).
+A ticket consists of a token that changes with each start of the server, a number, and the id of the server.
 """
 
 import asyncio
-from collections.abc import Sequence
-from typing import Final, Protocol
+from collections.abc import Iterable, Sequence
+from typing import Final
 
-from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.resp.blocking_command import BlockingCommand, WaitingClient
 from tfraft.resp.gateway.gateway import Gateway
-from tfraft.resp.protocol.answers import reply_to_write
-from tfraft.resp.protocol.resp2 import NIL_ARRAY
-from tfraft.resp.reply_queue import ReplySlot
-from tfraft.resp.store_commands import args_for_store
-from tfraft.store import codec, replies
-from tfraft.store.command import AS_NULL_ARRAY, Command
-from tfraft.store.commands.waiting import DELIVERED, LATER, LEAVE, RETURN, WAIT
-from tfraft.store.selection import in_database
+from tfraft.resp.ticket_reports import TicketReports
+from tfraft.store import codec
+from tfraft.store.command import Command
+from tfraft.store.commands.waiting import LEAVE
+from tfraft.store.glob import compile_glob
 from tfraft.store.wait_queues import SERVER_BYTES
 
+CHECK_S: Final = 0.1
+"""Interval of the search for waiters whose clients are gone, as long as there are any waiters."""
+CHECKED_PER_S: Final = 20_000
+"""With many waiters, the interval grows: checking this many takes about 5 ms."""
 GRACE_S: Final = 0.2
-"""How long a server has to send the command of a client whose turn it is. Then it is considered to be down."""
-CONFIRM_S: Final = 0.01
-"""Confirmations are collected for this long."""
-RETRY_S: Final = 0.5
-"""Interval of the attempts for a waiting client while there is no leader."""
-MAX_TIMEOUT_S: Final = 10 * 365 * 86_400.0
-"""Longer timeouts are reduced to ten years, since event loops have limits."""
-TIMED_OUT: Final = replies.NIL
-UNBLOCKED: Final = b"-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
-
-_UNKNOWN: Final = (AnswerStatus.TIMEOUT, AnswerStatus.FAILED)
-
-
-class WaitingClient(Protocol):
-    """A client whose command may wait. `blocking` is that command while it is in progress."""
-
-    blocking: "BlockingCommand | None"
-    database: int
-    in_resp2: bool
-    is_closing: bool
-
-    def slot(self) -> ReplySlot:
-        """Append a slot for the reply to its last command."""
+"""Before cluster version 3: how long a server has to send the command of a client whose turn it is. Then it is
+considered to be down."""
 
 
 class BlockedClients:
-    """The commands of all clients of a server that may wait. `server_token` identifies the server in the log."""
+    """The commands of all clients of a server that may wait. `server_token` identifies this run of it in the log.
 
-    def __init__(self, gateway: Gateway, loop: asyncio.AbstractEventLoop, server_token: bytes) -> None:
-        assert len(server_token) == SERVER_BYTES, "the wait queues find the tickets of a server by their first bytes"
+    Items of keys that match a pattern in `at_most_once_keys` are delivered at most once, and others at least once."""
+
+    def __init__(
+        self, gateway: Gateway, loop: asyncio.AbstractEventLoop, server_token: bytes, at_most_once_keys: Iterable[str]
+    ) -> None:
+        assert len(server_token) == SERVER_BYTES, "the store finds the tickets of a server by their first bytes"
         self.gateway = gateway
         self.loop = loop
         self.server_token = server_token
+        self.reports = TicketReports(gateway, loop)
         self.is_stopped = False
         self.commands: dict[bytes, BlockingCommand] = {}
         """The commands in progress by their tickets. Those with `is_blocked` wait."""
+        self._server_id = gateway.status().server_id
+        self._at_most_once = [compile_glob(pattern.encode()) for pattern in at_most_once_keys]
         self._last_number = 0
         self._called: dict[bytes, None] = {}
         """Called tickets of other servers, and of clients that have left."""
         self._skip_timer: asyncio.TimerHandle | None = None
-        self._delivered: list[bytes] = []
-        """The tickets whose clients have their replies, to be confirmed."""
+        self._check_timer: asyncio.TimerHandle | None = None
         self._is_announcing = False
-        gateway.waiting.on_called = self._on_called
+        gateway.store.waiting.on_called = self._on_called
+        gateway.store.waiting.on_added = self._check_later
+        if gateway.store.waiting_tickets:
+            self._check_later()
 
     def start(self, client: WaitingClient, command: Command, args: list[bytes]) -> None:
         """Execute a command that may wait, after all earlier requests of the client."""
         self._last_number += 1
-        ticket = b"%b%d" % (self.server_token, self._last_number)
-        words = args
-        if command.in_resp2 and command.in_resp2 != AS_NULL_ARRAY:  # Null arrays are created here.
-            words = args_for_store(command, args, client.in_resp2, 0)
-        client.blocking = self.commands[ticket] = BlockingCommand(self, client, command, args, ticket)
-        client.blocking.set_words(words)
-        client.blocking.send()
+        ticket = b"%b%d@%b" % (self.server_token, self._last_number, self._server_id.encode())
+        once = any(glob.matches(key) for glob in self._at_most_once for key, _ in command.keys_with_access(args))
+        blocking = client.blocking = self.commands[ticket] = BlockingCommand(self, client, command, args, ticket, once)
+        blocking.send()
+
+    def end_all(self, reply: bytes | None) -> None:
+        """End all waits with `reply` or none, without waiting for a leader. What was taken for them is put back.
+
+        If a command is on its way, it ends with its answer."""
+        for command in list(self.commands.values()):
+            command.end(reply, at_once=True)
 
     def stop(self) -> None:
-        """End all waits without a reply, as the server is shutting down and closes the connections."""
+        """End all waits, as the server is shutting down. Only clients that were served by then get a reply."""
         if self.is_stopped:
             return
         self.is_stopped = True
-        if self._skip_timer is not None:
-            self._skip_timer.cancel()
-        self._confirm_all()
-        waiting = [ticket for ticket, command in self.commands.items() if command.is_blocked]
-        self.end_all(None)
-        if waiting:
-            self.leave(waiting)
-
-    def end_all(self, reply: bytes | None) -> None:
-        """End all waits, with `reply` or none."""
+        for timer in (self._skip_timer, self._check_timer):
+            if timer is not None:
+                timer.cancel()
+        self.reports.stop()
         for command in list(self.commands.values()):
-            command.end(reply)
-
-    def leave(self, tickets: Sequence[bytes]) -> None:
-        """Remove tickets from the queues of all servers."""
-        self._write(LEAVE, tickets)
-
-    def return_(self, ticket: bytes) -> None:
-        """Put back what was taken for a client that has disconnected meanwhile."""
-        self._write(RETURN, [ticket])
-
-    def confirm(self, ticket: bytes) -> None:
-        """Confirm that the client has the reply to a command that has taken something."""
-        if not self._delivered:
-            self.loop.call_later(CONFIRM_S, self._confirm_all)
-        self._delivered.append(ticket)
-
-    def _confirm_all(self) -> None:
-        tickets, self._delivered = self._delivered, []
-        if tickets:
-            self._write(DELIVERED, tickets)
-
-    def _write(self, name: bytes, tickets: Sequence[bytes]) -> None:
-        """Send an internal command about these tickets, until it is executed."""
-
-        def on_answer(answer: Answer) -> None:
-            if answer.status is not AnswerStatus.OK and not self.is_stopped:
-                self.loop.call_later(RETRY_S, self._write, name, tickets)
-
-        self.gateway.write([codec.encode([name, *tickets])], on_answer)
+            command.end(None)
 
     @property
     def count(self) -> int:
@@ -135,6 +92,8 @@ class BlockedClients:
 
     def _on_called(self, tickets: Sequence[bytes] | None) -> None:
         """See `WaitQueues`."""
+        if tickets is None:
+            self.loop.call_soon(self._check_restored)
         for ticket in list(self.commands) if tickets is None else tickets:
             if ticket in self.commands:
                 self.commands[ticket].call()
@@ -149,158 +108,41 @@ class BlockedClients:
             self.loop.call_soon(self._announce)
 
     def _announce(self) -> None:
-        """Let the servers of the other clients see the new members at once."""
+        """Let the servers of the other clients apply the entry at once."""
         self._is_announcing = False
         self.gateway.announce_commits()
 
     def _skip_late(self) -> None:
-        """Let the next clients take what others have not taken in time."""
+        """Before cluster version 3: let the next clients take what others have not taken in time."""
         self._skip_timer = None
         called, self._called = list(self._called), {}
-        if own := [ticket for ticket in called if ticket.startswith(self.server_token)]:
-            self.leave(own)
-        self.gateway.waiting.skip(ticket for ticket in called if ticket not in own)
+        waiting = self.gateway.store.waiting
+        for ticket in called:
+            if ticket.startswith(self.server_token) and ticket in waiting:
+                self.reports.leave(ticket)
+        waiting.skip(ticket for ticket in called if not ticket.startswith(self.server_token))
 
+    # --- Waiters whose clients are gone ---
 
-class BlockingCommand:
-    """A command that may wait. It is sent to the cluster with its `ticket`."""
+    def _check_restored(self) -> None:
+        if self.gateway.store.waiting_tickets:
+            self._check_later()
 
-    __slots__ = (
-        "_args",
-        "_client",
-        "_clients",
-        "_command",
-        "_encoded",
-        "_is_called",
-        "_is_ending",
-        "_is_retrying",
-        "_is_sent",
-        "_last_reply",
-        "_slot",
-        "_ticket",
-        "_timer",
-        "is_blocked",
-    )
+    def _check_later(self, delay_s: float = CHECK_S) -> None:
+        if self._check_timer is None and not self.is_stopped:
+            self._check_timer = self.loop.call_later(delay_s, self._check)
 
-    def __init__(
-        self,
-        clients: BlockedClients,
-        client: WaitingClient,
-        command: Command,
-        args: list[bytes],
-        ticket: bytes,
-    ) -> None:
-        self._clients = clients
-        self._client = client
-        self._command = command
-        self._args = args
-        self._ticket = ticket
-        self._encoded = b""
-        self._slot = client.slot()
-        self._timer: asyncio.TimerHandle | None = None
-        self._is_sent = False
-        self._is_called = False
-        """Whether the turn of the client has come since the command was last sent."""
-        self._is_ending = False
-        """Whether the client gets `_last_reply` if the command that is on its way finds nothing."""
-        self._last_reply: bytes | None = None
-        self._is_retrying = False
-        self.is_blocked = False
-        """Whether the client waits, as the first attempt has found nothing."""
-
-    def set_words(self, words: list[bytes]) -> None:
-        """Set the command to send."""
-        words = [WAIT, *words, self._ticket]
-        number = self._client.database
-        self._encoded = codec.encode(in_database(number, words) if number else words)
-
-    def send(self) -> None:
-        """Try to execute the command, unless it is on its way or has ended."""
-        if not self._is_sent and self._ticket in self._clients.commands:
-            self._is_sent, self._is_called = True, False
-            self._clients.gateway.write([self._encoded], self._on_answer)
-
-    def call(self) -> None:
-        """Try again soon, as there may be a member for this client."""
-        if not self._is_called:
-            self._is_called = True
-            self._clients.loop.call_soon(self._send_if_called)
-
-    def end(self, reply: bytes | None) -> None:
-        """Stop waiting, with `reply` or none. If the command is on its way, its result takes precedence."""
-        if not self._is_ending:
-            self._is_ending, self._last_reply = True, reply
-            if not self._is_sent:
-                self._leave()
-
-    def _send_if_called(self) -> None:
-        if self._is_called:
-            self.send()
-
-    def _on_answer(self, answer: Answer) -> None:
-        self._is_sent = False
-        status, reply = answer.status, answer.response
-        if status is AnswerStatus.OK and reply.startswith(LATER):
-            self.set_words(codec.decode(reply.removeprefix(LATER)))
-            reply = replies.NIL
-        if status is AnswerStatus.OK and reply != replies.NIL:
-            self._deliver(reply)
-        elif status in _UNKNOWN:
-            self._last_reply = reply_to_write(answer)
-            self._leave()
-        elif status is not AnswerStatus.OK and not self.is_blocked:
-            self._finish(reply_to_write(answer))
-        elif self._is_ending:
-            self._leave()
-        elif status is not AnswerStatus.OK:
-            if not self._is_retrying:
-                self._is_retrying = True
-                self._clients.loop.call_later(RETRY_S, self._retry)
-        elif self._is_called:
-            self.send()
-        elif not self.is_blocked:
-            self._block()
-
-    def _retry(self) -> None:
-        self._is_retrying = False
-        self.send()
-
-    def _deliver(self, reply: bytes) -> None:
-        """Send the client its reply, if it is still there."""
-        may_return = self._command.undo is not None and not reply.startswith(b"-")
-        if may_return and self._client.is_closing:
-            self._finish(None)
-            self._clients.return_(self._ticket)
-            return
-        self._finish(reply)
-        if may_return:
-            self._clients.confirm(self._ticket)
-
-    def _block(self) -> None:
-        wait = self._command.wait(self._args) if self._command.wait is not None else None
-        if wait is None:  # With these arguments, the command does not wait.
-            self._finish(replies.NIL)
-            return
-        self.is_blocked = True
-        self._slot.stop_timing()  # The time of a command does not include waiting.
-        if self._client.is_closing or self._clients.is_stopped:
-            self.end(None)
-        elif wait.timeout_ms:
-            timeout_s = min(wait.timeout_ms / 1000, MAX_TIMEOUT_S)
-            self._timer = self._clients.loop.call_later(timeout_s, self.end, TIMED_OUT)
-
-    def _leave(self) -> None:
-        """Finish without a member."""
-        self._finish(self._last_reply)
-        if not self._clients.is_stopped:
-            self._clients.leave([self._ticket])
-
-    def _finish(self, reply: bytes | None) -> None:
-        del self._clients.commands[self._ticket]
-        self._client.blocking = None
-        if self._timer is not None:
-            self._timer.cancel()
-        if reply is None:
-            self._slot.skip()
-        else:
-            self._slot.fill(NIL_ARRAY if reply == replies.NIL and self._client.in_resp2 else reply)
+    def _check(self) -> None:
+        """Remove the waiters of earlier runs of this server and, as the leader, those of servers that do not answer."""
+        self._check_timer = None
+        tickets, own = self.gateway.store.waiting_tickets, self._server_id
+        by_server: dict[bytes, list[bytes]] = {}
+        for ticket in tickets:
+            if ticket not in self.commands:
+                by_server.setdefault(ticket.partition(b"@")[2], []).append(ticket)
+        for name, found in by_server.items():
+            server = name.decode(errors="replace")
+            if server == own or self.gateway.is_absent(server):
+                self.gateway.write([codec.encode([LEAVE, *found])], lambda answer: None)
+        if tickets:
+            self._check_later(max(CHECK_S, len(tickets) / CHECKED_PER_S))

@@ -88,6 +88,7 @@ class RespServer:
         if self._server is None:
             return
         self._server.close()
+        ends_at = self.state.loop.time() + patience_s
         self.state.blocked_clients.stop()
         for connection in list(self.connections):
             connection.finish()
@@ -95,6 +96,8 @@ class RespServer:
             for client in list(self.state.clients.values()):
                 client.close()
             await self.wait_disconnected(patience_s / 2)
+        # Without these reports, the cluster would put back items that clients have received.
+        await self.state.blocked_clients.reports.wait_answered(ends_at - self.state.loop.time())
 
     async def wait_disconnected(self, patience_s: float) -> bool:
         """Wait at most `patience_s` seconds until no client is connected. Returns whether that is so."""

@@ -14,7 +14,8 @@ from tfraft.adapters.network.access.log_limit import LogLimit
 from tfraft.core.requests import ClientCall, ClientQuery, Consistency
 from tfraft.record import record
 from tfraft.resp.authentication import DEFAULT_USER, Authentication
-from tfraft.resp.blocked_clients import BlockedClients, BlockingCommand
+from tfraft.resp.blocked_clients import BlockedClients
+from tfraft.resp.blocking_command import BlockingCommand
 from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.gateway.leader_contact import LeaderContact
 from tfraft.resp.limits import RespLimits
@@ -100,7 +101,8 @@ class ServerState:
         self.advertised = Advertised()
         self.port = 0
         self.run_id = secrets.token_hex(20)
-        self.blocked_clients = BlockedClients(gateway, loop, self.run_id[:SERVER_BYTES].encode())
+        token = self.run_id[:SERVER_BYTES].encode()
+        self.blocked_clients = BlockedClients(gateway, loop, token, limits.at_most_once_keys)
         self.tracked = TrackedKeys(gateway, loop, self.clients)
         self.started_at_s = loop.time()
         self._log_limit = LogLimit()

@@ -21,6 +21,7 @@ from typing import Final, Literal, TypedDict, Unpack
 
 from tfraft.record import record
 from tfraft.store.database import Database
+from tfraft.store.deliveries import Items
 from tfraft.store.failures import CommandFailed
 from tfraft.store.numbers import parse_integer
 
@@ -121,7 +122,8 @@ class Options(TypedDict, total=False):
     in_resp2_from: int
     wait: Callable[[list[bytes]], Wait | None]
     repeat_as: Callable[[Database, list[bytes]], list[bytes]]
-    undo: Callable[[list[bytes], bytes], list[bytes]]
+    taken: Callable[[list[bytes], bytes], Items]
+    hand_back: Callable[[Database, list[bytes], bytes], None]
 
 
 @record
@@ -171,9 +173,11 @@ class Command:
     gets only arguments that were valid."""
     repeat_as: Callable[[Database, list[bytes]], list[bytes]] | None = None
     """Returns the command to send after waiting, if the arguments can refer to the current moment."""
-    undo: Callable[[list[bytes], bytes], list[bytes]] | None = None
-    """Returns the command that puts back what this one has taken, given its arguments and reply. Used if the client has
-    disconnected meanwhile."""
+    taken: Callable[[list[bytes], bytes], Items] | None = None
+    """Returns what a blocking command has taken, given its arguments and reply. It is put back if the client does not
+    get the reply."""
+    hand_back: Callable[[Database, list[bytes], bytes], None] | None = None
+    """Instead of `taken`: lets other clients have the entries of streams in the reply."""
 
     def run(self, database: Database, args: list[bytes]) -> bytes:
         """Execute the command, which must take this number of arguments. Returns the reply, which may be an error."""

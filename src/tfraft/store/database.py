@@ -83,6 +83,7 @@ class Database:
         "expired",
         "expiring",
         "free",
+        "number",
         "scanned",
         "shared",
         "swaps",
@@ -92,6 +93,8 @@ class Database:
     def __init__(self, shared: Shared | None = None) -> None:
         self.shared = shared or Shared(self)
         """The state that is common to all databases."""
+        self.number = 0
+        """The number of this database in SELECT."""
         self._buckets = [EMPTY] * BUCKETS
         self._frozen = [EMPTY] * BUCKETS
         self._is_frozen = False
@@ -166,7 +169,7 @@ class Database:
             self._count_new_key(place)
         elif not isinstance(before, bytes):
             self._free_value(place, key, before)
-            if self.shared.waiting.queues and isinstance(before, StreamValue):
+            if isinstance(before, StreamValue):
                 self._end_waits(key, before)
         bucket.values[key] = value
         self._versions[place] = self.changes = self.changes + 1
@@ -179,7 +182,7 @@ class Database:
         Use `put_back` after later changes."""
         self.shared.is_extended = True
         self.put(key, value)
-        if self.shared.waiting.queues:
+        if self.shared.waiters.queues or self.shared.waiting.queues:
             self.call_waiting(key)
 
     def put_back(self, key: bytes, value: Value) -> None:
@@ -192,7 +195,7 @@ class Database:
             self._count_new_key(place)
         bucket.values[key] = value
         self._versions[place] = self.changes = self.changes + 1
-        if self.shared.waiting.queues:
+        if self.shared.waiters.queues or self.shared.waiting.queues:
             self.call_waiting(key)
 
     def call_waiting(self, key: bytes, *, is_new: bool = True) -> None:
@@ -202,6 +205,8 @@ class Database:
         called earlier."""
         value = self.get(key)
         if isinstance(value, ChunkedValue):
+            if is_new:  # The hints of `waiting`, which differ between servers, must not affect the state.
+                self.shared.waiters.signal((self.number, key))
             queues = self.shared.waiting.queues
             for what in value.awaited():
                 if (self, key, what) in queues:
@@ -211,11 +216,13 @@ class Database:
 
     def _end_waits(self, key: bytes, former: StreamValue) -> None:
         """Call the clients that wait for entries of a consumer group: as the stream is gone, they get an error."""
+        self.shared.waiters.signal((self.number, key))
         for name in former.groups:
             self.shared.waiting.end((self, key, awaited_in(name)))
 
     def put_existing(self, key: bytes, value: Value, deadline_ms: int | None) -> None:
         """Like `put`, for a value of any type that comes from another key."""
+        self.shared.deliveries.forget_key((self.number, key))
         self.put(key, value, deadline_ms)
         if isinstance(value, ExpiringHashValue):
             self._note_field_deadlines(key, value)
@@ -231,7 +238,13 @@ class Database:
             self.remove(key)
 
     def remove(self, key: bytes) -> bool:
-        """Remove `key` and return whether it existed."""
+        """Delete `key` and return whether it existed. Unconfirmed items of it are not put back (see `deliveries`)."""
+        if self.shared.deliveries.holders:
+            self.shared.deliveries.forget_key((self.number, key))
+        return self.remove_emptied(key)
+
+    def remove_emptied(self, key: bytes) -> bool:
+        """Like `remove`, for a list or a sorted set that has lost its last members. Others may still be put back."""
         value = self.take(key)
         if value is None:
             return False
@@ -254,7 +267,7 @@ class Database:
             self._forget_deadline(bucket, key)
         if self._field_deadlines is not None:
             self._field_deadlines.forget(key)
-        if self.shared.waiting.queues and isinstance(value, StreamValue):
+        if isinstance(value, StreamValue):
             self._end_waits(key, value)
         return value
 
@@ -277,6 +290,7 @@ class Database:
 
     def clear(self) -> None:
         """Remove all keys."""
+        self.shared.deliveries.forget_database(self.number)
         if not len(self):
             return  # Nothing to record: each change must give at least one bucket a new version.
         self.changes += 1
@@ -291,6 +305,7 @@ class Database:
         self._field_deadlines = None
         self.expiring = self._sum_of_deadlines_ms = 0
         self.free(free_flushed(old))
+        self.shared.waiters.signal_all()
         if self.shared.waiting.queues:
             self.shared.waiting.on_called(None)  # Clients that wait for entries of a consumer group get an error.
 
@@ -304,6 +319,8 @@ class Database:
         If the deadline is not later than log time, the key is removed."""
         place = crc32(key) & _MASK
         self._note_change(place)
+        if self.shared.deliveries.holders:
+            self.shared.deliveries.set_expiry((self.number, key), deadline_ms)
         self._set_deadline(place, key, deadline_ms)
 
     def field_deadline_of(self, key: bytes) -> int | None:
@@ -524,7 +541,15 @@ class Database:
             self._deadlines.add(min(deadlines.values()), place)
 
 
-_CONTENTS: Final = frozenset(Database.__slots__) - {"draws", "executed", "expired", "free", "shared", "time_ms"}
+_CONTENTS: Final = frozenset(Database.__slots__) - {
+    "draws",
+    "executed",
+    "expired",
+    "free",
+    "number",
+    "shared",
+    "time_ms",
+}
 """The attributes that belong to the keys of a database, and not to its number."""
 
 

@@ -5,7 +5,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from tfraft.record import record
+from tfraft.store.deliveries import Deliveries
 from tfraft.store.wait_queues import WaitQueues
+from tfraft.store.waiters import Waiters
 from tfraft.version import CLUSTER_VERSION
 
 if TYPE_CHECKING:
@@ -41,6 +43,7 @@ class Shared:
     __slots__ = (
         "caches",
         "databases",
+        "deliveries",
         "first",
         "is_extended",
         "on_change",
@@ -48,6 +51,7 @@ class Shared:
         "scripts",
         "taken",
         "version",
+        "waiters",
         "waiting",
     )
 
@@ -59,7 +63,9 @@ class Shared:
         self.scripts: dict[bytes, Script] = {}
         """The cached scripts by their SHA-1 in hexadecimal; the least recently used one comes first."""
         self.taken: dict[bytes, Taken] = {}
-        """What was taken for clients, by ticket, until it is confirmed. The earliest deadline comes first."""
+        """What TF.WAIT has taken for clients, by ticket, until it is confirmed. The earliest deadline comes first."""
+        self.waiters = Waiters()
+        self.deliveries = Deliveries()
         self.caches: dict[type, Any] = {}
         """What commands keep on this server only, by type, such as the Lua interpreter. Not part of the state."""
         self.run_script: Callable[[Database, bytes], bytes | None] = lambda database, number: None
@@ -72,7 +78,7 @@ class Shared:
         sets, streams, other databases, scripts. Must be set before adding such things. Snapshots then have another
         version."""
         self.waiting = WaitQueues()
-        """The clients that wait for members of keys."""
+        """Tells this server when it is the turn of its waiting clients. Not part of the state."""
         self.on_change: Callable[[bytes | None], None] = ignore
         """Called by databases that are observed (see `changes`)."""
 
@@ -81,7 +87,7 @@ class Shared:
         database = self.databases.get(number)
         if database is None:
             database = self.databases[number] = type(self.first)(self)
-            database.time_ms, database.free = self.first.time_ms, self.first.free
+            database.number, database.time_ms, database.free = number, self.first.time_ms, self.first.free
         return database
 
     def swap(self, one: int, other: int) -> None:
@@ -95,7 +101,9 @@ class Shared:
         for ticket, taken in self.taken.items():
             if taken.database in (one, other):
                 self.taken[ticket] = replace(taken, database=one + other - taken.database)
+        self.deliveries.swap(one, other)
         self.waiting.reset()  # Clients wait for keys by the number of their database.
+        self.waiters.signal_all()
         self.on_change(None)
 
     def in_order(self) -> "list[tuple[int, Database]]":

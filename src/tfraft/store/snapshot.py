@@ -11,6 +11,7 @@ nothing else. Version 4 adds the other types and more kinds of rows:
     key · extension · deadline  with code 10: the deadlines of fields, after the fields of the hash
     SHA-1 · extension · nil     a cached script, with code 100 or, if it was stored by SCRIPT LOAD, 101
     ticket · extension · deadline  what was taken for a waiting client, with code 102 (see `Taken`)
+    ticket · extension · position  from cluster version 3 on: a `Waiter` with code 103, or a `Delivery` with code 104
 
 Its header contains the versions of the buckets for each database, not only for the first one.
 """
@@ -24,12 +25,14 @@ from msgspec.msgpack import Ext
 from tfraft.errors import CorruptState
 from tfraft.store.buckets import Frozen, free_buckets
 from tfraft.store.database import Database
+from tfraft.store.deliveries import Delivery
 from tfraft.store.shared import Script, Shared, Taken
 from tfraft.store.snapshot_pieces import PIECE_BYTES
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import DeadlinesByField, ExpiringHashValue
 from tfraft.store.types.moments import Moment
 from tfraft.store.types.values import CHUNKED_TYPES, HashValue, SetValue, Value
+from tfraft.store.waiters import Waiter
 
 OLD_VERSION: Final = 3
 VERSION: Final = 4
@@ -46,9 +49,13 @@ Head = tuple[int, Mapping[int, int | Versions]]
 _SCRIPT: Final = 100
 _LOADED_SCRIPT: Final = 101
 _TAKEN: Final = 102
+_WAITER: Final = 103
+_DELIVERY: Final = 104
 
 _encode: Final = msgspec.msgpack.Encoder().encode
 _decode_taken: Final = msgspec.msgpack.Decoder(tuple[int, list[bytes], bytes]).decode
+_decode_waiter: Final = msgspec.msgpack.Decoder(Waiter).decode
+_decode_delivery: Final = msgspec.msgpack.Decoder(Delivery).decode
 
 T = TypeVar("T")
 
@@ -60,6 +67,8 @@ class FrozenState:
         self._databases = [(number, database.freeze()) for number, database in shared.in_order()]
         self._scripts = list(shared.scripts.items())
         self._taken = list(shared.taken.items())
+        self._waiters = list(shared.waiters.by_ticket.items())
+        self._deliveries = list(shared.deliveries.by_ticket.items())
         self._shared = shared
 
     @property
@@ -91,6 +100,11 @@ class FrozenState:
         for ticket, taken in self._taken:
             data = _encode((taken.database, taken.words, taken.reply))
             yield len(ticket) + len(data), (ticket, Ext(_TAKEN, data), taken.deadline_ms)
+        for code, pairs in ((_WAITER, self._waiters), (_DELIVERY, self._deliveries)):
+            # Fingerprints ignore the order of the rows, so it is in each row, too.
+            for position, (ticket, fields) in enumerate(pairs):
+                data = _encode(fields)
+                yield len(ticket) + len(data), (ticket, Ext(code, data), position)
 
 
 def rows_of(frozen: Frozen) -> Iterator[tuple[int, Row]]:
@@ -163,6 +177,12 @@ def _add_extension(database: Database, key: bytes, content: Ext, deadline_ms: in
     try:
         if content.code == _TAKEN:
             database.shared.taken[key] = Taken(deadline_ms or 0, *_decode_taken(content.data))
+            return
+        if content.code == _WAITER:
+            database.shared.waiters.add(key, _decode_waiter(content.data))
+            return
+        if content.code == _DELIVERY:
+            database.shared.deliveries.put(key, _decode_delivery(content.data))
             return
         if content.code == DeadlinesByField.code and isinstance(value, HashValue):
             fields = value if isinstance(value, ExpiringHashValue) else ExpiringHashValue(value)

@@ -8,9 +8,9 @@ nothing.
 import hashlib
 import re
 from collections import deque
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator
 from copy import copy
-from itertools import islice
+from itertools import chain, islice
 from operator import itemgetter
 from typing import Final, Self
 
@@ -20,6 +20,7 @@ from tfraft.errors import CommandError, PackageMissing
 from tfraft.store import codec, replies
 from tfraft.store.changes import OnChange, observe
 from tfraft.store.command import Command
+from tfraft.store.commands.serving import SINCE, end_late_deliveries, serve
 from tfraft.store.commands.waiting import put_back_late
 from tfraft.store.database import Database
 from tfraft.store.draft import draft_of
@@ -86,7 +87,9 @@ class Store:
 
     @version.setter
     def version(self, version: int) -> None:
-        self._shared.version = version
+        before, self._shared.version = self._shared.version, version
+        if before < SINCE <= version:
+            self.waiting.reset()  # Servers send the commands of their waiting clients again, in the new way.
 
     def version_needed(self, command: bytes) -> tuple[int, str]:
         """The cluster version that an encoded command needs, and the name of the part that needs it."""
@@ -113,9 +116,12 @@ class Store:
         database.draws = 0
         database.executed += 1
         try:  # Like `found.run`, whose call would add 6 % to a SET.
-            return found.handler(database, args)
+            reply = found.handler(database, args)
         except CommandFailed as failure:
-            return failure.reply
+            reply = failure.reply
+        if self._shared.waiters.ready:
+            serve(self._shared)
+        return reply
 
     def query(self, query: bytes) -> bytes:
         """Answer a read-only command. Other commands get an error, and change nothing."""
@@ -184,6 +190,16 @@ class Store:
         """The clients that wait for members of keys. The same object for the life of the store."""
         return self._shared.waiting
 
+    @property
+    def waiting_tickets(self) -> Collection[bytes]:
+        """The tickets of the waiters of all servers."""
+        return self._shared.waiters.by_ticket
+
+    def reply_for(self, ticket: bytes, attempt: bytes) -> bytes | None:
+        """The reply with which this attempt of a waiter was served, while it is unconfirmed."""
+        delivery = self._shared.deliveries.by_ticket.get(ticket)
+        return delivery.reply if delivery is not None and delivery.attempt == attempt else None
+
     def free_in_steps(self, free: Callable[[Iterator[None]], None]) -> None:
         """After FLUSHALL, pass the steps that free the memory to `free`, which runs them one at a time.
 
@@ -198,21 +214,27 @@ class Store:
 
     def advance_some(self, time_ms: int) -> bool:
         """Like `advance`, but removes only a few thousand keys and fields. Returns whether there may be more."""
-        for database in self._shared.databases.values():
+        shared = self._shared
+        for database in shared.databases.values():
             if database.advance(time_ms):
                 return True
-        if self._shared.taken:
-            put_back_late(self._shared, time_ms)
+        if shared.taken:
+            put_back_late(shared, time_ms)
+        if shared.deliveries.by_ticket:
+            end_late_deliveries(shared, time_ms)
+        if shared.waiters.ready:
+            serve(shared)
         return False
 
     def next_deadline_ms(self) -> int | None:
         """When the next key or field expires, or what was taken for a client is put back, in milliseconds since 1970;
         None if nothing will."""
-        databases, taken = self._shared.databases, self._shared.taken
-        if len(databases) == 1 and not taken:  # Saves several calls for each write.
+        databases, taken, deliveries = self._shared.databases, self._shared.taken, self._shared.deliveries.by_ticket
+        if len(databases) == 1 and not taken and not deliveries:  # Saves several calls for each write.
             return self._shared.first.next_deadline_ms()
         deadlines = [database.next_deadline_ms() for database in databases.values()]
         deadlines += (item.deadline_ms for item in islice(taken.values(), 1))
+        deadlines += (item.deadline_ms for item in islice(deliveries.values(), 1))
         return min((deadline_ms for deadline_ms in deadlines if deadline_ms is not None), default=None)
 
     def needs_time(self, query: bytes, now_ms: int) -> bool:
@@ -327,6 +349,8 @@ class Store:
             digest.update(_ENCODER.encode((name, script.is_loaded)))
         for ticket, item in shared.taken.items():
             digest.update(_ENCODER.encode((ticket, item.deadline_ms, item.database, item.words, item.reply)))
+        for pair in chain(shared.waiters.by_ticket.items(), shared.deliveries.by_ticket.items()):
+            digest.update(_ENCODER.encode(pair))
         return digest.hexdigest()
 
 

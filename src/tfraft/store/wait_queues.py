@@ -1,4 +1,4 @@
-"""Whose turn it is when a key gets members for which clients wait, as BLPOP does.
+"""Whose turn it is when a key gets members for which clients wait, before cluster version 3 (see `commands.serving`).
 
 A command that may wait is sent as `TF.WAIT command ticket`. If it finds nothing, its ticket is appended to a queue for
 each of its keys. All servers apply the same log, so they all have the same queues. When a key gets members, each server
@@ -35,7 +35,7 @@ AwaitedKey = tuple[Keyspace, bytes, bytes]
 OnCalled = Callable[[Sequence[bytes] | None], None]
 
 
-def _ignore(tickets: Sequence[bytes] | None) -> None:
+def _ignore(tickets: Sequence[bytes] | None = None) -> None:
     pass
 
 
@@ -43,9 +43,10 @@ class WaitQueues:
     """The tickets of waiting commands, in the order of the log.
 
     `on_called` gets the tickets whose turn it is, or None if it may be that of any. It is called while a command is
-    executed, and must not use the store."""
+    executed, and must not use the store. From version 3 on, it gets the tickets that were served or dismissed, and
+    `on_added` is called for each new waiter."""
 
-    __slots__ = ("_called", "_keys", "on_called", "queues")
+    __slots__ = ("_called", "_keys", "on_added", "on_called", "queues")
 
     def __init__(self) -> None:
         self.queues: dict[AwaitedKey, dict[bytes, None]] = {}
@@ -55,6 +56,10 @@ class WaitQueues:
         further member: with a thousand members and as many clients, this would take half a second."""
         self._keys: dict[bytes, list[AwaitedKey]] = {}
         self.on_called: OnCalled = _ignore
+        self.on_added: Callable[[], None] = _ignore
+
+    def __contains__(self, ticket: bytes) -> bool:
+        return ticket in self._keys
 
     def add(self, ticket: bytes, keys: list[AwaitedKey]) -> None:
         """Append a ticket to the queues of these keys, which must differ. If it waits already, it keeps its place."""

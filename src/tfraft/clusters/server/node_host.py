@@ -76,6 +76,7 @@ class HostSettings:
     transport: Transport = Transport.TCP
     guards: Guards = NO_GUARDS
     redis_advertised: Advertised = Advertised()
+    at_most_once_keys: tuple[str, ...] = ()
 
 
 async def start_node(
@@ -173,6 +174,7 @@ def _create_redis_listener(
         ask=ask,
         guard=host.guards.redis,
         advertised=replace(host.redis_advertised, host=host.redis_advertised.host or _default_redis_host(host)),
+        at_most_once_keys=host.at_most_once_keys,
     )
 
 

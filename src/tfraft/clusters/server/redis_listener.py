@@ -42,6 +42,7 @@ class RedisListener:
         ask: GetAddress,
         guard: Guard = NO_GUARD,
         advertised: Advertised | None = None,
+        at_most_once_keys: tuple[str, ...] = (),
     ) -> None:
         self._server = server
         self._advertised = advertised or Advertised()
@@ -52,7 +53,8 @@ class RedisListener:
         self._ask = ask
         self._guard = guard
         raise_file_limit()
-        self._limits = RespLimits(max_clients=within_file_limit(RespLimits().max_clients, 2))
+        max_clients = within_file_limit(RespLimits().max_clients, 2)
+        self._limits = RespLimits(max_clients=max_clients, at_most_once_keys=at_most_once_keys)
         self._open: tuple[RespServer, NodeGateway] | None = None
 
     @property

@@ -197,6 +197,7 @@ def _host_settings(settings: ServeSettings, file: ServerFile, guards: Guards) ->
         transport=settings.transport,
         guards=guards,
         redis_advertised=settings.redis_advertised(),
+        at_most_once_keys=settings.at_most_once_keys,
     )
 
 

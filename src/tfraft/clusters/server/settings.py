@@ -123,6 +123,14 @@ class ServeSettings:
     sentinel_master: Annotated[
         HostName, About("NAME", "letters, digits, '.', '_' and '-'", "The name of the master for Sentinel clients.")
     ] = Advertised().master
+    at_most_once_keys: Annotated[
+        tuple[Annotated[str, msgspec.Meta(min_length=1, max_length=200)], ...],
+        About(
+            "PATTERN,…",
+            "a pattern as in KEYS, or several with commas",
+            "Keys from which BLPOP and the like deliver at most once, instead of at least once.",
+        ),
+    ] = ()
     http_listen: Annotated[
         AddressOrOff | None,
         About(

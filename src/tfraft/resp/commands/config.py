@@ -7,7 +7,7 @@ them and expect to read the new value, so it is stored, without effect.
 import re
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final
 
 from tfraft.record import record
 from tfraft.resp.commands.declaration import Declarations
@@ -55,7 +55,8 @@ class Number:
             number = int(text)
         if not self.least <= number <= self.most:
             return f"argument must be between {self.least} and {self.most} inclusive"
-        return replace(limits, **{self.field: number})
+        changes: dict[str, Any] = {self.field: number}
+        return replace(limits, **changes)
 
 
 class OutputLimit:

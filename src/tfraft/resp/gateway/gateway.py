@@ -19,7 +19,6 @@ from tfraft.resp.upgrade import UpgradeInProgress
 from tfraft.store import codec
 from tfraft.store.changes import OnChange
 from tfraft.store.store import Store
-from tfraft.store.wait_queues import WaitQueues
 
 ANSWER_WAIT_S: Final = 5.0
 """Timeout for the answer to a request that a leader has accepted: it may have lost contact with the majority."""
@@ -64,8 +63,15 @@ class Gateway(Protocol):
         reply."""
 
     @property
-    def waiting(self) -> WaitQueues:
-        """Tells when it is the turn of a client that waits for members of a key."""
+    def store(self) -> Store:
+        """The store of this node, only for following the clients that wait for members of keys."""
+
+    @property
+    def cluster_version(self) -> int:
+        """The version up to which commands may be sent."""
+
+    def is_absent(self, server: str) -> bool:
+        """Whether this node leads, and another `server` is no member or has been silent for an election timeout."""
 
     @property
     def slow_log(self) -> SlowLog:
@@ -119,7 +125,7 @@ class NodeGateway:
         """See `Gateway`."""
         node.version.observers.append(self._end_upgrade)
         self._cancelled: list[asyncio.Task[None]] = []
-        self._waiting = node.machine.waiting if isinstance(node.machine, Store) else WaitQueues()
+        self._store = node.machine if isinstance(node.machine, Store) else Store()
 
     def _end_upgrade(self) -> None:
         if self._node.version.is_newest:
@@ -148,9 +154,21 @@ class NodeGateway:
         self._peer_queries.send(query, on_replies)
 
     @property
-    def waiting(self) -> WaitQueues:
+    def store(self) -> Store:
         """See `Gateway`."""
-        return self._waiting
+        return self._store
+
+    @property
+    def cluster_version(self) -> int:
+        """See `Gateway`."""
+        return self._node.version.allowed
+
+    def is_absent(self, server: str) -> bool:
+        """See `Gateway`."""
+        raft = self._node.raft.state
+        if raft.role is not Role.LEADER:
+            return False
+        return server not in raft.progress or raft.now - raft.progress[server].heard_at > raft.config.election_timeout_s
 
     @property
     def slow_log(self) -> SlowLog:
@@ -159,8 +177,7 @@ class NodeGateway:
 
     def observe(self, on_change: OnChange | None) -> None:
         """See `Gateway`."""
-        if isinstance(self._node.machine, Store):
-            self._node.machine.observe(on_change)
+        self._store.observe(on_change)
 
     def announce_commits(self) -> None:
         """See `Gateway`. Any linearizable read starts a round of heartbeats, which contain the commit index (§6.4)."""

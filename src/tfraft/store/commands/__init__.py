@@ -15,6 +15,7 @@ from tfraft.store.commands import (
     lists,
     objects,
     scripts,
+    serving,
     sets,
     sort,
     sorted_set_algebra,
@@ -38,6 +39,6 @@ for _module in (
     *(sorted_sets, sorted_set_ranges, sorted_set_algebra),
     *(streams, stream_reads, stream_groups, stream_info),
     *(geo, hyperloglogs, scripts),
-    *(transactions, waiting, digest, locks),
+    *(transactions, waiting, serving, digest, locks),
 ):
     registry.register(_module.command)

@@ -108,6 +108,7 @@ def move_key(database: Database, old: bytes, target: Database, new: bytes) -> No
     deadline_ms = database.deadline_of(old)
     database.take(old)
     target.put_existing(new, value, deadline_ms)
+    database.shared.deliveries.move((database.number, old), (target.number, new))
 
 
 @command(
@@ -184,6 +185,7 @@ def restore(database: Database, args: list[bytes]) -> bytes:
     if isinstance(value, bytes | dict):
         database.put(key, value, time_ms or None)
     else:
+        database.shared.deliveries.forget_key((database.number, key))
         database.create(key, value)
         if time_ms:
             database.set_deadline(key, time_ms)

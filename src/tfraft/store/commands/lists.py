@@ -1,4 +1,4 @@
-"""The commands for lists. Those that can wait, such as BLPOP, return nil if there are no items (see `waiting`)."""
+"""The commands for lists. Those that can wait, such as BLPOP, return nil if there are no items (see `serving`)."""
 
 from functools import partial
 from itertools import chain, islice
@@ -18,6 +18,7 @@ from tfraft.store.command import (
 )
 from tfraft.store.commands.waiting import parse_timeout, wait_for_any, wait_for_counted, words_in
 from tfraft.store.database import Database
+from tfraft.store.deliveries import Items
 from tfraft.store.failures import BadSyntax, CommandFailed, NoSuchKey, WrongType
 from tfraft.store.numbers import MAX_INTEGER
 from tfraft.store.types.chunks import release
@@ -47,7 +48,7 @@ def _put_back(database: Database, key: bytes, value: ListValue) -> None:
     if value:
         database.put_back(key, value)
     else:
-        database.remove(key)
+        database.remove_emptied(key)
 
 
 def _is_left(side: bytes) -> bool:
@@ -169,7 +170,7 @@ def _take(database: Database, key: bytes, count: int, at_left: bool) -> list[byt
     if len(items):
         database.put_back(key, present)
     else:
-        database.remove(key)
+        database.remove_emptied(key)
     return taken
 
 
@@ -292,15 +293,29 @@ def ltrim(database: Database, args: list[bytes]) -> bytes:
     start, stop = to_integer(args[2]), to_integer(args[3])
     key = args[1]
     present = _list_at(database, key)
+    _trim_unconfirmed(database, key, start, stop, len(present))
     start, end = _limits(start, stop, len(present))
     if start == end:
-        database.remove(key)
+        database.remove_emptied(key)
     else:  # Even if nothing is removed, the key gets a new version, as in Redis.
         value = _list_for_change(database, key)
         _delete(database, value, end, len(value))
         _delete(database, value, 0, start)
         database.put_back(key, value)
     return replies.OK
+
+
+def _trim_unconfirmed(database: Database, key: bytes, start: int, stop: int, length: int) -> None:
+    """Forget the unconfirmed items that LTRIM would remove if they were still in the list (see `deliveries`)."""
+    deliveries, place = database.shared.deliveries, (database.number, key)
+    if place in deliveries.holders:
+        taken = [items for _, items in deliveries.items_at(place)]
+        left, right = (
+            [each for items in taken if items.from_start is end for each in items.members] for end in (True, False)
+        )
+        kept = range(*_limits(start, stop, len(left) + length + len(right)))
+        indexed = chain(enumerate(left), enumerate(reversed(right), len(left) + length))
+        deliveries.forget_members(place, [item for index, item in indexed if index not in kept])
 
 
 def _limits(start: int, stop: int, length: int) -> tuple[int, int]:
@@ -351,11 +366,12 @@ def lrem(database: Database, args: list[bytes]) -> bytes:
     _, key, number, item = args
     count = to_integer(number)
     present = _list_at(database, key)
-    if next(present.items.indexes_of(item), None) is None:
-        return replies.integer(0)
-    value = _list_for_change(database, key)
-    removed = value.items.remove(item, abs(count) or len(value), from_end=count < 0)
-    _put_back(database, key, value)
+    most, removed = abs(count) or MAX_INTEGER, 0
+    if next(present.items.indexes_of(item), None) is not None:
+        value = _list_for_change(database, key)
+        removed = value.items.remove(item, abs(count) or len(value), from_end=count < 0)
+        _put_back(database, key, value)
+    database.shared.deliveries.forget_members((database.number, key), {item: most - removed})
     return replies.integer(removed)
 
 
@@ -417,10 +433,13 @@ def _search(value: ListValue, item: bytes, search: _Search) -> list[int]:
 # --- Waiting for items ---
 
 
-def _push_back(args: list[bytes], reply: bytes, at_left: bool) -> list[bytes]:
-    """The command that pushes the items in the reply back to the same end of their list."""
+def _popped(args: list[bytes], reply: bytes, at_left: bool) -> Items:
     key, *items = words_in(reply)
-    return [b"LPUSH" if at_left else b"RPUSH", key, *reversed(items)]
+    return Items(key, items, at_left)
+
+
+def _moved(args: list[bytes], reply: bytes, from_left: bool, to_left: bool) -> Items:
+    return Items(args[1], words_in(reply), from_left, moved_to=(args[2], to_left))
 
 
 def _wait_for_source(args: list[bytes]) -> Wait:
@@ -437,7 +456,7 @@ def _wait_for_source(args: list[bytes]) -> Wait:
     example="urgent tasks 5",
     in_resp2=AS_NULL_ARRAY,
     wait=wait_for_any(ListValue.type_name),
-    undo=partial(_push_back, at_left=True),
+    taken=partial(_popped, at_left=True),
 )
 def blpop(database: Database, args: list[bytes]) -> bytes:
     """Remove the first item of the first list that exists, and return it with its key. Redis clients wait up to the
@@ -455,7 +474,7 @@ def blpop(database: Database, args: list[bytes]) -> bytes:
     example="urgent tasks 5",
     in_resp2=AS_NULL_ARRAY,
     wait=wait_for_any(ListValue.type_name),
-    undo=partial(_push_back, at_left=False),
+    taken=partial(_popped, at_left=False),
 )
 def brpop(database: Database, args: list[bytes]) -> bytes:
     """Remove the last item of the first list that exists, and return it with its key. Redis clients wait up to the
@@ -480,6 +499,7 @@ def _pop_any(database: Database, args: list[bytes], at_left: bool) -> bytes:
     access="RW access delete, RW insert",
     example="tasks active LEFT RIGHT 5",
     wait=_wait_for_source,
+    taken=lambda args, reply: _moved(args, reply, _is_left(args[3]), _is_left(args[4])),
 )
 def blmove(database: Database, args: list[bytes]) -> bytes:
     """The same as LMOVE, but Redis clients wait for an item, as in BLPOP."""
@@ -497,6 +517,7 @@ def blmove(database: Database, args: list[bytes]) -> bytes:
     access="RW access delete, RW insert",
     example="tasks active 5",
     wait=_wait_for_source,
+    taken=partial(_moved, from_left=False, to_left=True),
 )
 def brpoplpush(database: Database, args: list[bytes]) -> bytes:
     """The same as RPOPLPUSH, but Redis clients wait for an item, as in BLPOP."""
@@ -514,7 +535,7 @@ def brpoplpush(database: Database, args: list[bytes]) -> bytes:
     example="5 2 urgent tasks LEFT COUNT 10",
     in_resp2=AS_NULL_ARRAY,
     wait=wait_for_counted(ListValue.type_name),
-    undo=lambda args, reply: _push_back(args, reply, parse_multi_pop(args[2:], b"LEFT", b"RIGHT").from_start),
+    taken=lambda args, reply: _popped(args, reply, parse_multi_pop(args[2:], b"LEFT", b"RIGHT").from_start),
 )
 def blmpop(database: Database, args: list[bytes]) -> bytes:
     """The same as LMPOP, but Redis clients wait for an item, as in BLPOP."""

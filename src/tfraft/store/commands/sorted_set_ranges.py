@@ -162,14 +162,28 @@ def _count(database: Database, key: bytes, ranks_in: Ranks) -> bytes:
 def _remove(database: Database, key: bytes, ranks_in: Ranks) -> bytes:
     value = sorted_set_for_change(database, key)
     ranks = ranks_in(value)
+    _remove_unconfirmed(database, key, value, ranks_in)
     if len(ranks) == len(value):
-        database.remove(key)  # Frees the memory in steps.
+        database.remove_emptied(key)  # Frees the memory in steps.
     elif ranks:
         steps = value.discard(ranks.start, ranks.stop)
         keep(database, key, value)
         if len(ranks) > _FREED_AT_ONCE:
             database.free(steps)
     return replies.integer(len(ranks))
+
+
+def _remove_unconfirmed(database: Database, key: bytes, value: SortedSetValue, ranks_in: Ranks) -> None:
+    """Forget the unconfirmed members that would be in the range if they were still in the set (see `deliveries`)."""
+    deliveries, place = database.shared.deliveries, (database.number, key)
+    if place in deliveries.holders:
+        taken = [items for _, items in deliveries.items_at(place)]
+        places = [(items.scores[member], member) for items in taken if items.scores for member in items.members]
+        whole = value.copy()
+        for score, member in places:
+            whole.put(member, score)
+        ranks = ranks_in(whole)
+        deliveries.forget_members(place, [each[1] for each in places if whole.order.index_of(each) in ranks])
 
 
 @record

@@ -20,6 +20,7 @@ from tfraft.store.command import (
 )
 from tfraft.store.commands.waiting import parse_timeout, wait_for_any, wait_for_counted, words_in
 from tfraft.store.database import Database
+from tfraft.store.deliveries import Items
 from tfraft.store.failures import BadSyntax, CommandFailed, WrongType
 from tfraft.store.numbers import parse_double
 from tfraft.store.sampling import MAX_REPEATED, OUT_OF_RANGE, distinct_places, parse_sample
@@ -47,7 +48,7 @@ def sorted_set_for_change(database: Database, key: bytes) -> SortedSetValue:
 def keep(database: Database, key: bytes, value: SortedSetValue) -> None:
     """Store a sorted set that was changed in place; an empty one is removed."""
     if not value:
-        database.remove(key)
+        database.remove_emptied(key)
     elif database.get(key) is None:
         database.create(key, value)
     else:
@@ -57,10 +58,16 @@ def keep(database: Database, key: bytes, value: SortedSetValue) -> None:
 def store_scores(database: Database, key: bytes, scores: dict[bytes, float]) -> bytes:
     """Replace any value of `key` with a sorted set of these members, and return their number."""
     if scores:
+        database.shared.deliveries.forget_key((database.number, key))
         database.create(key, SortedSetValue(scores))
     else:
         database.remove(key)
     return replies.integer(len(scores))
+
+
+def _forget_unconfirmed(database: Database, key: bytes, members: list[bytes]) -> None:
+    """Do not put back these members, which were added again or removed (see `deliveries`)."""
+    database.shared.deliveries.forget_members((database.number, key), members)
 
 
 def places_reply(args: list[bytes], places: Sequence[Place], with_scores: bool) -> bytes:
@@ -101,11 +108,13 @@ def zadd(database: Database, args: list[bytes]) -> bytes:
 def _put(database: Database, key: bytes, member: bytes, score: float) -> bytes:
     """The most common form of ZADD, in half the time: one member, and no options."""
     value = database.for_change(key)
+    if value is not None and not isinstance(value, SortedSetValue):
+        raise WrongType
+    if database.shared.deliveries.holders:
+        _forget_unconfirmed(database, key, [member])
     if value is None:
         database.create(key, SortedSetValue({member: score}))
         return replies.integer(1)
-    if not isinstance(value, SortedSetValue):
-        raise WrongType
     before = value.put(member, score)
     if before != score:
         database.put_back(key, value)
@@ -133,6 +142,8 @@ def _add(database: Database, args: list[bytes], options: set[bytes]) -> bytes:
     _check_options(options, len(args) - start)
     scores, members = [*map(to_double, args[start::2])], args[start + 1 :: 2]
     value = sorted_set_for_change(database, args[1])
+    if b"XX" not in options:
+        _forget_unconfirmed(database, args[1], members)
     if b"INCR" in options:
         return _increase(database, args[1], value, members[0], scores[0], options)
     added = changed = 0
@@ -183,6 +194,7 @@ def _is_allowed(options: set[bytes], before: float | None, score: float) -> bool
 def zrem(database: Database, args: list[bytes]) -> bytes:
     """Remove members of a sorted set. Returns the number of removed members."""
     value = sorted_set_for_change(database, args[1])
+    _forget_unconfirmed(database, args[1], args[2:])
     removed = sum(map(value.remove, args[2:]))
     if removed:
         keep(database, args[1], value)
@@ -389,11 +401,9 @@ def _pop_first(database: Database, wanted: MultiPop) -> bytes:
     return replies.NIL
 
 
-def _add_again(args: list[bytes], reply: bytes) -> list[bytes]:
-    """The command that adds the members in the reply again."""
+def _popped(args: list[bytes], reply: bytes) -> Items:
     key, *places = words_in(reply)
-    pairs = zip(places[::2], places[1::2], strict=True)
-    return [b"ZADD", key, *(word for member, score in pairs for word in (score, member))]
+    return Items(key, places[::2], scores=dict(zip(places[::2], map(float, places[1::2]), strict=True)))
 
 
 @command(
@@ -406,7 +416,7 @@ def _add_again(args: list[bytes], reply: bytes) -> list[bytes]:
     example="none scores 5",
     in_resp2=AS_NULL_ARRAY,
     wait=wait_for_any(SortedSetValue.type_name),
-    undo=_add_again,
+    taken=_popped,
 )
 def bzpopmin(database: Database, args: list[bytes]) -> bytes:
     """Remove and return the member with the lowest score from the first sorted set that exists. Redis clients wait for
@@ -424,7 +434,7 @@ def bzpopmin(database: Database, args: list[bytes]) -> bytes:
     example="none scores 5",
     in_resp2=AS_NULL_ARRAY,
     wait=wait_for_any(SortedSetValue.type_name),
-    undo=_add_again,
+    taken=_popped,
 )
 def bzpopmax(database: Database, args: list[bytes]) -> bytes:
     """Remove and return the member with the highest score from the first sorted set that exists. Redis clients wait for
@@ -451,7 +461,7 @@ def _pop_any(database: Database, args: list[bytes], lowest: bool) -> bytes:
     example="5 2 none scores MIN COUNT 10",
     in_resp2=AS_NULL_ARRAY,
     wait=wait_for_counted(SortedSetValue.type_name),
-    undo=_add_again,
+    taken=_popped,
 )
 def bzmpop(database: Database, args: list[bytes]) -> bytes:
     """The same as ZMPOP, but Redis clients wait for a member, as in BLPOP."""

@@ -152,6 +152,7 @@ def xgroup_destroy(database: Database, args: list[bytes]) -> bytes:
         return replies.integer(0)
     database.free(stream_for_change(database, key).groups.pop(name).dissolve())
     database.shared.waiting.end((database, key, awaited_in(name)))
+    database.shared.waiters.signal((database.number, key))
     return replies.integer(1)
 
 

@@ -6,23 +6,26 @@ The replies in RESP3 are maps. Those of the twins, for RESP2, are arrays of pair
 from functools import partial
 from itertools import islice
 from operator import length_hint
-from typing import Final
+from typing import Any, Final, cast
 
 from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import AS_TWIN, Declarations, KeyPositions, Wait, is_twin
+from tfraft.store.commands.serving import SINCE
 from tfraft.store.commands.stream_groups import group_at
 from tfraft.store.commands.streams import entries_reply, entry_reply, existing_stream, stream_at, stream_for_change
 from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.types.stream_ids import MAX_ID, c_string, format_id, id_reply, to_id
-from tfraft.store.types.stream_value import StreamValue, awaited_in
+from tfraft.store.types.stream_value import Entry, StreamValue, awaited_in
 
 command = Declarations("stream")
 
 _NEW: Final = MAX_ID
 """The ID that stands for `>`, the entries that no consumer of the group has received. Redis uses it as well."""
+RETURNED: Final = b"tf-raft:returned"
+"""The consumer that holds pending entries which may not have reached their client. They are delivered again as new."""
 
 
 @record
@@ -97,6 +100,23 @@ def _with_last_ids(database: Database, args: list[bytes]) -> list[bytes]:
     return [*args[: -len(ids)], *ids]
 
 
+def _hand_back(database: Database, args: list[bytes], reply: bytes) -> None:
+    """Pass the new entries in a reply of XREADGROUP to RETURNED, unless they were acknowledged or claimed since."""
+    wanted = _parse_read(args, is_in_group=True)
+    if set(wanted.ids) != {b">"}:  # The consumer reads its pending entries, so it will find these, too.
+        return
+    found = cast(Any, replies.parse(reply))
+    for key, entries in found if is_twin(args) else zip(found[::2], found[1::2], strict=True):
+        value = database.for_change(key)
+        if not isinstance(value, StreamValue) or (group := value.groups.get(wanted.group or b"")) is None:
+            continue
+        for pending in [group.find(to_id(entry_id)) for entry_id, _ in entries]:
+            if pending is not None and pending[1] == wanted.consumer and pending[3] == 1:
+                group.consumers[RETURNED] = database.time_ms
+                group.put((pending[0], RETURNED, pending[2], 0))
+                database.put_back(key, value)
+
+
 @command(
     "XREAD [COUNT count] [BLOCK milliseconds] STREAMS stream [stream …] ID [ID …]",
     since=2,
@@ -122,6 +142,7 @@ def xread(database: Database, args: list[bytes]) -> bytes:
     example="GROUP workers ada COUNT 1 STREAMS events >",
     in_resp2=AS_TWIN,
     wait=partial(_wait, is_in_group=True),
+    hand_back=_hand_back,
 )
 def xreadgroup(database: Database, args: list[bytes]) -> bytes:
     """Deliver entries to a consumer of a group. With the ID `>`, these are new ones; otherwise, the pending ones of the
@@ -182,6 +203,9 @@ def _entries_after(database: Database, key: bytes, start: int, count: int | None
 def _new_entries(database: Database, key: bytes, group_name: bytes, wanted: StreamRead) -> bytes | None:
     """Deliver entries that the group has not read yet."""
     present = existing_stream(database, key)
+    has_returned = RETURNED in present.groups[group_name].consumers and database.shared.version >= SINCE
+    if has_returned and (returned := _returned_entries(database, key, group_name, wanted)) is not None:
+        return returned
     entries = present.entries_between(present.groups[group_name].last_id + 1, MAX_ID, wanted.count)
     if not entries:
         return None
@@ -192,6 +216,24 @@ def _new_entries(database: Database, key: bytes, group_name: bytes, wanted: Stre
     if wanted.needs_acknowledgement:
         group.put_new([(entry_id, wanted.consumer, database.time_ms, 1) for entry_id, _ in entries])
     return entries_reply(entries)
+
+
+def _returned_entries(database: Database, key: bytes, group_name: bytes, wanted: StreamRead) -> bytes | None:
+    """Deliver the entries that RETURNED holds, and remove it after the last one. Deleted entries are dropped."""
+    value = stream_for_change(database, key)
+    group = value.groups[group_name]
+    entries: list[Entry] = []
+    for entry_id in list(group.pending_of(RETURNED)):
+        if len(entries) == wanted.count:
+            return entries_reply(entries)
+        group.acknowledge(entry_id)
+        if (entry := value.find(entry_id)) is not None:
+            entries.append(entry)
+            group.consumers[wanted.consumer] = database.time_ms
+            if wanted.needs_acknowledgement:
+                group.put((entry_id, wanted.consumer, database.time_ms, 1))
+    database.free(group.remove_consumer(RETURNED))
+    return entries_reply(entries) if entries else None
 
 
 def _history(

@@ -9,6 +9,7 @@ import msgspec
 from tfraft.errors import CommandError
 from tfraft.store import codec, registry, replies
 from tfraft.store.command import ALL_KEYS, Declarations
+from tfraft.store.commands.serving import serve
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.numbers import parse_integer
@@ -101,7 +102,7 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
 
     Nearly all writes of a busy cluster pass through here, on every server. Common commands avoid all other calls."""
     answers = []
-    left, version = MAX_EACH_BYTES, database.shared.version
+    left, version, ready = MAX_EACH_BYTES, database.shared.version, database.shared.waiters.ready
     database.executed += len(args) - 2  # The TF.EACH itself was counted as one.
     for encoded in args[1:]:
         database.draws = 0
@@ -121,6 +122,8 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
                 answer = failure.reply
         else:
             answer = _execute_one(database, encoded, words)
+        if ready:
+            serve(database.shared)
         left -= len(answer)
         if left < 0:
             left += len(answer)

@@ -154,8 +154,7 @@ class ScriptRunner(ScriptCalls):
                 return replies.error(self._shortage)
             self._added_bytes += MEMBER_BYTES * (len(words) - 2)
         self._shortage = b""  # As in Redis, a script that has written is not refused halfway.
-        number = next(number for number, each in database.shared.databases.items() if each is database)
-        reply = self._effects.write(database, number, command.run, words)
+        reply = self._effects.write(database, database.number, command.run, words)
         self._check_effects()
         return reply
 

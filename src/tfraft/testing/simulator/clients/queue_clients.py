@@ -22,7 +22,7 @@ TIMEOUTS: Final = (b"0.2", b"1", b"3")
 MAX_PUSH: Final = 2
 PUSH_PROBABILITY: Final = 0.3
 """The probability that a client adds jobs instead of taking one. It is low, so that clients often have to wait."""
-CONFIRMS_WITHIN_S: Final = 5.0
+CONFIRMS_WITHIN_S: Final = 4.5
 """How long a server may take to confirm a delivery, for example while there is no leader."""
 DISCONNECT_PROBABILITY: Final = 0.1
 """The probability that a client disconnects while it waits, and also that it then changes to another server."""

@@ -1,0 +1,224 @@
+"""The command of a client that may wait for members of a key, as BLPOP does (see `store.commands.serving`).
+
+The command is sent to the cluster as usual. If its reply is nil, the client waits: until it is served, or until its
+timeout, CLIENT UNBLOCK or the end of the connection. Further requests on the connection are processed afterwards.
+
+The store *calls* the command when it applies an entry that concerns it. Usually its reply is in the store then.
+Otherwise the command is sent again, which is always safe: the waiter was removed while this server did not answer, a
+snapshot has replaced the state, or the reply has to be claimed. Before cluster version 3, that is also how a client is
+served (see `store.wait_queues`).
+"""
+
+import asyncio
+from typing import Final, Protocol
+
+from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.resp.gateway.gateway import Gateway
+from tfraft.resp.protocol.answers import reply_to_write
+from tfraft.resp.protocol.resp2 import NIL_ARRAY
+from tfraft.resp.reply_queue import ReplySlot
+from tfraft.resp.store_commands import args_for_store
+from tfraft.resp.ticket_reports import RETRY_S, TicketReports
+from tfraft.store import codec, replies
+from tfraft.store.command import AS_NULL_ARRAY, Command
+from tfraft.store.commands.serving import AT_LEAST_ONCE, AT_MOST_ONCE, BLOCK, LATER, SINCE, UNBLOCK, needs_confirmation
+from tfraft.store.commands.waiting import WAIT, is_pop
+from tfraft.store.selection import in_database
+
+MAX_TIMEOUT_S: Final = 10 * 365 * 86_400.0
+"""Longer timeouts are reduced to ten years, since event loops have limits."""
+TIMED_OUT: Final = replies.NIL
+UNBLOCKED: Final = b"-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
+
+_UNKNOWN: Final = (AnswerStatus.TIMEOUT, AnswerStatus.FAILED)
+
+
+class WaitingClient(Protocol):
+    """A client whose command may wait. `blocking` is that command while it is in progress."""
+
+    blocking: "BlockingCommand | None"
+    database: int
+    in_resp2: bool
+    is_closing: bool
+
+    def slot(self) -> ReplySlot:
+        """Append a slot for the reply to its last command."""
+
+
+class Server(Protocol):
+    """What a command needs from `BlockedClients`."""
+
+    gateway: Gateway
+    loop: asyncio.AbstractEventLoop
+    reports: TicketReports
+    commands: "dict[bytes, BlockingCommand]"
+    is_stopped: bool
+
+
+class BlockingCommand:
+    """A command that may wait. It is sent to the cluster with its `ticket`."""
+
+    def __init__(
+        self, server: Server, client: WaitingClient, command: Command, args: list[bytes], ticket: bytes, once: bool
+    ) -> None:
+        self._server = server
+        self._client = client
+        self._command = command
+        self._args = args
+        has_twin = command.in_resp2 and command.in_resp2 != AS_NULL_ARRAY  # Null arrays are created here.
+        self._words = args_for_store(command, args, client.in_resp2, 0) if has_twin else args
+        self._ticket = ticket
+        self._at_most_once = once
+        self._slot = client.slot()
+        self._timer: asyncio.TimerHandle | None = None
+        self._attempts = 0
+        """How often the command was sent in a TF.BLOCK; 0 before cluster version 3."""
+        self._is_sent = False
+        self._is_called = False
+        """Whether the store has called the command since it was last sent."""
+        self._is_ending = False
+        """Whether the client gets `_last_reply` unless it has been served."""
+        self._last_reply: bytes | None = None
+        self._is_retrying = False
+        self._is_finished = False
+        self.is_blocked = False
+        """Whether the client waits, as the first attempt has found nothing."""
+
+    def send(self) -> None:
+        """Try to execute the command, unless it is on its way or has ended."""
+        if self._is_sent or self._is_finished:
+            return
+        self._is_sent, self._is_called = True, False
+        if self._attempts or self._server.gateway.cluster_version >= SINCE:
+            self._attempts += 1
+            mode = AT_MOST_ONCE if self._at_most_once else AT_LEAST_ONCE
+            words = [BLOCK, *self._words, self._ticket, b"%d" % self._attempts, mode]
+        else:
+            words = [WAIT, *self._words, self._ticket]
+        self._server.gateway.write([codec.encode(in_database(self._client.database, words))], self._on_answer)
+
+    def call(self) -> None:
+        """Continue soon, as the store has news for this client."""
+        if not self._is_called:
+            self._is_called = True
+            self._server.loop.call_soon(self._on_called)
+
+    def end(self, reply: bytes | None, *, at_once: bool = False) -> None:
+        """Stop waiting, with `reply` or none. If the command is on its way, its result takes precedence.
+
+        So does a reply that the cluster has for the client already, unless the wait ends `at_once`."""
+        if not self._is_ending:
+            self._is_ending, self._last_reply = True, reply
+            if self._is_sent:
+                return
+            if at_once:
+                self._leave()
+            else:
+                self._unblock()
+
+    def _on_called(self) -> None:
+        if self._is_finished or not self._is_called:
+            return
+        reply = self._server.gateway.store.reply_for(self._ticket, b"%d" % self._attempts)
+        if reply is None or self._at_most_once:
+            self.send()
+        else:
+            self._deliver(reply, has_waited=True)
+
+    def _on_answer(self, answer: Answer) -> None:
+        self._is_sent = False
+        status, reply = answer.status, answer.response
+        if self._is_finished:  # This server has applied the entry that served the client before the answer came.
+            return
+        if status is AnswerStatus.OK and reply.startswith(LATER):
+            self._words, reply = codec.decode(reply.removeprefix(LATER)), replies.NIL
+        if status is not AnswerStatus.OK:
+            self._on_failure(answer)
+        elif reply != replies.NIL:
+            self._deliver(reply, has_waited=self._attempts > 1)
+        elif not self.is_blocked and not self._block():
+            self._finish(replies.NIL)
+        elif self._is_ending or self._client.is_closing or self._server.is_stopped:
+            self._is_ending = True
+            self._unblock()
+        else:
+            self._on_called()
+
+    def _on_failure(self, answer: Answer) -> None:
+        # Only a TF.BLOCK can be repeated without taking a second item.
+        if answer.status in _UNKNOWN and not (self.is_blocked and self._attempts):
+            self._last_reply = reply_to_write(answer)
+            self._leave(has_failed=True)
+        elif not self.is_blocked:
+            self._finish(reply_to_write(answer))
+        elif self._is_ending:
+            self._leave(has_failed=True)
+        elif not self._is_retrying:
+            self._is_retrying = True
+            self._server.loop.call_later(RETRY_S, self._retry)
+
+    def _retry(self) -> None:
+        self._is_retrying = False
+        self.send()
+
+    def _block(self) -> bool:
+        """Begin to wait. Returns False if the command does not wait with these arguments."""
+        wait = self._command.wait(self._args) if self._command.wait is not None else None
+        if wait is None:
+            return False
+        self.is_blocked = True
+        self._slot.stop_timing()  # The time of a command does not include waiting.
+        if wait.timeout_ms:
+            timeout_s = min(wait.timeout_ms / 1000, MAX_TIMEOUT_S)
+            self._timer = self._server.loop.call_later(timeout_s, self.end, TIMED_OUT)
+        return True
+
+    def _unblock(self) -> None:
+        """End the wait in the log first: an entry that this server has not applied yet may have served the client."""
+        if self._attempts and not self._client.is_closing:
+            self._is_sent = True
+            self._server.gateway.write([codec.encode([UNBLOCK, self._ticket])], self._on_unblocked)
+        else:
+            self._leave()
+
+    def _on_unblocked(self, answer: Answer) -> None:
+        if self._is_finished:
+            return
+        if answer.status is not AnswerStatus.OK:
+            self._leave(has_failed=True)
+        elif answer.response == replies.NIL:
+            self._finish(self._last_reply)
+        else:
+            self._deliver(answer.response, has_waited=True)
+
+    def _deliver(self, reply: bytes, *, has_waited: bool) -> None:
+        """Send the client its reply, if it is still there."""
+        has_taken = needs_confirmation(self._command, self._args, reply) and (self._attempts or is_pop(self._command))
+        if has_taken and self._client.is_closing:
+            self._finish(None)
+            self._server.reports.give_back(self._ticket)
+            return
+        self._finish(reply)
+        if has_taken or has_waited:
+            self._server.reports.confirm(self._ticket)
+
+    def _leave(self, *, has_failed: bool = False) -> None:
+        """Finish without a member."""
+        self._finish(self._last_reply)
+        if has_failed and self._server.is_stopped:  # The gateway may be closed.
+            return
+        if self._attempts:
+            self._server.reports.give_back(self._ticket)
+        else:
+            self._server.reports.leave(self._ticket)
+
+    def _finish(self, reply: bytes | None) -> None:
+        self._is_finished = True
+        del self._server.commands[self._ticket]
+        self._client.blocking = None
+        if self._timer is not None:
+            self._timer.cancel()
+        if reply is None:
+            self._slot.skip()
+        else:
+            self._slot.fill(NIL_ARRAY if reply == replies.NIL and self._client.in_resp2 else reply)

@@ -1,0 +1,74 @@
+"""Tells the cluster how the blocking commands of a server have ended (see `store.commands.serving`)."""
+
+import asyncio
+from contextlib import suppress
+from functools import partial
+from typing import Final
+
+from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.resp.gateway.gateway import Gateway
+from tfraft.store import codec
+from tfraft.store.commands.waiting import DELIVERED, LEAVE, RETURN
+
+CONFIRM_S: Final = 0.01
+"""Confirmations are collected for this long."""
+RETRY_S: Final = 0.1
+"""The pause after an attempt that has failed."""
+
+
+class TicketReports:
+    """Sends the internal commands that end tickets, for many tickets at once, and again until they are executed."""
+
+    def __init__(self, gateway: Gateway, loop: asyncio.AbstractEventLoop) -> None:
+        self._gateway = gateway
+        self._loop = loop
+        self._unsent: dict[bytes, list[bytes]] = {}
+        self._unanswered = 0
+        self._all_answered: asyncio.Future[None] | None = None
+        self._is_stopped = False
+
+    def confirm(self, ticket: bytes) -> None:
+        """Confirm that the client has its reply."""
+        self._add(DELIVERED, [ticket], CONFIRM_S)
+
+    def give_back(self, ticket: bytes) -> None:
+        """End a wait, and put back what was taken for it, as the client will not get it."""
+        self._add(RETURN, [ticket], 0)
+
+    def leave(self, ticket: bytes) -> None:
+        """Remove a ticket from the queues of all servers."""
+        self._add(LEAVE, [ticket], 0)
+
+    def stop(self) -> None:
+        """Send all reports at once from now on, and only once, as the server is shutting down."""
+        self._is_stopped = True
+        for name in list(self._unsent):
+            self._send(name)
+
+    async def wait_answered(self, patience_s: float) -> None:
+        """Wait at most `patience_s` seconds until all reports that were sent are answered."""
+        if self._unanswered:
+            self._all_answered = asyncio.get_running_loop().create_future()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(patience_s):
+                    await self._all_answered
+
+    def _add(self, name: bytes, tickets: list[bytes], delay_s: float) -> None:
+        is_first = name not in self._unsent
+        self._unsent.setdefault(name, []).extend(tickets)
+        if self._is_stopped:
+            self._send(name)
+        elif is_first:
+            self._loop.call_later(delay_s, self._send, name)
+
+    def _send(self, name: bytes) -> None:
+        if tickets := self._unsent.pop(name, None):
+            self._unanswered += 1
+            self._gateway.write([codec.encode([name, *tickets])], partial(self._on_answer, name, tickets))
+
+    def _on_answer(self, name: bytes, tickets: list[bytes], answer: Answer) -> None:
+        self._unanswered -= 1
+        if answer.status is not AnswerStatus.OK and not self._is_stopped:
+            self._add(name, tickets, RETRY_S)
+        if not self._unanswered and self._all_answered is not None and not self._all_answered.done():
+            self._all_answered.set_result(None)

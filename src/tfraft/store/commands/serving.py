@@ -1,0 +1,213 @@
+"""Serves the clients that wait for members of a key, as with BLPOP, in the log entry that adds the members.
+
+A server sends such a command in a TF.BLOCK. If it finds nothing, it becomes a *waiter* in the state. After each command
+of a client, which may be a whole transaction or script, `serve` executes the waiters of the keys that have changed, in
+order. So no later command can overtake them. The reply stays in the state as a *delivery*, where the server of the
+client finds it when it applies the entry. TF.DELIVERED confirms the delivery, and TF.RETURN puts its items back.
+
+A server may fail in between, and no other one can know whether it has replied. Its deliveries are then put back after
+two periods of `CONFIRM_MS`. The second one starts with an entry, so that a server also has time to confirm after an
+outage of the whole cluster. What such a failure can cost depends on the waiter:
+
+* At least once: the server replies at once. If it fails before it confirms, another client gets the items, too.
+* At most once: the server *claims* the reply through the log first, by sending the TF.BLOCK again. Claimed items are
+  only put back by TF.RETURN. If the server fails before it replies, they are lost.
+
+Before cluster version 3, servers send TF.WAIT instead (see `waiting`).
+"""
+
+from collections.abc import Iterable
+from itertools import takewhile
+from typing import Final
+
+from tfraft.store import codec, registry, replies
+from tfraft.store.command import ALL_BUT_LAST, Command, Declarations
+from tfraft.store.database import Database
+from tfraft.store.deliveries import Delivery, Items
+from tfraft.store.putting_back import put_back
+from tfraft.store.shared import Shared
+from tfraft.store.types.chunked_value import ChunkedValue
+from tfraft.store.types.stream_value import StreamValue, awaited_in
+from tfraft.store.wait_queues import SERVER_BYTES
+from tfraft.store.waiters import Place, Waiter
+
+command = Declarations("key")
+
+SINCE: Final = 3
+"""The cluster version from which clients are served in this way."""
+BLOCK: Final = b"TF.BLOCK"
+UNBLOCK: Final = b"TF.UNBLOCK"
+AT_MOST_ONCE: Final = b"<=1"
+AT_LEAST_ONCE: Final = b">=1"
+
+LATER: Final = b">"
+"""Precedes the command that waits, if the original one refers to the current moment. Starts no other reply."""
+
+CONFIRM_MS: Final = 2_500
+
+_NOTHING: Final = (replies.NIL, replies.NULL_ARRAY)
+
+
+@command(
+    "TF.BLOCK command [argument …] ticket attempt (<=1 | >=1)",
+    since=SINCE,
+    arity=-7,
+    flags="write",
+    keys=None,
+    wraps=lambda args: [args[1:-3]],
+)
+def tf_block(database: Database, args: list[bytes]) -> bytes:
+    """Execute a command, or let it wait and return nil.
+
+    If the ticket waits already, it keeps its place. If it was served, this returns its reply."""
+    *words, ticket, attempt, mode = args[1:]
+    shared = database.shared
+    if ticket in shared.deliveries.by_ticket:
+        return _hand_out(shared, ticket)
+    inner = registry.resolve(words, shared.version)
+    if isinstance(inner, bytes):
+        return inner
+    if inner.wait is None:
+        return replies.error(b"ERR %b cannot wait" % inner.name.encode())
+    if (waiter := shared.waiters.by_ticket.get(ticket)) is not None:
+        shared.waiters.by_ticket[ticket] = waiter._replace(attempt=attempt)
+        return replies.NIL
+    shared.waiting.remove([ticket])  # The client may have begun to wait before the cluster had this version.
+    delivery = _execute(database, inner, words, attempt, mode == AT_MOST_ONCE)
+    if delivery is not None:
+        if needs_confirmation(inner, words, delivery.reply):
+            shared.deliveries.put(ticket, delivery._replace(is_claimed=delivery.at_most_once))
+        return delivery.reply
+    wait = inner.wait(words)
+    if wait is None:
+        return replies.NIL
+    later = words if inner.repeat_as is None else inner.repeat_as(database, words)
+    keys = list(dict.fromkeys(wait.keys))
+    shared.is_extended = True
+    shared.waiters.add(ticket, Waiter(database.number, later, attempt, mode == AT_MOST_ONCE, keys, wait.type_name))
+    shared.waiting.on_added()
+    return replies.NIL if later == words else LATER + codec.encode(later)
+
+
+@command("TF.UNBLOCK ticket", since=SINCE, arity=2, flags="write", keys=None)
+def tf_unblock(database: Database, args: list[bytes]) -> bytes:
+    """End a wait. Returns the reply if the ticket was served, and otherwise nil."""
+    shared, ticket = database.shared, args[1]
+    shared.waiters.remove(ticket)
+    return _hand_out(shared, ticket) if ticket in shared.deliveries.by_ticket else replies.NIL
+
+
+def needs_confirmation(blocking: Command, words: list[bytes], reply: bytes) -> bool:
+    """Whether a command that did not have to wait has taken something that could be put back."""
+    if reply.startswith(b"-") or blocking.wait is None:
+        return False
+    return blocking.taken is not None or (blocking.hand_back is not None and blocking.wait(words) is not None)
+
+
+def _hand_out(shared: Shared, ticket: bytes) -> bytes:
+    delivery = shared.deliveries.by_ticket[ticket]
+    shared.deliveries.put(ticket, delivery._replace(is_claimed=delivery.at_most_once))
+    return delivery.reply
+
+
+def _execute(database: Database, inner: Command, words: list[bytes], attempt: bytes, once: bool) -> Delivery | None:
+    """Execute a command that may wait; None if it finds nothing."""
+    deadlines = {key: database.deadline_of(key) for key in inner.keys_in(words)} if database.expiring else {}
+    reply = inner.run(database, words)
+    if reply in _NOTHING:
+        return None
+    items = None
+    if inner.taken is not None and not reply.startswith(b"-"):
+        items = inner.taken(words, reply)
+        items = items._replace(expires_ms=deadlines.get(items.key), order=database.changes)
+    return Delivery(database.number, words, attempt, once, reply, items, database.time_ms + CONFIRM_MS)
+
+
+# --- Serving ---
+
+
+def serve(shared: Shared) -> None:
+    """Serve the waiters of the keys that have changed. Call this after each command while `waiters.ready` has any."""
+    waiters = shared.waiters
+    served: list[bytes] = []
+    while waiters.ready:  # BLMOVE makes further keys ready.
+        place, _ = waiters.ready.popitem(last=False)
+        for awaited in sorted(waiters.queues.get(place, ())):
+            served += _serve_queue(shared, place, awaited)
+    if served:
+        shared.waiting.on_called(served)
+
+
+def _serve_queue(shared: Shared, place: Place, awaited: bytes) -> Iterable[bytes]:
+    database, key = shared.database(place[0]), place[1]
+    value = database.get(key)
+    has_type = isinstance(value, ChunkedValue) and value.type_name == awaited
+    if not has_type and not awaited.startswith(awaited_in(b"")):  # The readers of a group get an error if it is gone.
+        return
+    for ticket in shared.waiters.tickets_at(place, awaited):
+        waiter = shared.waiters.by_ticket[ticket]
+        inner = registry.ALL_COMMANDS[waiter.words[0].upper()]
+        words = _for_key(inner, waiter.words, key)
+        delivery = _execute(database, inner, words, waiter.attempt, waiter.at_most_once)
+        if delivery is not None:
+            shared.waiters.remove(ticket)
+            shared.deliveries.put(ticket, delivery)
+            yield ticket
+        elif awaited != StreamValue.type_name:  # Only with XREAD may the next client find something.
+            return
+
+
+def _for_key(blocking: Command, words: list[bytes], key: bytes) -> list[bytes]:
+    """A call of a command with only one of its keys. As in Redis, a client is served from the key that has changed."""
+    assert blocking.keys is not None, "clients wait for keys"
+    if blocking.keys == ALL_BUT_LAST:
+        return [words[0], key, words[-1]]
+    if blocking.keys.are_counted:
+        return [*words[:2], b"1", key, *words[3 + int(words[2]) :]]
+    if blocking.keys.after:
+        wait = blocking.wait(words) if blocking.wait is not None else None
+        assert wait is not None, "the command waits"
+        count = len(wait.keys)
+        return [*words[: -2 * count], key, words[wait.keys.index(key) - count]]
+    return words
+
+
+# --- Ending without a delivery ---
+
+
+def dismiss(shared: Shared, tickets: Iterable[bytes]) -> None:
+    """Remove waiters. If a client is still there, its server sends the command again."""
+    if removed := [ticket for ticket in tickets if shared.waiters.remove(ticket)]:
+        shared.waiting.on_called(removed)
+
+
+def take_back(shared: Shared, tickets: Iterable[bytes]) -> None:
+    """Put back what was taken for these tickets."""
+    taken: dict[Place, list[Items]] = {}
+    for delivery in filter(None, map(shared.deliveries.pop, tickets)):
+        hand_back = registry.ALL_COMMANDS[delivery.words[0].upper()].hand_back
+        if delivery.items is not None and delivery.items.members:
+            taken.setdefault((delivery.database, delivery.items.key), []).append(delivery.items)
+        elif hand_back is not None and not delivery.reply.startswith(b"-"):
+            hand_back(shared.database(delivery.database), delivery.words, delivery.reply)
+    for (number, key), items in taken.items():
+        put_back(shared.database(number), key, items)
+
+
+def end_late_deliveries(shared: Shared, time_ms: int) -> None:
+    """Start the second period of deliveries, or end them. A server that has not confirmed in it loses its waiters."""
+    deliveries = shared.deliveries
+    late = []
+    for ticket, delivery in list(takewhile(lambda pair: pair[1].deadline_ms <= time_ms, deliveries.by_ticket.items())):
+        if not delivery.is_overdue:
+            deliveries.put(ticket, delivery._replace(deadline_ms=time_ms + CONFIRM_MS, is_overdue=True))
+            deliveries.by_ticket.move_to_end(ticket)
+        elif delivery.is_claimed:
+            deliveries.pop(ticket)
+        else:
+            late.append(ticket)
+    if late:
+        servers = {ticket[:SERVER_BYTES] for ticket in late}
+        dismiss(shared, [ticket for ticket in shared.waiters.by_ticket if ticket[:SERVER_BYTES] in servers])
+        take_back(shared, late)
+        shared.waiting.on_called(late)

@@ -1,0 +1,93 @@
+"""The clients that wait for members of keys, as replicated state (see `commands.serving`).
+
+A client is known by its ticket. It is in one queue for each of its keys, in the order of the log.
+"""
+
+from collections import OrderedDict
+from collections.abc import Iterator
+from typing import NamedTuple
+
+Place = tuple[int, bytes]
+"""The number of a database, and a key in it."""
+Queues = dict[bytes, OrderedDict[bytes, None]]
+"""The tickets that wait for a key, by what they await."""
+
+
+class Waiter(NamedTuple):
+    """A command that waits. Snapshots contain these fields in this order."""
+
+    database: int
+    words: list[bytes]
+    attempt: bytes
+    """Differs each time the server sends the command, so that it can tell a reply from an outdated one."""
+    at_most_once: bool
+    keys: list[bytes]
+    awaited: bytes
+    """What the keys must have (see `ChunkedValue.awaited`): usually the name of a type."""
+
+
+class Waiters:
+    """The waiting commands, and the keys at which some may have to be served."""
+
+    __slots__ = ("_original", "by_ticket", "queues", "ready")
+
+    def __init__(self) -> None:
+        self.by_ticket: dict[bytes, Waiter] = {}
+        """In the order in which they began to wait."""
+        self.queues: dict[Place, Queues] = {}
+        """There are no empty queues."""
+        self.ready: OrderedDict[Place, None] = OrderedDict()
+        """The awaited keys that the current command has changed. Empty between commands."""
+        self._original: dict[Place, Queues] = {}
+
+    def draft(self) -> "Waiters":
+        """A copy that is valid until this object changes. It copies only the queues that it changes."""
+        draft = Waiters()
+        draft.by_ticket, draft.queues, draft._original = self.by_ticket.copy(), self.queues.copy(), self.queues
+        return draft
+
+    def _own(self, place: Place) -> Queues:
+        queues = self.queues.setdefault(place, {})
+        if queues is self._original.get(place):
+            queues = self.queues[place] = {awaited: queue.copy() for awaited, queue in queues.items()}
+        return queues
+
+    def add(self, ticket: bytes, waiter: Waiter) -> None:
+        """Append a ticket that does not wait yet to the queues of its keys, which must differ."""
+        self.by_ticket[ticket] = waiter
+        for key in waiter.keys:
+            self._own((waiter.database, key)).setdefault(waiter.awaited, OrderedDict())[ticket] = None
+
+    def remove(self, ticket: bytes) -> bool:
+        """Remove a ticket from all queues, and return whether it has waited."""
+        waiter = self.by_ticket.pop(ticket, None)
+        if waiter is None:
+            return False
+        for key in waiter.keys:
+            queues = self._own((waiter.database, key))
+            del queues[waiter.awaited][ticket]
+            if not queues[waiter.awaited]:
+                del queues[waiter.awaited]
+            if not queues:
+                del self.queues[waiter.database, key]
+        return True
+
+    def tickets_at(self, place: Place, awaited: bytes) -> Iterator[bytes]:
+        """The tickets in a queue, in order. The caller may remove each one before it takes the next."""
+        queue = self._own(place)[awaited]
+        while queue:
+            first = next(iter(queue))
+            yield first
+            if first in queue:  # Only now is the queue copied: most pushes serve one of many clients.
+                yield from list(queue)[1:]
+                return
+
+    def signal(self, place: Place) -> None:
+        """Note that a key has changed."""
+        if place in self.queues:
+            self.ready[place] = None
+
+    def signal_all(self) -> None:
+        """Note that any key may have changed."""
+        # Sorted, as the order of the queues is another one after a snapshot was restored.
+        self.ready.update(dict.fromkeys(sorted(self.queues)))
