@@ -12,7 +12,7 @@ from tfraft.testing.simulator.checks.history_conversion import (
     count_rare_states,
     for_linearizability_check,
 )
-from tfraft.testing.simulator.clients.queue_clients import QUEUES
+from tfraft.testing.simulator.clients.queue_clients import ALL_QUEUES
 from tfraft.testing.simulator.coverage import Coverage
 from tfraft.testing.simulator.plan import Plan, Schedule, draw_plan
 from tfraft.testing.simulator.recovery import recover
@@ -96,7 +96,7 @@ def check_jobs(world: World) -> None:
     """Raise Violation if jobs were lost or taken twice."""
     leader = world.leader()
     if leader is not None:  # Otherwise the cluster has lost its quorum for good.
-        queries = (codec.encode([b"LRANGE", queue, b"0", b"-1"]) for queue in QUEUES)
+        queries = (codec.encode([b"LRANGE", queue, b"0", b"-1"]) for queue in ALL_QUEUES)
         world.jobs.check([job for query in queries for job in strings_in(leader.query(query))])
 
 

@@ -5,8 +5,9 @@ from dataclasses import replace
 import pytest
 
 from tfraft.resp.gateway.write_session import WriteSession
+from tfraft.store.deliveries import Deliveries
 from tfraft.testing.museum.exhibit import Patch, patched
-from tfraft.testing.simulator.clients.queue_clients import Job, Jobs
+from tfraft.testing.simulator.clients.queue_clients import AT_MOST_ONCE, DELETED, Job, Jobs, QueueClient
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
@@ -65,6 +66,21 @@ def test_simulator_finds_a_bug_that_loses_jobs():
 
 
 @pytest.mark.slow
+def test_simulator_finds_a_bug_that_revives_a_deleted_queue():
+    with patched([Patch(Deliveries, "forget_key", lambda self, place: None)]):
+        found = (run_plan(plan_of(seed), Trace()).violation for seed in range(SEEDS))
+        assert any("what was deleted stays deleted" in str(violation) for violation in found)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(3))
+def test_clean_shutdowns_cause_no_duplicates(seed):
+    plan = replace(plan_of(seed), fault_every_s={FaultKind.STOP: 4.0})
+    with patched([Patch(QueueClient, "_has_ended", lambda self, host, life: False)]):
+        assert run_plan(plan, Trace()).violation is None
+
+
+@pytest.mark.slow
 def test_same_seed_gives_the_same_run():
     assert len({run_plan(plan_of(5), Trace()).checksum for _ in range(2)}) == 1
 
@@ -82,11 +98,25 @@ def test_queued_and_taken_jobs_are_not_lost():
 
 def test_job_may_be_taken_again_if_its_delivery_was_not_confirmed():
     jobs = jobs_with(a=(1.0,), b=(1.0,))
-    jobs.take(b"a", 2.0)
-    jobs.take(b"b", 2.0)
-    jobs.unconfirmed.update([b"a", b"b"])
+    jobs.take(b"a", 2.0, is_unconfirmed=lambda: True)
+    jobs.take(b"b", 2.0, is_unconfirmed=lambda: True)
     jobs.take(b"a", 3.0)
     jobs.check([b"b"])
+
+
+def test_job_that_is_delivered_at_most_once_is_never_taken_again():
+    jobs = Jobs({b"a": Job(AT_MOST_ONCE, 1.0)})
+    jobs.take(b"a", 2.0, is_unconfirmed=lambda: True)
+    with pytest.raises(Violation, match="a job is taken once"):
+        jobs.take(b"a", 3.0)
+
+
+@pytest.mark.parametrize("revive", [lambda jobs: jobs.take(b"a", 4.0), lambda jobs: jobs.check([b"a"])])
+def test_deleted_job_that_comes_back_is_found(revive):
+    jobs = Jobs({b"a": Job(DELETED, 1.0)})
+    jobs.delete(2.0, 3.0)
+    with pytest.raises(Violation, match="what was deleted stays deleted"):
+        revive(jobs)
 
 
 def test_job_may_be_lost_with_an_unanswered_request():

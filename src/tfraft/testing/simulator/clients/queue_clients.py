@@ -1,29 +1,35 @@
 """Redis clients that put jobs into queues, and take them with blocking commands.
 
 No job may be lost, except one whose client has disconnected at the wrong moment. A job may be taken twice only if the
-server of the first client ended soon after the reply, as it could not confirm the delivery
-(see `store.commands.waiting`). A
-client that waits must not time out while there is a job for it.
+server of the first client has ended, as it may not have confirmed the delivery (see `store.commands.serving`), and
+never from a queue that is delivered at most once. What was deleted stays deleted. A client that waits must not time out
+while there is a job for it.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Final
 
 from tfraft.store import replies
 from tfraft.testing.judge.history import Words
 from tfraft.testing.simulator.clients.redis_clients import RedisClient
+from tfraft.testing.simulator.clients.redis_server import AT_MOST_ONCE_KEY
 from tfraft.testing.simulator.random_streams import about, pick
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
 
 QUEUES: Final = (b"queue 1", b"queue 2")
+"""Clients wait for both of these."""
+AT_MOST_ONCE: Final = AT_MOST_ONCE_KEY.encode()
+DELETED: Final = b"deleted"
+"""A queue that clients delete from time to time."""
+ALL_QUEUES: Final = (*QUEUES, AT_MOST_ONCE, DELETED)
+DELETE_PROBABILITY: Final = 0.05
 TIMEOUTS: Final = (b"0.2", b"1", b"3")
 MAX_PUSH: Final = 2
 PUSH_PROBABILITY: Final = 0.3
 """The probability that a client adds jobs instead of taking one. It is low, so that clients often have to wait."""
-CONFIRMS_WITHIN_S: Final = 4.5
-"""How long a server may take to confirm a delivery, for example while there is no leader."""
 DISCONNECT_PROBABILITY: Final = 0.1
 """The probability that a client disconnects while it waits, and also that it then changes to another server."""
 
@@ -32,11 +38,20 @@ DISCONNECT_PROBABILITY: Final = 0.1
 class Job:
     """A job: when its client got the reply that it was added, and when the command that took it was sent.
 
-    `added_at` is infinite if there was no reply, and `taken_at` if it was not taken."""
+    `added_at` is infinite if there was no reply, and `taken_at` if it was not taken. `deleted_at` is when a client got
+    the reply to a DEL that it had sent after `added_at`."""
 
     queue: bytes
     added_at: float = float("inf")
     taken_at: float = float("inf")
+    deleted_at: float = float("inf")
+    is_unconfirmed: Callable[[], bool] = bool
+    """Returns whether the server may not have confirmed the last delivery."""
+
+    @property
+    def is_gone(self) -> bool:
+        """Whether the job was taken, and must not be put back."""
+        return self.taken_at < float("inf") and (self.queue == AT_MOST_ONCE or not self.is_unconfirmed())
 
 
 @dataclass(slots=True)
@@ -46,18 +61,25 @@ class Jobs:
     by_name: dict[bytes, Job] = field(default_factory=dict)
     unanswered: list[float] = field(default_factory=list)
     """When commands were sent that may have taken a job, and whose client does not know."""
-    unconfirmed: set[bytes] = field(default_factory=set)
-    """Jobs whose delivery the server may not have confirmed, so that they may be in their queue again."""
     timeouts: list[tuple[float, float]] = field(default_factory=list)
     """When commands were sent and their timeouts received, for commands that wait for all queues."""
 
-    def take(self, job: bytes, sent_at: float) -> None:
+    def take(self, name: bytes, sent_at: float, is_unconfirmed: Callable[[], bool] = bool) -> None:
         """Record that a client got this job."""
-        if job not in self.by_name:
-            raise Violation("only jobs are taken that were added", f"{job!r} was never added")
-        if self.by_name[job].taken_at < float("inf") and job not in self.unconfirmed:
-            raise Violation("a job is taken once", f"{job!r} was taken twice")
-        self.by_name[job].taken_at = sent_at
+        job = self.by_name.get(name)
+        if job is None:
+            raise Violation("only jobs are taken that were added", f"{name!r} was never added")
+        if job.is_gone:
+            raise Violation("a job is taken once", f"{name!r} was taken twice")
+        if job.deleted_at < sent_at:
+            raise Violation("what was deleted stays deleted", f"{name!r} was taken after its queue was deleted")
+        job.taken_at, job.is_unconfirmed = sent_at, is_unconfirmed
+
+    def delete(self, sent_at: float, answered_at: float) -> None:
+        """Record that a client has deleted the queue DELETED."""
+        for job in self.by_name.values():
+            if job.queue == DELETED and job.added_at < sent_at:
+                job.deleted_at = min(job.deleted_at, answered_at)
 
     def check(self, left: Sequence[bytes]) -> None:
         """Raise Violation if jobs were lost, or clients had to wait for no reason.
@@ -66,9 +88,11 @@ class Jobs:
         if repeated := len(left) - len(set(left)):
             raise Violation("a job is added once", f"{repeated} jobs are in the queues several times")
         for name in left:
-            if self.by_name[name].taken_at < float("inf") and name not in self.unconfirmed:
+            if self.by_name[name].is_gone:
                 raise Violation("a job is taken once", f"{name!r} was taken, and is in its queue again")
-        added = {name for name, job in self.by_name.items() if job.added_at < float("inf")}
+            if self.by_name[name].deleted_at < float("inf"):
+                raise Violation("what was deleted stays deleted", f"{name!r} is in its queue again")
+        added = {name for name, job in self.by_name.items() if job.added_at < float("inf") and job.queue != DELETED}
         lost = [name for name in added.difference(left) if self.by_name[name].taken_at == float("inf")]
         if len(lost) > len(self.unanswered):
             raise Violation("no job is lost", f"{sorted(lost)} are, but only {len(self.unanswered)} replies")
@@ -80,7 +104,7 @@ class Jobs:
 
     def _was_there(self, name: bytes, sent_at: float, ended_at: float) -> bool:
         job = self.by_name[name]
-        return job.added_at < sent_at and job.taken_at > ended_at
+        return job.queue in QUEUES and job.added_at < sent_at and job.taken_at > ended_at
 
 
 class QueueClient(RedisClient):
@@ -96,12 +120,14 @@ class QueueClient(RedisClient):
             self._connect()
         elif self._draw() < PUSH_PROBABILITY:
             self._add()
+        elif self._draw() < DELETE_PROBABILITY:
+            self._delete()
         else:
             self._wait()
 
     def _add(self) -> None:
         names = [self._value(place) for place in range(1 + int(self._draw() * MAX_PUSH))]
-        queue = pick(self._draw, QUEUES)
+        queue = pick(self._draw, ALL_QUEUES)
         self.jobs.by_name.update((name, Job(queue)) for name in names)
 
         def on_reply(received: list[bytes]) -> None:
@@ -113,13 +139,24 @@ class QueueClient(RedisClient):
 
         self._send([(b"RPUSH", queue, *names)], on_reply)
 
+    def _delete(self) -> None:
+        sent_at = self._loop.now
+
+        def on_reply(received: list[bytes]) -> None:
+            if isinstance(replies.parse(received[0]), int):
+                self.jobs.delete(sent_at, self._loop.now)
+            self._pause(self._think_time_s)
+
+        self._send([(b"DEL", DELETED)], on_reply)
+
     def _wait(self) -> None:
-        """Take a job from any queue."""
+        """Take a job from any of QUEUES, or from another queue."""
         timeout, sent_at = pick(self._draw, TIMEOUTS), self._loop.now
-        both = (*QUEUES,) if self._draw() < 0.5 else (*reversed(QUEUES),)
+        keys = pick(self._draw, (QUEUES, QUEUES[::-1], (AT_MOST_ONCE,), (DELETED,)))
+        count = b"%d" % len(keys)
         command: Words = pick(
             self._draw,
-            ((b"BLPOP", *both, timeout), (b"BRPOP", *both, timeout), (b"BLMPOP", timeout, b"2", *both, b"LEFT")),
+            ((b"BLPOP", *keys, timeout), (b"BRPOP", *keys, timeout), (b"BLMPOP", timeout, count, *keys, b"LEFT")),
         )
 
         def on_reply(received: list[bytes]) -> None:
@@ -127,12 +164,11 @@ class QueueClient(RedisClient):
             if not isinstance(reply, replies.ErrorReply) or reply.code != "UNKNOWN":
                 self.jobs.unanswered.remove(sent_at)
             match reply:
-                case None:
+                case None if keys[0] in QUEUES:
                     self.jobs.timeouts.append((sent_at, self._loop.now))
                 case [_, bytes() as job] | [_, [bytes() as job]]:
                     self._note("BLPOP")
-                    self.jobs.take(job, sent_at)
-                    self._loop.call_later(CONFIRMS_WITHIN_S, self._check_server, job, self._host, self._life)
+                    self.jobs.take(job, sent_at, partial(self._has_ended, self._host, self._life))
                 case _:
                     pass
             self._pause(self._think_time_s)
@@ -142,10 +178,8 @@ class QueueClient(RedisClient):
         if self._step is not None and self._draw() < DISCONNECT_PROBABILITY:
             self._loop.call_later(about(self._draw, float(timeout) / 2), self._give_up, self._step)
 
-    def _check_server(self, job: bytes, host: SimulatedHost | None, life: int) -> None:
-        """Note that the delivery of `job` may not be confirmed, if the server has ended since."""
-        if host is None or host.life != life or not host.running:
-            self.jobs.unconfirmed.add(job)
+    def _has_ended(self, host: SimulatedHost | None, life: int) -> bool:
+        return host is None or host.life != life or not host.running
 
     def _note(self, name: str) -> None:
         self.done[name] = self.done.get(name, 0) + 1

@@ -31,6 +31,7 @@ ANSWER_WAIT_S: Final = 2.0
 """Timeout for a request that a leader has accepted."""
 FLUSH_S: Final = 0.1
 ADDRESS: Final = ("simulated", 1)
+AT_MOST_ONCE_KEY: Final = "at most once"
 
 Ask = Callable[[NodeRequest, OnAnswer], None]
 """Sends a request to the node, within one of its events, and checks the answer."""
@@ -129,7 +130,8 @@ class SimulatedRedisServer(RespServer):
         as_asyncio = cast(asyncio.AbstractEventLoop, loop)
         self.gateway = NodeGateway(judged, connect, wait_s, as_asyncio, answer_wait_s=ANSWER_WAIT_S)
         super().__init__(*ADDRESS, self.gateway)
-        self._state = ServerState(self.gateway, RespLimits(), as_asyncio, durable=True, subscribers=self.subscribers)
+        limits = RespLimits(at_most_once_keys=(AT_MOST_ONCE_KEY,))
+        self._state = ServerState(self.gateway, limits, as_asyncio, durable=True, subscribers=self.subscribers)
         # Usually random, but it is in the log.
         self._state.blocked_clients.server_token = life.rjust(SERVER_BYTES).encode()
         self._server = cast(Any, NoSocket())
