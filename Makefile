@@ -105,7 +105,7 @@ chaos: $(DEV_READY) ## run the long campaign of all faults against real servers;
 redis: $(DEV_READY) ## run the long comparison with a real Redis
 	@$(BIN)/python -m pytest tests/differential -m campaign --timeout=0 $(ARGS)
 
-programs: $(DEV_READY) ## run Celery, RQ and other programs for Redis while leaders are killed; ARGS="celery rq" for some
+programs: $(DEV_READY) ## run job queues against failures, and other programs for Redis; ARGS="celery rq frozen" for some
 	@$(if $(ARGS),,$(BIN)/python -m pytest tests/programs -m campaign --timeout=0)
 	@$(BIN)/python -m tests.programs $(ARGS)
 

@@ -1,8 +1,11 @@
-"""Runs all programs, and writes the table of results into docs/redis.md: `make programs ARGS="celery rq"` for some.
+"""Runs all programs, and writes the tables of results into docs/queues.md and docs/redis.md.
 
+Arguments select programs and failures: `make programs ARGS="celery rq frozen"`. Only complete tables are written.
 The programs are installed in build/programs, in the versions given here. Those in JavaScript need Node.js and npm.
+The logs of the job queues and their servers remain in build/programs/logs.
 """
 
+import asyncio
 import os
 import re
 import shutil
@@ -11,16 +14,20 @@ import sys
 import tempfile
 import venv
 from pathlib import Path
+from random import Random
 
+from tests.programs.failures import FAILURES
 from tests.programs.jobs.small import SMALL
-from tests.programs.queues import QUEUES, Cluster, QueueResult, run_queue
+from tests.programs.matrix import run_matrix, table_of
+from tests.programs.queues import QUEUES
+from tfraft.testing.chaos.chaos_cluster import ChaosCluster
+from tfraft.testing.chaos.disks import FileSystem, loop_device_obstacle
 
 HERE = Path(__file__).parent
 ROOT = HERE.parents[1]
 FOLDER = ROOT / "build" / "programs"
-PAGE = ROOT / "docs" / "redis.md"
-JOBS = 1000
 NODE_PACKAGES = (
+    "bull@4.16.5",
     *("bullmq@6.9.0", "ioredis@6.2.0", "redis@6.4.0", "rate-limiter-flexible@11.6.2", "rate-limit-redis@6.0.1"),
     *("connect-redis@9.0.0", "express-session@1.19.0", "express-rate-limit@8.7.6", "keyv@5.6.0", "@keyv/redis@5.1.6"),
 )
@@ -33,7 +40,8 @@ def environment(name: str) -> Path:
     """An environment with the packages in the requirements file of this name."""
     folder, requirements = FOLDER / name, HERE / f"{name}.txt"
     stamp = folder / "requirements.txt"
-    if not stamp.exists() or stamp.read_bytes() != requirements.read_bytes():
+    packages = requirements.read_text() + "".join(f"# {package}\n" for package in NODE_PACKAGES)
+    if not stamp.exists() or stamp.read_text() != packages:
         print(f"Installing the programs in {folder} ...", file=sys.stderr)
         venv.create(folder, clear=True, with_pip=True)
         pip = (folder / "bin" / "python", "-m", "pip", "install", "--quiet", "--disable-pip-version-check")
@@ -42,7 +50,7 @@ def environment(name: str) -> Path:
             (folder / "node").mkdir()
             npm = ("npm", "install", "--silent", "--no-audit", "--no-fund")
             subprocess.run([*npm, "--prefix", folder / "node", *NODE_PACKAGES], check=True)
-        shutil.copy(requirements, stamp)
+        stamp.write_text(packages)
     return folder
 
 
@@ -51,10 +59,10 @@ def environment_of(program: str) -> Path:
     return environment("older" if program in ("arq", "fastapi_cache") else "newer")
 
 
-def run_small(name: str, sentinels: str) -> str:
+def run_small(name: str, address: str) -> str:
     """Run a small use of a program. Returns the last line of the error, or an empty string."""
     environment = environment_of(name)
-    variables = {**os.environ, "REDIS": sentinels.partition(",")[0], "MODULES": str(environment / "node")}
+    variables = {**os.environ, "REDIS": address, "MODULES": str(environment / "node")}
     script = [environment / "bin" / "python", HERE / "jobs" / "small.py", name]
     if name in SMALL_IN_NODE:
         script = ["node", HERE / "jobs" / "small.mjs", name]
@@ -62,41 +70,56 @@ def run_small(name: str, sentinels: str) -> str:
     return done.stderr.strip().splitlines()[-1] if done.returncode else ""
 
 
-def queue_row(name: str, result: QueueResult) -> str:
-    """The row of a job queue in the table."""
-    outcome = "all executed" if not result.missing else f"**{result.missing} missing**"
-    again = f", {result.executed_again} twice" if result.executed_again else ""
-    kills = "once" if result.kills == 1 else f"{result.kills} times"
-    return f"| {name} | {result.jobs:,} jobs while a leader was killed {kills}: {outcome}{again} |"
+def write_table(page: str, lines: list[str]) -> None:
+    """Replace the table in a page of the documentation."""
+    path = ROOT / "docs" / page
+    path.write_text(TABLE.sub(lambda found: "\n".join(["", *lines, "", ""]), path.read_text()))
 
 
-def main(chosen: list[str]) -> int:
-    """Run the programs. Returns the number of those that failed."""
-    rows, working, failures = [], [], 0
+async def check_queues(chosen: set[str]) -> bool:
+    """Run the chosen job queues against the chosen failures; none means all. Returns whether all cells pass."""
+    programs = [program for program in QUEUES if program.name in chosen] or QUEUES
+    wanted = [failure for failure in FAILURES if failure.name in chosen] or FAILURES
+    obstacle = loop_device_obstacle()
+    failures = [failure for failure in wanted if failure.disk is FileSystem.NONE or not obstacle]
+    if failures != wanted:
+        print(f"The disk limit is left out, so the table is not written: {obstacle}", file=sys.stderr)
+    if not failures:
+        return False
+    environments = {program.name: environment_of(program.name) for program in programs}
+    shutil.rmtree(FOLDER / "logs", ignore_errors=True)
+    columns = await run_matrix(programs, environments, failures, FOLDER / "logs")
+    print(*table_of(columns), sep="\n")
+    if programs == QUEUES and failures == FAILURES:
+        write_table("queues.md", table_of(columns))
+    return not any(cell.problems for column in columns.values() for cell in column.values())
+
+
+async def check_small(chosen: set[str]) -> bool:
+    """Run the chosen small programs; none means all. Returns whether all work."""
+    errors = {}
     with tempfile.TemporaryDirectory() as folder:
-        (Path(folder) / "cluster").mkdir()
-        with Cluster(Path(folder) / "cluster") as cluster:
-            for program in QUEUES:
-                if not chosen or program.name in chosen:
-                    result = run_queue(program, cluster, environment_of(program.name), JOBS, Path(folder))
-                    print(program.name, result, flush=True)
-                    rows.append(queue_row(program.name, result))
-                    failures += bool(result.missing)
-            for name in sorted((*SMALL, *SMALL_IN_NODE)):
-                if not chosen or name in chosen:
-                    error = run_small(name, cluster.sentinels)
-                    print(name, error or "works", flush=True)
-                    if error:
-                        rows.append(f"| {name} | {error} |")
-                    else:
-                        working.append(name.replace("_", "-"))
-                    failures += bool(error)
+        async with ChaosCluster(Path(folder), Random(0)) as cluster:
+            await cluster.bootstrap(3)
+            for name in sorted(chosen or (*SMALL, *SMALL_IN_NODE)):
+                errors[name] = await asyncio.to_thread(run_small, name, cluster.redis_addresses["n1"])
+                print(name, errors[name] or "works", flush=True)
     if not chosen:
-        rows.append(f"| {', '.join(working)} | work |")
-        table = "\n".join(["", "| program | result |", "|---|---|", *rows, "", ""])
-        PAGE.write_text(TABLE.sub(lambda found: table, PAGE.read_text()))
-    return failures
+        rows = [f"| {name} | {error} |" for name, error in errors.items() if error]
+        working = ", ".join(name.replace("_", "-") for name, error in errors.items() if not error)
+        write_table("redis.md", ["| program | result |", "|---|---|", *rows, f"| {working} | work |"])
+    return not any(errors.values())
+
+
+async def main(chosen: set[str]) -> bool:
+    """Run the programs. Returns whether all have passed."""
+    of_matrix, small = {one.name for one in (*QUEUES, *FAILURES)}, {*SMALL, *SMALL_IN_NODE}
+    if unknown := chosen - of_matrix - small:
+        print(f"Unknown: {' '.join(unknown)}. Choose from: {' '.join(sorted(of_matrix | small))}", file=sys.stderr)
+        return False
+    checks = (check_queues, of_matrix), (check_small, small)
+    return all([await check(chosen & names) for check, names in checks if not chosen or chosen & names])
 
 
 if __name__ == "__main__":
-    sys.exit(min(main(sys.argv[1:]), 1))
+    sys.exit(not asyncio.run(main(set(sys.argv[1:]))))

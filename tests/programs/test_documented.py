@@ -5,16 +5,19 @@ The programs in jobs/ contain the blocks of that page, as `tests/docs/test_block
 
 import os
 import secrets
+import signal
 import subprocess
 
 import pytest
 
 from tests.programs.__main__ import environment_of
-from tests.programs.queues import JOBS, QUEUES, SERVERS, end
+from tests.programs.queues import JOBS, QUEUES, variables_for
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import Site, eventually
 
 pytestmark = [pytest.mark.campaign, pytest.mark.process]
+
+SERVERS = ("n1", "n2", "n3")
 
 
 @pytest.fixture(scope="module", params=["open", "password", "TLS and password"])
@@ -42,20 +45,20 @@ def variables(request, tmp_path_factory):
 
 @pytest.mark.parametrize("program", QUEUES, ids=lambda program: program.name)
 def test_queue_executes_its_jobs(program, variables, tmp_path):
-    environment, done = environment_of(program.name), tmp_path / "done"
+    done = tmp_path / "done"
     done.touch()
-    environ = {**os.environ, **variables, "DONE": str(done), "MODULES": str(environment / "node")}
-    environ["PATH"] = f"{environment / 'bin'}:{environ['PATH']}"
+    environ = variables_for(environment_of(program.name), done) | variables
 
     def produce(argument):
         command = [*program.producer, argument]
         return subprocess.check_output(command, cwd=JOBS, env=environ, text=True, timeout=3 * DEADLINE_S)
 
-    worker = subprocess.Popen(program.worker, cwd=JOBS, env=environ)
+    worker = subprocess.Popen(program.worker, cwd=JOBS, env=environ, start_new_session=True)
     try:
-        assert produce("5") == "0\n", "the number of errors"
+        assert produce("5").split() == list("01234"), "the acknowledged jobs"
         eventually(lambda: sorted(done.read_text().split()) == list("01234"), "all jobs")
         if program.name == "celery":
             assert produce("result") == "7\n"
     finally:
-        end(worker)
+        os.killpg(worker.pid, signal.SIGKILL)
+        worker.wait()

@@ -1,13 +1,13 @@
-"""arq: `arq arq_jobs.WorkerSettings`."""
+"""arq: `arq_jobs.py work` starts a worker."""
 
 import asyncio
+import contextlib
 import sys
 
-from arq import ArqRedis
-from common import OPTIONS, SENTINELS, done, produce
-from redis.asyncio import Sentinel
-
-pool = Sentinel(SENTINELS, sentinel_kwargs=OPTIONS, **OPTIONS).master_for("mymaster", redis_class=ArqRedis)
+import arq
+import redis
+from common_async import pool
+from recording import done, produce
 
 
 async def job(context, number):
@@ -15,22 +15,28 @@ async def job(context, number):
     done(number)
 
 
-async def enqueue(number):
-    """arq mistakes a broken connection for a duplicate id, and returns None instead of raising."""
-    if await pool.enqueue_job("job", number) is None:
+queue = arq.ArqRedis(pool)
+
+
+async def enqueue(*args):
+    if await queue.enqueue_job(*args) is None:  # arq mistakes a broken connection for a duplicate id.
         raise ConnectionError("the job may not have been stored")
 
 
-class WorkerSettings:
-    """The settings of the worker."""
+class Worker(arq.Worker):
+    async def main(self):
+        while True:
+            with contextlib.suppress(redis.WatchError):  # The connection broke while the worker took a job.
+                return await super().main()
 
-    functions = (job,)
-    redis_pool = pool
-    job_completion_wait = 1
-    job_timeout = 20
-    poll_delay = 0.1
+
+def work():
+    Worker([job], redis_pool=queue, job_timeout=20).run()
 
 
 if __name__ == "__main__":
-    loop = asyncio.new_event_loop()
-    produce(lambda number: loop.run_until_complete(enqueue(number)), int(sys.argv[1]))
+    if sys.argv[1] == "work":
+        work()
+    else:
+        loop = asyncio.new_event_loop()
+        produce(lambda number: loop.run_until_complete(enqueue("job", number)), int(sys.argv[1]))

@@ -5,18 +5,24 @@ import sys
 from urllib.parse import quote
 
 from celery import Celery
-from common import OPTIONS, SENTINELS, done, produce
+from celery.backends.redis import RedisBackend
+from common import LOGIN, SENTINELS, TO_SENTINELS, leader
+from kombu.transport.redis import SentinelChannel
+from recording import done, produce
 
-login = f"{OPTIONS['username']}:{quote(OPTIONS['password'], safe='')}@" if "username" in OPTIONS else ""
+login = f"{LOGIN['username']}:{quote(LOGIN['password'], safe='')}@" if "username" in LOGIN else ""
 url = ";".join(f"sentinel://{login}{host}:{port}" for host, port in SENTINELS)
-options = {"master_name": "mymaster", "sentinel_kwargs": OPTIONS}
-app = Celery("jobs", broker=url, backend=url)
-app.conf.update(broker_transport_options=options, result_backend_transport_options=options, task_acks_late=True)
-if "ssl" in OPTIONS:
-    tls = {"ssl_ca_certs": OPTIONS["ssl_ca_certs"], "ssl_cert_reqs": ssl.CERT_REQUIRED}
-    app.conf.update(broker_use_ssl=tls, redis_backend_use_ssl=tls)
-
-options["visibility_timeout"] = 15  # Otherwise a job whose acknowledgement was lost would delay the test by an hour.
+master = {"master_name": "mymaster", "sentinel_kwargs": TO_SENTINELS}
+timeouts = {"socket_timeout": 3, "health_check_interval": 2}
+redelivery = {"visibility_timeout": 30, "unacked_restore_throttle": 1, "unacked_mutex_expire": 30}
+app = Celery("jobs", broker=url, backend="redis://")
+app.conf.update(broker_transport_options=master | timeouts | redelivery, task_acks_late=True)
+app.conf.update(broker_connection_max_retries=None, broker_channel_error_retry=True)
+if "ssl" in LOGIN:
+    app.conf.broker_use_ssl = {"ssl_ca_certs": LOGIN["ssl_ca_certs"], "ssl_cert_reqs": ssl.CERT_REQUIRED}
+# Use the connections that retry: a worker pops a job and then stores a copy, and drops the job if that fails.
+SentinelChannel.pool = leader.connection_pool
+RedisBackend.client = leader
 
 
 @app.task(name="job")

@@ -1,45 +1,37 @@
-"""Shared by the programs in this folder, which run in a separate environment without tf-raft.
+"""The connections of the programs in this folder, which run in a separate environment without tf-raft.
 
 SENTINELS   the servers of the cluster, which are also Redis Sentinels: host:port,…
 REDIS_USER, REDIS_PASSWORD, REDIS_CA   the login and the certificate authority, if the cluster needs them
-DONE        the file to which each executed job appends its number
 """
 
 import os
-import sys
-import time
 
-from redis.sentinel import Sentinel
-
-MAX_ERRORS = 500
+import redis
+from redis.backoff import ConstantBackoff
+from redis.retry import Retry
+from redis.sentinel import SentinelManagedConnection, SentinelManagedSSLConnection
 
 SENTINELS = [(host, int(port)) for host, port in (one.split(":") for one in os.environ["SENTINELS"].split(","))]
-OPTIONS = {"socket_timeout": 15}
+LOGIN = {}
 if "REDIS_USER" in os.environ:
-    OPTIONS |= {"username": os.environ["REDIS_USER"], "password": os.environ["REDIS_PASSWORD"]}
+    LOGIN |= {"username": os.environ["REDIS_USER"], "password": os.environ["REDIS_PASSWORD"]}
 if "REDIS_CA" in os.environ:
-    OPTIONS |= {"ssl": True, "ssl_ca_certs": os.environ["REDIS_CA"]}
+    LOGIN |= {"ssl": True, "ssl_ca_certs": os.environ["REDIS_CA"]}
+TO_SENTINELS = {**LOGIN, "socket_timeout": 1}
+OPTIONS = {**LOGIN, "socket_timeout": 5, "sentinel_kwargs": TO_SENTINELS}
 
-leader = Sentinel(SENTINELS, sentinel_kwargs=OPTIONS, **OPTIONS).master_for("mymaster")
+# Wait out an outage: treat these replies like a broken connection, and repeat the request until it succeeds.
+for code in ("CLUSTERDOWN", "UNKNOWN", "BUSY", "OOM"):
+    redis.connection.DefaultParser.EXCEPTION_CLASSES[code] = redis.ConnectionError
+OPTIONS["retry_on_error"] = [redis.ConnectionError, redis.TimeoutError]
+FOREVER = (ConstantBackoff(0.5), -1)
 
 
-def done(number):
-    """Record that a job was executed."""
-    file = os.open(os.environ["DONE"], os.O_WRONLY | os.O_APPEND | os.O_CREAT)
-    os.write(file, b"%d\n" % number)
-    os.close(file)
+class Connection(SentinelManagedSSLConnection if "ssl" in LOGIN else SentinelManagedConnection):
+    def send_packed_command(self, *args, **kwargs):
+        self.connect()  # Asks the Sentinels. Otherwise redis-py would repeat a request at the old address for ever.
+        super().send_packed_command(*args, **kwargs)
 
 
-def produce(enqueue, count):
-    """Enqueue jobs, as a careful program does: again after an error, since the job may not have arrived."""
-    errors = 0
-    for number in range(count):
-        while errors < MAX_ERRORS:
-            try:
-                enqueue(number)
-                break
-            except Exception as error:
-                errors += 1
-                print(f"job {number}: {error!r}", file=sys.stderr)
-                time.sleep(0.2)
-    print(errors)
+sentinel = redis.Sentinel(SENTINELS, retry=Retry(*FOREVER), **OPTIONS)
+leader = sentinel.master_for("mymaster", connection_class=Connection)

@@ -1,12 +1,23 @@
 """Dramatiq: `dramatiq dramatiq_jobs`."""
 
 import sys
+import uuid
 
 import dramatiq
-from common import done, leader, produce
+from common import Connection, sentinel
 from dramatiq.brokers.redis import RedisBroker
+from recording import done, produce
 
-dramatiq.set_broker(RedisBroker(client=leader, heartbeat_timeout=15_000))
+
+class RenamingConnection(Connection):
+    def disconnect(self, *args, **kwargs):
+        broker.broker_id = str(uuid.uuid4())
+        super().disconnect(*args, **kwargs)
+
+
+client = sentinel.master_for("mymaster", connection_class=RenamingConnection)
+broker = RedisBroker(client=client, maintenance_chance=100_000)
+dramatiq.set_broker(broker)
 
 
 @dramatiq.actor

@@ -2,13 +2,14 @@
 
 import sys
 
-from common import done, leader, produce
+from common import leader
 from huey import RedisHuey
+from recording import done, produce
 
 huey = RedisHuey("jobs", connection_pool=leader.connection_pool)
 
 
-@huey.task(retries=3)
+@huey.task()
 def job(number):
     """One job."""
     done(number)

@@ -3,10 +3,12 @@
 import asyncio
 import sys
 
-from common import OPTIONS, SENTINELS, done, produce
-from taskiq_redis import RedisStreamSentinelBroker
+from common_async import pool
+from recording import done, produce
+from taskiq_redis import RedisStreamBroker
 
-broker = RedisStreamSentinelBroker(SENTINELS, "mymaster", sentinel_kwargs=OPTIONS, **OPTIONS)
+broker = RedisStreamBroker("redis://", idle_timeout=30_000)
+broker.connection_pool = pool
 
 
 @broker.task

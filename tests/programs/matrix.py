@@ -1,0 +1,142 @@
+"""Runs job queues against failures. For each failure, all queues work on one new cluster at the same time.
+
+A cell passes if every acknowledged job is executed, the worker does not exit, and work resumes in time: a job that was
+enqueued after the cluster had a leader again is executed within `RESUME_S` of that moment.
+"""
+
+import asyncio
+import math
+import time
+from collections.abc import Callable, Mapping
+from contextlib import AsyncExitStack
+from dataclasses import dataclass
+from pathlib import Path
+from random import Random
+
+from tests.programs.failures import Failure, roles
+from tests.programs.queues import QueueProgram, RunningQueue
+from tfraft.testing.chaos.chaos_cluster import ChaosCluster
+
+RESUME_S = 20
+START_S = 60
+"""How long a queue may take to start, and to resume at all."""
+REDELIVERY_S = 150
+"""How long to wait for the last jobs. RQ delivers a job again after about 80 s, Bull and BullMQ after 60 s."""
+WARM_UP_JOBS = 8
+
+
+@dataclass
+class Cell:
+    """What became of one queue in one failure. `resumed_s` is None if work did not resume."""
+
+    jobs: int = 0
+    lost: int = 0
+    repeated: int = 0
+    has_started: bool = True
+    """Whether the queue worked before the failure."""
+    has_exited: bool = False
+    resumed_s: float | None = None
+
+    @property
+    def problems(self) -> list[str]:
+        """Why the cell fails; empty if it passes."""
+        problems = [f"{self.lost} lost"] if self.lost else []
+        if not self.has_started:
+            problems.append("does not start")
+        elif self.has_exited:
+            problems.append("worker exits")
+        elif self.resumed_s is None:
+            problems.append("stuck")
+        elif self.resumed_s > RESUME_S:
+            problems.append(f"{math.ceil(self.resumed_s)} s")
+        return problems
+
+    def __str__(self) -> str:
+        text = f"**fails: {', '.join(self.problems)}**" if self.problems else f"{math.ceil(self.resumed_s)} s"
+        return f"{text} (+{self.repeated})" if self.repeated else text
+
+
+Column = dict[str, Cell]
+"""The cells of one failure, by the name of the queue."""
+
+
+async def holds_within(seconds: float, queue: RunningQueue, condition: Callable[[], bool]) -> bool:
+    """Wait for the condition, unless the worker exits. Returns whether it holds."""
+    deadline = time.monotonic() + seconds
+    while not condition():
+        if queue.has_exited or time.monotonic() > deadline:
+            return False
+        await asyncio.sleep(0.2)
+    return True
+
+
+async def warm_up(queue: RunningQueue) -> bool:
+    """Wait until the worker has executed some jobs. Returns whether it has."""
+    return await holds_within(START_S, queue, lambda: len(queue.executed()) >= WARM_UP_JOBS)
+
+
+async def observe(queue: RunningQueue, has_started: bool, resumed: asyncio.Event) -> Cell:
+    """Watch a queue from the moment at which a leader is available. `resumed` is set when only late jobs remain."""
+    began, cell = time.monotonic(), Cell(has_started=has_started)
+    under_way = max(queue.acknowledged(), default=0) + 1
+    if await holds_within(START_S, queue, lambda: max(queue.executed(), default=0) > under_way):
+        cell.resumed_s = round(time.monotonic() - began, 1)
+    resumed.set()
+    # Some more jobs show that the worker keeps working. The producer never stops: taskiq reclaims only between jobs.
+    count = len(queue.acknowledged())
+    await holds_within(RESUME_S, queue, lambda: len(queue.acknowledged()) >= count + WARM_UP_JOBS)
+    acknowledged = queue.acknowledged()
+    await holds_within(REDELIVERY_S, queue, lambda: acknowledged <= queue.executed().keys())
+    executed = queue.executed()
+    cell.jobs, cell.lost = len(acknowledged), len(acknowledged - executed.keys())
+    cell.repeated = sum(times > 1 for times in executed.values())
+    cell.has_exited = queue.has_exited
+    await queue.stop()
+    return cell
+
+
+async def run_column(failure: Failure, queues: list[RunningQueue], folder: Path, turn: asyncio.Lock) -> Column:
+    """Run the queues against one failure. The next one gets its `turn` when all have resumed their work."""
+    async with AsyncExitStack() as stack:
+        async with turn:
+            cluster = await stack.enter_async_context(ChaosCluster(folder, Random(0), failure.options, [failure.disk]))
+            await cluster.bootstrap(3)
+            leader, followers = await roles(cluster)
+            for queue in queues:
+                stack.push_async_callback(queue.stop)
+                # The worst order: clients first ask the Sentinel that is going to fail.
+                await queue.start(",".join(cluster.redis_addresses[server] for server in (leader, *followers)))
+            started = await asyncio.gather(*map(warm_up, queues))
+            await stack.enter_async_context(failure.happen(cluster))
+            events = [asyncio.Event() for _ in queues]
+            cells = asyncio.gather(*map(observe, queues, started, events))
+            for event in events:
+                await event.wait()
+        column = {queue.program.name: cell for queue, cell in zip(queues, await cells, strict=True)}
+    print(f"{failure.title}:", ", ".join(f"{name} {cell}" for name, cell in column.items()), flush=True)
+    return column
+
+
+async def run_matrix(
+    programs: list[QueueProgram], environments: Mapping[str, Path], failures: list[Failure], folder: Path
+) -> dict[str, Column]:
+    """The columns by the title of their failure. The logs of servers and queues remain in `folder`."""
+    turn, tasks = asyncio.Lock(), {}
+    async with asyncio.TaskGroup() as group:
+        for failure in failures:
+            (own := folder / failure.name).mkdir(parents=True)
+            queues = [RunningQueue(program, environments[program.name], own) for program in programs]
+            tasks[failure.title] = group.create_task(run_column(failure, queues, own, turn))
+    return {title: task.result() for title, task in tasks.items()}
+
+
+def table_of(columns: dict[str, Column]) -> list[str]:
+    """The lines of the table in Markdown, and a summary."""
+    names = next(iter(columns.values()))
+    rows = [["queue", *columns], *([name, *(str(column[name]) for column in columns.values())] for name in names)]
+    lines = [f"| {' | '.join(row)} |" for row in rows]
+    lines.insert(1, "|---" * len(rows[0]) + "|")
+    cells = [cell for column in columns.values() for cell in column.values()]
+    passed, jobs = sum(not cell.problems for cell in cells), sum(cell.jobs for cell in cells)
+    lost = sum(cell.lost for cell in cells)
+    return [*lines, "", f"{passed} of {len(cells)} cells pass. Acknowledged jobs: {jobs:,}. Lost: {lost}."]
