@@ -81,6 +81,10 @@ class StorageFailed(TfRaftError):
     """A write or a sync failed while the node was running. The node has stopped, and confirmed nothing afterwards."""
 
 
+class SnapshotDoesNotFit(StorageFailed):
+    """There is no room for a snapshot on the disk. The node continues with its log and the previous snapshot."""
+
+
 class Refused(TfRaftError):
     """The request was not executed, and never will be. It is safe to repeat it."""
 

@@ -144,7 +144,9 @@ class SnapshotWriter(Protocol):
     Each call must wait for the callback of the previous one. All callbacks are called on the event loop."""
 
     def write(self, data: bytes, on_written: OnSaved) -> None:
-        """Append `data`. After an error, the writer is only aborted, and nothing is retried."""
+        """Append `data`. After an error, the writer is only aborted, and nothing is retried.
+
+        An error, also of `finish`, stops the node, unless it is `SnapshotDoesNotFit`."""
 
     def finish(self, expected: Snapshot | None, on_finished: "OnSnapshot") -> None:
         """Make the written data the latest snapshot, durably and atomically, and pass it to `on_finished`.

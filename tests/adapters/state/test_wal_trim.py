@@ -9,6 +9,7 @@ from hypothesis import given
 
 from tests.adapters.state.oracle import Step, as_told, histories
 from tests.adapters.state.wal_disks import DIRECTORY, VirtualLogFiles, found_in, opened_log
+from tests.support.recorder import eventually
 from tfraft.adapters.state.metadata import MARK_BYTES, Metadata
 from tfraft.adapters.state.segments_on_disk import LogFiles, segment_numbers
 from tfraft.adapters.state.wal import WalStateManager
@@ -243,3 +244,40 @@ def test_large_segments_are_deleted_in_steps_between_saves(tmp_path: Path) -> No
     writer.close()
     assert sum(files.freed) > 16 * MIB
     assert max(files.freed) == 8 * MIB
+
+
+def test_space_of_large_segments_is_freed_without_further_saves(tmp_path):
+    files = CountingFiles()
+
+    async def run():
+        log = WalStateManager("n1", tmp_path, files=files)
+        log.load()
+        for index in range(1, 13):
+            save = Save(1, None, index, Entries.of(Entry(1, EntryKind.COMMAND, bytes(6 * MIB))))
+            log.save(save, lambda error: None)
+        log.trim(base_at(12), lambda error: None)
+        await eventually(lambda: sum(files.freed) >= (16 + 32) * MIB)
+        log.close()
+
+    asyncio.run(run())
+
+
+class ShrinkingDisk(LogFiles):
+    free = 1 << 40
+
+    def free_bytes(self, directory):
+        return self.free
+
+
+def test_segments_become_smaller_when_the_disk_fills_up(tmp_path):
+    """Also the one that is being prepared: its zeros would use up the space that deletes need."""
+    files, metadata = ShrinkingDisk(), Metadata("", "n1", bytes(MARK_BYTES))
+    create_log(files, tmp_path, metadata, 64 * MIB)
+    writer = open_log(files, tmp_path, metadata, 64 * MIB).writer
+    for index in range(1, 61):
+        if (tmp_path / "0000000005.wal.new").exists():
+            files.free = 20 * MIB
+        writer.append(Save(1, None, index, Entries.of(Entry(1, EntryKind.COMMAND, bytes(MIB // 4)))))
+        writer.prepare()
+    writer.close()
+    assert [path.stat().st_size // MIB for path in sorted(tmp_path.glob("*.wal"))][:5] == [1, 2, 4, 8, 1]

@@ -27,6 +27,7 @@ METADATA_NAME: Final = "metadata.json"
 END_NAME: Final = "end.json"
 REPAIR_NAME: Final = "repair.json"
 
+PLENTY_BYTES: Final = 1 << 50
 _ZEROS: Final = bytes(1 << 20)
 
 
@@ -64,6 +65,13 @@ class LogFiles(Files):
     def size(self, file: int) -> int:
         """The size of the file in bytes."""
         return os.fstat(file).st_size
+
+    def free_bytes(self, directory: Path) -> int:
+        """The free space on the disk of `directory`; PLENTY_BYTES if the system does not report it."""
+        with suppress(OSError):
+            if (disk := os.statvfs(directory)).f_blocks:
+                return disk.f_bavail * disk.f_frsize
+        return PLENTY_BYTES
 
     def read_at(self, file: int, offset: int, length: int) -> bytes:
         """The bytes from `offset` on; fewer than `length` only at the end of the file."""
@@ -191,6 +199,11 @@ class Preparation:
         self._files.rename(temporary_of(self._path), self._path)
         self._files.sync_directory(self._path.parent)
         return True
+
+    def discard(self) -> None:
+        """Delete the incomplete segment."""
+        self.close()
+        self._files.remove(temporary_of(self._path))
 
     def close(self) -> None:
         """Close the file. An incomplete segment keeps its temporary name until the next start deletes it."""

@@ -10,6 +10,8 @@ MiB, with pauses, and large files are freed in steps. With one sync at the end o
 a file of that size was deleted in one step, 87 ms.
 """
 
+import errno
+import os
 import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -34,11 +36,15 @@ from tfraft.adapters.state.snapshots_on_disk import (
 )
 from tfraft.adapters.state.worker import TaskRunner, Worker
 from tfraft.core.base import Base, Snapshot
-from tfraft.errors import CorruptSnapshot, SettingError, StorageFailed, TfRaftError
+from tfraft.errors import CorruptSnapshot, SettingError, SnapshotDoesNotFit, StorageFailed, TfRaftError
 from tfraft.ports import OnRead, OnSaved, OnSnapshot
 
 T = TypeVar("T")
 
+LOG_RESERVE_BYTES: Final = 8 << 20
+"""A large snapshot fails rather than take the last of the disk: the node would stop if it could not write its log."""
+_SMALL_BYTES: Final = 1 << 20
+_NO_ROOM: Final = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 _LONGEST_PAUSE_S: Final = 0.05
 _NAME: Final = r"([A-Za-z0-9][A-Za-z0-9_.:-]{0,62})?"
 
@@ -162,6 +168,11 @@ class FileSnapshotStore:
         """Append `data` to the file."""
         self._files.write(file, data)
 
+    def check_room(self, size_bytes: int) -> None:
+        """Raise OSError unless these bytes leave enough space for the log."""
+        if self._files.free_bytes(self._directory) < size_bytes + LOG_RESERVE_BYTES:
+            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+
     def sync(self, file: int) -> None:
         """Sync the file, then pause for as long as that took, so that others can use the disk."""
         began = perf_counter()
@@ -183,9 +194,9 @@ class FileSnapshotStore:
         self._files.sync_data(file)
         self._files.rename(temporary, stored.path)
         self._files.sync_directory(self._directory)
-        old, self._file = self._file, None
+        old = self._file
+        self._latest, self._file = stored, self._files.open(stored.path)
         try:
-            self._open(stored)
             self._writers.discard(writer)
             self._files.close(file)
             with suppress(OSError):  # The next `load` deletes them.
@@ -275,7 +286,8 @@ class FileSnapshotWriter:
         try:
             return work()
         except OSError as error:
-            self._failure = StorageFailed(f"{self._path} could not be saved: {reason_of(error)}")
+            kind = SnapshotDoesNotFit if error.errno in _NO_ROOM else StorageFailed
+            self._failure = kind(f"{self._path} could not be saved: {reason_of(error)}")
             raise self._failure from error
         finally:
             if self._failure is not None:
@@ -285,6 +297,8 @@ class FileSnapshotWriter:
         if self._file is None:
             self._file = self._store.begin(self, self._temporary)
             self._store.write(self._file, self._header)
+        if self._size + len(data) > _SMALL_BYTES:
+            self._store.check_room(len(data))
         self._store.write(self._file, data)
         self._size += len(data)
         self._checksum = crc32c(data, self._checksum)

@@ -40,7 +40,7 @@ from tfraft.adapters.state.worker import TaskRunner, Worker
 from tfraft.core.base import Base
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save, Saved
-from tfraft.errors import CorruptState, ForeignData, SettingError, StorageFailed
+from tfraft.errors import CorruptState, ForeignData, SettingError, StorageFailed, TfRaftError
 from tfraft.node.counters import Histogram, Sample
 from tfraft.ports import OnSaved
 
@@ -112,6 +112,7 @@ class WalStateManager:
         self._thread = worker or Worker(f"log of {server_id}")
         self._lock: Lock | None = None
         self._remark = ""
+        self._is_closing = False
         self._repair_note: RepairNote | None = None
         # After the first save, only the thread uses these two.
         self._writer: LogWriter | None = None
@@ -199,10 +200,22 @@ class WalStateManager:
 
         A base above the last entry leaves an empty log that continues after it. Entries after the base are kept: if
         they conflict with it, a save must remove them first, or set the base itself."""
-        self._submit(LogWriter.trim, base, on_trimmed)
+
+        def on_done(error: TfRaftError | None) -> None:
+            on_trimmed(error)
+            self._free_removed()
+
+        self._submit(LogWriter.trim, base, on_done)
+
+    def _free_removed(self, error: StorageFailed | None = None) -> None:
+        """Free the space of deleted segments in steps, also if no save follows: a full server may be waiting for it."""
+        writer = self._writer
+        if not self._is_closing and self._failure is None and writer is not None and writer.has_removed:
+            self._thread.submit(partial(self._try, writer.free_removed), self._free_removed)
 
     def close(self) -> None:
         """Wait for the save in progress, record where the log ends, then release the directory."""
+        self._is_closing = True
         self._thread.close()
         if self._lock is not None and self._writer is not None and self._failure is None:
             with suppress(OSError):  # The next start then treats the end as after a crash.

@@ -34,6 +34,10 @@ zeros takes 60 to 150 ms, 1 MiB takes 1: a new server starts at once, and a smal
 MIN_ZEROS: Final = 16 << 10
 """Minimum number of zeros written in advance after each save: this takes far less time than a sync."""
 
+SHARE_OF_FREE_SPACE: Final = 16
+"""A new segment takes at most this part of the free space, so that a nearly full disk still has room for deletes, and
+for the snapshot after them."""
+
 
 def segment_size(number: int, largest: int) -> int:
     """The size of segment `number`, at most `largest`."""
@@ -64,6 +68,7 @@ class LogWriter:
         self._previous = end.previous
         self._last_size = end.last_size
         self._preparation: Preparation | None = None
+        self._unchecked_zeros = 0
         # Open files of large deleted segments. Their space is freed in steps, since a save would have to wait for all
         # of it.
         self._removed: list[int] = []
@@ -101,16 +106,29 @@ class LogWriter:
         """Continue to prepare the next segment and to free the space of deleted ones.
 
         Call it after each save, once `on_saved` was called."""
-        if self._removed and free_some(self._files, self._removed[-1]):
-            self._removed.pop()
+        self.free_removed()
         if self.metadata.last_segment > self._segment.number:
             return
+        if self._preparation is not None and self._has_become_too_large(self._preparation.segment):
+            self._preparation.discard()
+            self._preparation = None
         if self._preparation is None:
             segment = self._new_segment(self._segment.number + 1)
             self._preparation = Preparation(self._files, self._directory, segment)
         # At this rate the next segment is ready when the current one is half full.
         zeros = 2 * self._last_size * self._preparation.segment.size // self._segment.size
+        self._unchecked_zeros += max(MIN_ZEROS, zeros)
         self._continue_preparation(self._preparation, max(MIN_ZEROS, zeros))
+
+    @property
+    def has_removed(self) -> bool:
+        """Whether deleted segments still take up space."""
+        return bool(self._removed)
+
+    def free_removed(self) -> None:
+        """Free some of the space of deleted segments."""
+        if self._removed and free_some(self._files, self._removed[-1]):
+            self._removed.pop()
 
     def trim(self, base: Base) -> None:
         """Make the log begin after `base`, durably, and delete segments without later entries.
@@ -161,8 +179,19 @@ class LogWriter:
         """A new segment with room for a record of this size."""
         needed = FIRST_RECORD + record_bytes
         # A segment is a whole number of sectors.
-        size = max(segment_size(number, self._largest_segment), needed + -needed % SECTOR)
-        return Segment(self.metadata.mark, number, size)
+        size = min(segment_size(number, self._largest_segment), self._affordable_bytes())
+        return Segment(self.metadata.mark, number, max(size, needed + -needed % SECTOR))
+
+    def _affordable_bytes(self) -> int:
+        share = self._files.free_bytes(self._directory) // SHARE_OF_FREE_SPACE
+        return max(SMALLEST_SEGMENT_BYTES, share - share % SMALLEST_SEGMENT_BYTES)
+
+    def _has_become_too_large(self, segment: Segment) -> bool:
+        """Whether the disk has filled up since the preparation of `segment` began. Looks only after each MiB."""
+        if self._unchecked_zeros < SMALLEST_SEGMENT_BYTES:
+            return False
+        self._unchecked_zeros = 0
+        return segment.size > 4 * self._affordable_bytes()
 
     def _begin_segment(self, record_bytes: int) -> None:
         """Switch to a segment that has room for the next record.

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.adapters.state.segment import SECTOR
-from tfraft.adapters.state.segments_on_disk import LogFiles
+from tfraft.adapters.state.segments_on_disk import PLENTY_BYTES, LogFiles
 from tfraft.errors import DataLocked
 from tfraft.record import record
 from tfraft.testing.simulator.random_streams import Draw, pick
@@ -287,6 +287,9 @@ class VirtualFiles(LogFiles):
     def size(self, file: int) -> int:
         """See `LogFiles`."""
         return len(self._open[file].seen)
+
+    def free_bytes(self, directory: Path) -> int:
+        return PLENTY_BYTES
 
     def read_at(self, file: int, offset: int, length: int) -> bytes:
         """See `LogFiles`."""
