@@ -29,13 +29,13 @@
         },
         {
           "alert": "TfRaftWritesRefused",
-          "expr": "tfraft_writes_refused == 1 and on (job, namespace, instance, node) tfraft_is_leader == 1",
+          "expr": "tfraft_writes_refused == 1",
           "for": "1m",
           "labels": {
             "severity": "critical"
           },
           "annotations": {
-            "summary": "The leader refuses writes: it has no disk or no memory left.",
+            "summary": "A server has no disk or no memory left, so writes that add data are refused.",
             "description": "Free space, or change the limit: min_free_disk_bytes, max_memory_bytes."
           }
         },

@@ -12,6 +12,7 @@ TREE: Final = {
     "How to": [
         *(
             "docs/operations",
+            "docs/limits",
             "docs/deploy",
             "docs/security",
             "docs/backup",

@@ -130,8 +130,8 @@ SAME: Final = {
         CONFIG SET save ''
         CONFIG SET maxmemory 0
         CONFIG SET maxmemory-policy allkeys-lru
-        CONFIG GET maxmemory-policy
         CONFIG SET maxmemory-policy noeviction
+        CONFIG GET maxmemory-policy
         CONFIG SET requirepass ''
         CONFIG SET databases 3
         CONFIG GET set-max-intset-entries

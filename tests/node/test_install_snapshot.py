@@ -9,8 +9,9 @@ from tests.support.node_lab import NOW_S, VOTERS, Lab, ManualSnapshotStore
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, InstallSnapshotReply
-from tfraft.errors import CorruptSnapshot, StorageFailed, TfRaftError
+from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, StorageFailed, TfRaftError
 from tfraft.node.settings import NodeSettings
+from tfraft.node.snapshots import RECEIVE_AGAIN_S
 from tfraft.node.status import EventKind
 from tfraft.ports import StateMachine
 from tfraft.store import Store, codec
@@ -222,3 +223,17 @@ def test_the_completion_of_a_leaders_snapshot_after_a_halt_has_no_effect() -> No
     lab.node.halt()
     store.writers[0].finished()
     assert lab.node.status().last_applied == 0
+
+
+def test_a_leaders_snapshot_that_does_not_fit_is_received_again_after_a_pause():
+    lab, store, whole = received()
+    store.writers[0].written(SnapshotDoesNotFit("disk full"))
+    assert lab.take_events()[-1][1] == "a could not store the leader's snapshot, and will try again: disk full"
+    lab.receive(whole)
+    assert len(store.writers) == 1
+    lab.loop.advance(lab.loop.now + RECEIVE_AGAIN_S)
+    lab.receive(replace(whole, term=lab.node.raft.state.current_term))
+    store.writers[1].written()
+    store.writers[1].finished()
+    lab.loop.run()
+    assert lab.node.status().last_applied == 10

@@ -12,7 +12,7 @@ from tfraft.core.configuration import EMPTY
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, Message
 from tfraft.core.requests import AnswerStatus, ClientRequest
-from tfraft.errors import StorageFailed
+from tfraft.errors import SnapshotDoesNotFit, StorageFailed
 from tfraft.node.settings import NodeSettings
 from tfraft.node.snapshots import MAX_GROWTH, send_piece
 from tfraft.node.status import EventKind
@@ -292,3 +292,19 @@ def test_a_node_without_a_snapshot_store_takes_no_snapshots() -> None:
     lab.commit(2)
     assert lab.answers[-1].status is AnswerStatus.OK
     assert lab.node.status().first_index == 1
+
+
+@pytest.mark.parametrize("at_the_end", [False, True])
+def test_a_snapshot_that_does_not_fit_leaves_the_log_and_the_node_running(at_the_end):
+    lab, store = started()
+    if at_the_end:
+        write_pieces(lab, store.writers[0])
+        store.writers[0].finished(SnapshotDoesNotFit("disk full"))
+    else:
+        store.writers[0].written(SnapshotDoesNotFit("disk full"))
+    assert lab.take_events() == [
+        (EventKind.SNAPSHOT, "a could not take a snapshot, and did not compact its log: disk full")
+    ]
+    lab.ask(SET)
+    lab.commit(4)
+    assert (lab.answers[-1].status, lab.disk.trims) == (AnswerStatus.OK, [])

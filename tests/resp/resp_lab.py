@@ -106,6 +106,8 @@ class StoreGateway:
     def announce_commits(self) -> None:
         """Do nothing, as there are no other servers."""
 
+    max_memory_bytes = 0
+
     def status(self) -> NodeStatus:
         return self.current
 

@@ -33,9 +33,15 @@ def members_of(status: NodeStatus) -> dict[ServerId, str]:
 
 
 def shortage_of(status: NodeStatus) -> str:
-    """The resource whose shortage makes a leader refuse writes: `disk` or `memory`; empty if there is no shortage."""
+    """The resource that a node lacks, so that the leader refuses writes: `disk` or `memory`; else empty."""
     reasons = (labels.get("reason", "") for name, labels, value in status.metrics if name == "writes_refused" and value)
     return next(reasons, "")
+
+
+def shortages_among(statuses: Iterable[NodeStatus], leader: NodeStatus) -> dict[ServerId, str]:
+    """The resource that is short, for each voter because of which `leader` refuses writes; the leader comes first."""
+    voters = (one for one in (leader, *statuses) if one is leader or one.server_id in leader.voters)
+    return {one.server_id: missing for one in voters if (missing := shortage_of(one))}
 
 
 def cluster_version_of(statuses: Iterable[NodeStatus]) -> int:

@@ -3,7 +3,7 @@
 import asyncio
 
 from tfraft.clusters.cluster import Cluster, Member, NodeState
-from tfraft.clusters.cluster_status import shortage_of
+from tfraft.clusters.cluster_status import shortages_among
 from tfraft.core.configuration import ServerId
 from tfraft.node.status import NodeStatus
 from tfraft.record import record
@@ -107,8 +107,14 @@ def are_connected(network: Network, one: ServerId, other: ServerId) -> bool:
 def is_healthy(health: ClusterHealth, quorum: Quorum) -> bool:
     """Whether there is a leader that accepts writes, and every voter runs, answers, and can reach the others."""
     all_answer = all(health.statuses.get(voter) for voter in quorum.voters)
-    takes_writes = health.leader is not None and not shortage_of(health.leader)
+    takes_writes = health.leader is not None and not _shortage_in(health)
     return takes_writes and quorum.connected == quorum.voters and all_answer
+
+
+def _shortage_in(health: ClusterHealth) -> str:
+    """Why the leader refuses writes; empty if it does not."""
+    shortages = shortages_among(filter(None, health.statuses.values()), health.leader) if health.leader else {}
+    return next((f"no writes: {server} has no {missing} left" for server, missing in shortages.items()), "")
 
 
 def describe_health(health: ClusterHealth, quorum: Quorum) -> str:
@@ -117,7 +123,6 @@ def describe_health(health: ClusterHealth, quorum: Quorum) -> str:
     if not quorum.holds:
         return f"no quorum · {len(quorum.connected)} of {voters} voters connected, {quorum.majority} needed"
     state = "healthy" if is_healthy(health, quorum) else "degraded" if health.leader else "no leader"
-    if health.leader and (missing := shortage_of(health.leader)):
-        state = f"no writes: {health.leader.server_id} has no {missing} left"
+    state = _shortage_in(health) or state
     nodes = "1 node" if quorum.spare == 1 else f"{quorum.spare} nodes"
     return f"{state} · quorum {quorum.majority} of {voters} · can lose {nodes}"

@@ -59,9 +59,9 @@ ALERTS: Final = (
         "Start it again with its data, or replace it with a new id.",
     ),
     Alert(
-        *("TfRaftWritesRefused", f"tfraft_writes_refused == 1 and {_ON_NODE} tfraft_is_leader == 1"),
+        *("TfRaftWritesRefused", "tfraft_writes_refused == 1"),
         *("1m", "critical"),
-        "The leader refuses writes: it has no disk or no memory left.",
+        "A server has no disk or no memory left, so writes that add data are refused.",
         "Free space, or change the limit: min_free_disk_bytes, max_memory_bytes.",
     ),
     Alert(

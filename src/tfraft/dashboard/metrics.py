@@ -37,7 +37,7 @@ METRICS: Final[Mapping[str, tuple[str, str]]] = {
     "newest_cluster_version": ("gauge", "The newest cluster version that the node supports."),
     "writes_refused": (
         "gauge",
-        "Whether the node would refuse writes as a leader, due to a lack of disk space or memory.",
+        "Whether the node lacks disk space or memory, so that the leader refuses writes that add data.",
     ),
     "leader_changes_total": ("counter", "Number of leader changes that the node has seen."),
     "elections_total": ("counter", "Elections in which the node was a candidate, by result."),

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import Final
 
-from tfraft.clusters.cluster_status import shortage_of
+from tfraft.clusters.cluster_status import shortages_among
 from tfraft.core.configuration import ServerId
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
@@ -52,18 +52,17 @@ def slowest_syncs_s(status: NodeStatus) -> tuple[float, float]:
 
 
 def writes_refused(facts: Facts) -> Iterator[Diagnosis]:
-    """The leader has no space left, and there is no other server to which it could transfer leadership."""
+    """A voter has no memory or disk space left."""
     leader = facts.cluster.leader
-    if leader is not None and (missing := shortage_of(leader)):
+    for server, missing in shortages_among(facts.cluster.statuses.values(), leader).items() if leader else ():
         setting = "min_free_disk_bytes" if missing == "disk" else "max_memory_bytes"
         yield Diagnosis(
             "writes-refused",
             Severity.CRITICAL,
-            f"{leader.server_id} is the leader, and refuses writes: it has no {missing} left.",
-            f"It has reached the limit of {setting}. If another server has enough disk space, the leader "
-            "transfers its leadership.",
-            f"Free space on a majority of the servers, or change {setting}. Reads still work.",
-            (leader.server_id,),
+            f"Writes that add data are refused: {server} has no {missing} left.",
+            f"It has reached the limit of {setting}. On disk, the next snapshot must fit as well.",
+            f"Delete data, give {server} more {missing}, or change {setting}. Reads and deletes still work.",
+            (server,),
         )
 
 

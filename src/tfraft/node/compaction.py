@@ -1,5 +1,6 @@
 """Log compaction on one node (ch. 5): takes snapshots, installs those from the leader, and trims the log."""
 
+import asyncio
 from collections.abc import Callable, Iterator
 from typing import Final, Protocol, runtime_checkable
 
@@ -12,7 +13,7 @@ from tfraft.node.counters import Sample
 from tfraft.node.event_reporter import EventReporter
 from tfraft.node.memory_use import return_free_memory
 from tfraft.node.settings import NodeSettings
-from tfraft.node.snapshots import CallSoon, SnapshotReceiver, SnapshotTaker
+from tfraft.node.snapshots import SnapshotReceiver, SnapshotTaker
 from tfraft.node.status import EventKind
 from tfraft.ports import OnSnapshot, SnapshotStore, StateManager
 from tfraft.store.sessions import Sessions
@@ -44,7 +45,7 @@ class Compaction:
         raft: Raft,
         settings: NodeSettings,
         events: EventReporter,
-        call_soon: CallSoon,
+        loop: asyncio.AbstractEventLoop,
         schedule_turn: Callable[[], None],
         fail: Callable[[TfRaftError], None],
     ) -> None:
@@ -55,11 +56,11 @@ class Compaction:
         self._events = events
         self._fail = fail
         self._stopped = False
-        self._call_soon = call_soon
+        self._call_soon = call_soon = loop.call_soon
         self._schedule_turn = schedule_turn
         self._installing: Iterator[None] | None = None
-        self._taker = SnapshotTaker(store, machine, raft, settings, call_soon, self._on_taken, self._on_refused, fail)
-        self._receiver = SnapshotReceiver(store, raft, schedule_turn, fail)
+        self.taker = SnapshotTaker(store, machine, raft, settings, call_soon, self._on_taken, self._on_refused, fail)
+        self._receiver = SnapshotReceiver(store, raft, loop, schedule_turn, self._on_not_received, fail)
         if isinstance(machine.machine, FreesInSteps):
             machine.machine.free_in_steps(self._free_next)
 
@@ -68,18 +69,18 @@ class Compaction:
         if effects.pieces:
             self._receiver.take(effects.pieces)
         if effects.installed is not None:
-            self._taker.cancel()
+            self.taker.start_over()
             self._install(effects.installed)
 
     def applied(self, committed: Committed) -> None:
         """Count the applied entries, and start a snapshot if one is due."""
         # A save that fails immediately stops the node in the middle of a turn.
         if not self._stopped:
-            self._taker.applied(committed)
+            self.taker.applied(committed)
 
     def take_now(self, on_taken: OnSnapshot) -> None:
         """Pass a durable snapshot of at least the current state to `on_taken`, or the error if there is none."""
-        self._taker.take_now(on_taken)
+        self.taker.take_now(on_taken)
 
     def read(self, snapshot: Snapshot) -> Iterator[bytes]:
         """The bytes of `snapshot`, which must be the latest one. Blocks. Raises `CorruptSnapshot`."""
@@ -87,13 +88,13 @@ class Compaction:
 
     def samples(self) -> Iterator[Sample]:
         """The duration of the latest snapshot of this server."""
-        yield "snapshot_duration_seconds", {}, self._taker.took_s
+        yield "snapshot_duration_seconds", {}, self.taker.took_s
 
     def stop(self) -> None:
         """Abort snapshots in progress, and start no others."""
         self._stopped = True
         self._installing = None
-        self._taker.cancel()
+        self.taker.cancel()
         self._receiver.cancel()
 
     def _free_next(self, steps: Iterator[None]) -> None:
@@ -146,6 +147,10 @@ class Compaction:
     def _on_refused(self, why: str) -> None:
         """Report that the snapshot has failed. The log grows until the next one."""
         text = f"{self._raft.state.server_id} could not take a snapshot, and did not compact its log: {why}"
+        self._events.report(EventKind.SNAPSHOT, text, "§5.1")
+
+    def _on_not_received(self, why: str) -> None:
+        text = f"{self._raft.state.server_id} could not store the leader's snapshot, and will try again: {why}"
         self._events.report(EventKind.SNAPSHOT, text, "§5.1")
 
     def _on_trimmed(self, error: TfRaftError | None) -> None:

@@ -1,7 +1,8 @@
-"""Reports the memory use of this process as a metric, and returns free memory to the operating system."""
+"""Measures the memory use of this process, and returns free memory to the operating system."""
 
 import ctypes
 import os
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from threading import Thread
@@ -11,17 +12,71 @@ from tfraft.node.counters import Sample
 
 _PAGE_BYTES: Final = os.sysconf("SC_PAGE_SIZE")
 _SIZES: Final = Path("/proc/self/statm")
-_trim: Final = getattr(ctypes.CDLL(None), "malloc_trim", None)
+_PROGRAM: Final = ctypes.CDLL(None)
+_trim: Final = getattr(_PROGRAM, "malloc_trim", None)
 """Only available in glibc."""
+_MIN_HEAP_BYTES: Final = 1 << 20
+"""If the heap of glibc is smaller, another allocator has replaced it."""
+_IN_SMALL_OBJECTS: Final = re.compile(rb"# bytes in allocated blocks *= *([0-9,]+)")
+
+
+class _HeapInfo(ctypes.Structure):
+    """The result of `mallinfo2` in glibc. `hblkhd` and `uordblks` are the bytes in use, in large and small blocks."""
+
+    _fields_ = tuple(
+        (name, ctypes.c_size_t)
+        for name in "arena ordblks smblks hblks hblkhd usmblks fsmblks uordblks fordblks keepcost".split()  # noqa: SIM905
+    )
+
+
+def trim_heap() -> None:
+    """Return free memory between allocated blocks to the operating system.
+
+    Otherwise, the C library keeps it: after a log of 60 MB was dropped, all of it."""
+    if _trim is not None:
+        _trim(0)
 
 
 def return_free_memory() -> None:
-    """Return free memory between allocated blocks to the operating system.
-
-    Otherwise, the C library keeps it: after a log of 60 MB was dropped, all of it. With a million keys this takes
-    25 ms, so it is done by a thread."""
+    """Run `trim_heap` in a thread: with a million keys it takes 25 ms."""
     if _trim is not None:
-        Thread(target=_trim, args=(0,), name="malloc_trim", daemon=True).start()
+        Thread(target=trim_heap, name="malloc_trim", daemon=True).start()
+
+
+def resident_bytes() -> int:
+    """The memory that the operating system has given to this process."""
+    return int(_SIZES.read_bytes().split()[1]) * _PAGE_BYTES
+
+
+def used_bytes() -> int:
+    """The resident memory without the free blocks in the heaps of C and Python, if both report them.
+
+    A page can only be returned when all of it is free. So after every other key was deleted, the process is as large as
+    before, but has room for as many new ones."""
+    resident, code = (int(pages) * _PAGE_BYTES for pages in _SIZES.read_bytes().split()[1:3])
+    in_c, in_python = _used_in_c_heap(), _used_in_python_heap()
+    return min(resident, code + in_c + in_python) if in_c >= _MIN_HEAP_BYTES and in_python else resident
+
+
+def _used_in_c_heap() -> int:
+    if not hasattr(_PROGRAM, "mallinfo2"):
+        return 0
+    info = ctypes.CFUNCTYPE(_HeapInfo)(("mallinfo2", _PROGRAM))()
+    return int(info.hblkhd + info.uordblks)
+
+
+def _used_in_python_heap() -> int:
+    """Python only prints this number. `sys._debugmallocstats` would print it to the standard error."""
+    if not hasattr(ctypes.pythonapi, "_PyObject_DebugMallocStats"):
+        return 0
+    text, pointer = ctypes.create_string_buffer(16 * 1024), ctypes.c_void_p
+    open_text = ctypes.CFUNCTYPE(pointer, pointer, ctypes.c_size_t, ctypes.c_char_p)(("fmemopen", _PROGRAM))
+    if not (stream := open_text(text, len(text), b"w")):
+        return 0
+    ctypes.pythonapi["_PyObject_DebugMallocStats"](pointer(stream))
+    _PROGRAM.fclose(pointer(stream))
+    found = _IN_SMALL_OBJECTS.search(text.value)
+    return int(found[1].replace(b",", b"")) if found else 0
 
 
 class MemoryUse:
@@ -30,4 +85,4 @@ class MemoryUse:
     def samples(self) -> Iterator[Sample]:
         """The resident memory in bytes."""
         if _SIZES.exists():
-            yield "process_resident_memory_bytes", {}, int(_SIZES.read_text().split()[1]) * _PAGE_BYTES
+            yield "process_resident_memory_bytes", {}, resident_bytes()

@@ -55,7 +55,7 @@ from tfraft.node.counters import Counters
 from tfraft.node.deadline_timer import DeadlineTimer
 from tfraft.node.drafts import DraftStage
 from tfraft.node.event_reporter import EventReporter
-from tfraft.node.limits import Limits
+from tfraft.node.limits import ROOM_QUESTION, Limits
 from tfraft.node.log_time import LogTime
 from tfraft.node.opening import ListeningServer, close, open_state
 from tfraft.node.peers import Peers
@@ -103,7 +103,6 @@ class RaftNode:
     ) -> None:
         settings = settings or NodeSettings()
         self.server_id = server_id
-        self.limits = Limits()
         self.raft = Raft(config, server_id, rng, loop.time(), saved, latest)
         self._machine = machine
         self._clock = LogClock(wall_clock, loop.time, machine.time_ms, warn)
@@ -111,7 +110,6 @@ class RaftNode:
         self._applier = Applier(machine, settings, self._clock, self.request, loop, self.slow_log)
         self._log_time = LogTime(machine, self._clock, loop, self.request)
         self.drafts = DraftStage(self.raft, machine, self._clock.now_ms, work_clock)
-        self.scripts = Scripts(machine.machine, settings, self.limits, work_clock)
         self._state = state
         self._loop = loop
         self._config = config
@@ -139,9 +137,11 @@ class RaftNode:
         if snapshots is not None:
             self._compaction = Compaction(
                 *(snapshots, state, machine, self.raft, settings, self._events),
-                *(loop.call_soon, self._schedule_turn, self._fail),
+                *(loop, self._schedule_turn, self._fail),
             )
             self.counters.parts.append(self._compaction)
+        self.limits = Limits(self.raft.state, machine.machine, self._compaction, self._peers, loop.time)
+        self.scripts = Scripts(machine.machine, settings, self.limits, work_clock)
 
     @classmethod
     async def create(
@@ -239,6 +239,8 @@ class RaftNode:
                     self._write(request, on_answer)
                 case ClientQuery(QUESTION.query) if self.version.own.newest:
                     on_answer(Answer(AnswerStatus.OK, self.version.own.encode()))
+                case ClientQuery(ROOM_QUESTION.query) if self.limits.gauge is not None:
+                    on_answer(Answer(AnswerStatus.OK, self.limits.measure_room().encode()))
                 case ClientQuery(_, consistency, max_staleness_s):
                     self.raft.query(Read.of(request, on_answer), self._loop.time(), consistency, max_staleness_s)
                 case ClientBatch():
@@ -277,7 +279,7 @@ class RaftNode:
             if objection is not None:
                 on_answer(objection)
                 return
-            if (shortage := self.limits.shortage) is not None:
+            if (shortage := self.limits.shortage_for(len(request.command))) is not None:
                 if (admitted := shortage.admit(request, on_answer, self.version.allowed)) is None:
                     return
                 request, on_answer = admitted

@@ -8,6 +8,7 @@ every write of a client. Instead, with three servers and an interval of 100,000 
 servers are 33,333 entries apart. The servers need no messages to agree on this.
 """
 
+import asyncio
 from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import replace
@@ -21,7 +22,7 @@ from tfraft.core.effects import Committed, Piece
 from tfraft.core.messages import InstallSnapshot, Message
 from tfraft.core.raft import Raft
 from tfraft.core.snapshot import moving
-from tfraft.errors import CorruptSnapshot, TfRaftError, Unavailable
+from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, TfRaftError, Unavailable
 from tfraft.node.settings import NodeSettings
 from tfraft.ports import OnSnapshot, SnapshotStore, SnapshotWriter
 from tfraft.store.sessions import Sessions
@@ -32,6 +33,9 @@ MAX_GROWTH = 4
 MIN_SPREAD_ENTRIES: Final = 1_000
 MIN_SPREAD_BYTES: Final = 1 << 20
 """Below these limits, snapshots are frequent and small, and are taken exactly as configured."""
+
+RECEIVE_AGAIN_S: Final = 3.0
+"""The pause before a snapshot that did not fit on the disk is requested again."""
 
 CallSoon = Callable[..., object]
 """Calls a function with the given arguments in the next iteration of the event loop."""
@@ -61,6 +65,10 @@ class SnapshotTaker:
         self._on_error = on_error
         self._entries = 0
         self._bytes = 0
+        self.unsaved_bytes = 0
+        """The size of the applied commands that no durable snapshot contains."""
+        self.did_not_fit = False
+        """Whether the last snapshot has failed for lack of disk space."""
         self._began_at = 0.0
         self.took_s = 0.0
         """Seconds from the start of the latest snapshot until it was durable; 0 before the first."""
@@ -70,10 +78,17 @@ class SnapshotTaker:
         self._promised: list[OnSnapshot] = []
         self._waiting: list[OnSnapshot] = []
 
+    @property
+    def is_busy(self) -> bool:
+        """Whether a snapshot is in progress."""
+        return self._writer is not None
+
     def applied(self, committed: Committed) -> None:
         """Count the applied entries, and start a snapshot if one is due."""
         self._entries += len(committed.entries)
-        self._bytes += sum(map(len, committed.entries.data))
+        size_bytes = sum(map(len, committed.entries.data))
+        self._bytes += size_bytes
+        self.unsaved_bytes += size_bytes
         if self._writer is not None or self._machine.is_advancing:
             return
         if self._waiting:
@@ -118,6 +133,12 @@ class SnapshotTaker:
         # Generate the first piece at once, so that the snapshot contains the current state.
         self._write_next(self._writer)
 
+    def take_early(self) -> bool:
+        """Like `take`, but between two turns, unless the state is just being changed. Returns whether it did."""
+        if not self._machine.is_advancing and self._raft.state.installing is None:
+            self.take()
+        return self.is_busy
+
     def take_now(self, on_taken: OnSnapshot) -> None:
         """Pass a durable snapshot of at least the current state to `on_taken`, or the error if there is none.
 
@@ -134,6 +155,11 @@ class SnapshotTaker:
         self._promised += self._waiting
         self._waiting = []
         self._answer(Unavailable(f"the snapshot was given up: {why}"))
+
+    def start_over(self) -> None:
+        """Cancel, and forget the applied entries: a snapshot from the leader replaces them."""
+        self.cancel()
+        self.unsaved_bytes, self.did_not_fit = 0, False
 
     def _take_for_waiting(self) -> None:
         """Start a snapshot for the waiting callbacks, unless the latest one contains all applied entries."""
@@ -158,7 +184,7 @@ class SnapshotTaker:
             if writer is not self._writer:
                 return
             if error is not None:
-                self._on_error(error)
+                self._failed(error)
             else:
                 # Let turns run between the pieces, even if the disk is fast.
                 self._call_soon(self._write_next, writer)
@@ -185,22 +211,40 @@ class SnapshotTaker:
         self._writer = self._pieces = None
         if isinstance(outcome, Snapshot):
             self.took_s = monotonic() - self._began_at
+            self.unsaved_bytes, self.did_not_fit = self._bytes, False
             self._on_taken(outcome)
             self._answer(outcome)
             self._take_for_waiting()
         else:
-            self._on_error(outcome)
+            self._failed(outcome)
+
+    def _failed(self, error: TfRaftError) -> None:
+        """A lack of space does not stop the node: after a restart, it would only fail at the same snapshot again."""
+        if isinstance(error, SnapshotDoesNotFit):
+            self.did_not_fit = True
+            self.cancel(str(error))
+            self._on_refused(str(error))
+        else:
+            self._on_error(error)
 
 
 class SnapshotReceiver:
     """Writes the pieces of a snapshot from the leader to disk."""
 
     def __init__(
-        self, store: SnapshotStore, raft: Raft, on_progress: Callable[[], None], on_error: Callable[[TfRaftError], None]
+        self,
+        store: SnapshotStore,
+        raft: Raft,
+        loop: asyncio.AbstractEventLoop,
+        on_progress: Callable[[], None],
+        on_refused: Callable[[str], None],
+        on_error: Callable[[TfRaftError], None],
     ) -> None:
         self._store = store
         self._raft = raft
+        self._loop = loop
         self._on_progress = on_progress
+        self._on_refused = on_refused
         self._on_error = on_error
         self._waiting: deque[Piece] = deque()
         self._writer: SnapshotWriter | None = None
@@ -235,7 +279,7 @@ class SnapshotReceiver:
                 return
             self._busy = False
             if error is not None:
-                self._on_error(error)
+                self._failed(piece.snapshot, error)
                 return
             self._raft.piece_written(piece.snapshot, piece.offset + len(piece.data))
             if piece.is_last:
@@ -257,10 +301,19 @@ class SnapshotReceiver:
                 case CorruptSnapshot():
                     self._raft.snapshot_refused(expected)
                 case _:
-                    self._on_error(outcome)
+                    self._failed(expected, outcome)
             self._on_progress()
 
         writer.finish(expected, on_finished)
+
+    def _failed(self, snapshot: Snapshot, error: TfRaftError) -> None:
+        """If space is short, the transfer stalls until the snapshot is refused, and then starts again."""
+        if isinstance(error, SnapshotDoesNotFit):
+            self.cancel()
+            self._on_refused(str(error))
+            self._loop.call_at(self._loop.time() + RECEIVE_AGAIN_S, partial(self._raft.snapshot_refused, snapshot))
+        else:
+            self._on_error(error)
 
 
 def send_piece(store: SnapshotStore, request: InstallSnapshot, send: Callable[[Message], None]) -> None:

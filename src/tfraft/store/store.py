@@ -103,6 +103,11 @@ class Store:
         """Whether the state contains, or has contained, anything that cluster version 1 does not have."""
         return self._shared.is_extended
 
+    @property
+    def changes(self) -> int:
+        """A number that increases whenever a key changes."""
+        return sum(database.changes for database in self._shared.databases.values())
+
     def apply(self, command: bytes) -> bytes:
         """Execute a committed command, encoded by `codec`, and return the reply."""
         try:

@@ -30,6 +30,7 @@ from tfraft.testing.simulator.plan import (
     draw_plan,
     limited,
     with_long_commands,
+    with_shortages,
     with_upgrades,
 )
 from tfraft.testing.simulator.replays import read_replay, write_replay
@@ -76,6 +77,7 @@ Workloads = Annotated[
 ]
 Upgrades = Annotated[bool, _option("--upgrades", None, "Also upgrade servers to an invented next release, and back.")]
 Long = Annotated[bool, _option("--long-commands", None, "Also keep servers busy with long commands.")]
+Shortages = Annotated[bool, _option("--shortages", None, "Also let servers run out of memory or disk space.")]
 Workers = Annotated[int | None, _option("--workers", "N", "Number of processes; by default one per core.")]
 DaskAt = Annotated[str | None, _option("--dask", "ADDRESS", "Run the seeds on the workers of this Dask scheduler.")]
 UntilFailure = Annotated[bool, _option("--until-failure", None, "Stop at the first seed that fails.")]
@@ -108,6 +110,7 @@ def command(
     replay: ReplayOf = None,
     upgrades: Upgrades = False,
     long_commands: Long = False,
+    shortages: Shortages = False,
     as_json: AsJson = False,
 ) -> int:
     """This uses the real node, store, sessions and snapshots, with a simulated network, disks and clocks that fail at
@@ -122,6 +125,7 @@ def command(
         workloads=workloads_in(workload),
         upgrades=upgrades,
         long_commands=long_commands,
+        shortages=shortages,
         workers=above_0("--workers", workers) if workers is not None else os.cpu_count() or 1,
         dask=dask,
         until_failure=until_failure,
@@ -188,6 +192,7 @@ class CampaignSettings:
     workloads: tuple[Workload, ...] | None
     upgrades: bool
     long_commands: bool
+    shortages: bool
     workers: int
     dask: str | None
     until_failure: bool
@@ -203,6 +208,8 @@ class CampaignSettings:
             plan = with_upgrades(plan)
         if self.long_commands:
             plan = with_long_commands(plan)
+        if self.shortages:
+            plan = with_shortages(plan)
         return plan if self.faults is None else limited(plan, self.faults)
 
     def run(self, seed: int) -> SeedResult:
@@ -376,6 +383,7 @@ def features(plan: Plan) -> list[str]:
         "sessions": plan.sessions,
         "upgrades": plan.upgrade_every_s,
         "long commands": plan.long_command_every_s,
+        "shortages": plan.shortage_every_s,
     }
     others = (workload for workload in plan.workloads if workload is not Workload.REGISTER)
     return [*(name for name, is_held in held.items() if is_held), *others]

@@ -34,7 +34,7 @@ from tfraft.clusters.server.join import (
 )
 from tfraft.clusters.server.logs import log_event
 from tfraft.clusters.server.node_host import HostSettings, start_node
-from tfraft.clusters.server.resource_limits import ResourceMonitor
+from tfraft.clusters.server.resource_limits import set_limits
 from tfraft.clusters.server.server_directory import ServerDirectory, ServerFile
 from tfraft.clusters.server.settings import ServeSettings
 from tfraft.clusters.server.shutdown import STOP_TIMEOUT_S, Shutdown, notify, notify_ready, systemd_watchdog
@@ -155,8 +155,8 @@ async def _run(
             where = (settings.id, file.cluster_id, settings.address, settings.data_dir)
             logger.info("%s of cluster %s is listening on %s, with its data in %s", *where)
             shutdown.run_in_background(guards.warn())
-            limits = settings.max_memory_bytes, settings.min_free_disk_bytes
-            shutdown.run_in_background(ResourceMonitor(node, directory.path, *limits, guards.credentials).watch())
+            set_limits(node, directory.path, settings.max_memory_bytes, settings.min_free_disk_bytes)
+            shutdown.run_in_background(node.limits.watch())
             shutdown.run_in_background(compare_states(node, file.cluster_id, guards.credentials))
             known = settings.known_addresses
             shutdown.run_in_background(

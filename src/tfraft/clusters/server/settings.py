@@ -208,10 +208,12 @@ class ServeSettings:
         Count, _count("BYTES", "A leader accepts no more commands while this many bytes of them are uncommitted.")
     ] = _RAFT.max_uncommitted_bytes
     max_memory_bytes: Annotated[
-        CountFromZero, _count_from_zero("Refuse writes with OOM while the process uses more memory; 0: no limit.")
+        CountFromZero,
+        _count_from_zero("Refuse to add data, with OOM, while this server uses more memory; 0: no limit."),
     ] = 0
     min_free_disk_bytes: Annotated[
-        CountFromZero, _count_from_zero("As leader, refuse writes while the disk has less free space; 0: no limit.")
+        CountFromZero,
+        _count_from_zero("Refuse to add data if the next snapshot would leave less free space; 0: no limit."),
     ] = 64 * 1024 * 1024
     session_timeout_s: Annotated[
         float,

@@ -4,6 +4,7 @@ Some can be changed and have an effect, and some are fixed. Others only concern 
 them and expect to read the new value, so it is stored, without effect.
 """
 
+import logging
 import re
 from collections.abc import Callable
 from dataclasses import replace
@@ -18,6 +19,8 @@ from tfraft.store import replies
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.glob import compile_glob
 
+logger = logging.getLogger(__name__)
+
 command = Declarations("server")
 command.container("CONFIG", "A container for commands about the settings of this server.", flags="unmonitored")
 
@@ -26,6 +29,7 @@ _INTEGER = re.compile(r"-?[0-9]{1,18}")
 _MEMORY = re.compile(r"([0-9]{1,18})(b|k|kb|m|mb|g|gb|)", re.IGNORECASE)
 _UNITS: Final = {"": 1, "b": 1, "k": 10**3, "kb": 2**10, "m": 10**6, "mb": 2**20, "g": 10**9, "gb": 2**30}
 _LARGEST: Final = 2**63 - 1
+_EVICTING: Final = re.compile(r"(allkeys|volatile)-(lru|lfu|random)|volatile-ttl", re.IGNORECASE)
 
 
 def memory_bytes(text: str) -> int | None:
@@ -107,7 +111,8 @@ OWN: Final[dict[str, Callable[[ServerState], object]]] = {
     "daemonize": lambda server: "no",
     "databases": lambda server: 1,
     "maxclients": lambda server: server.limits.max_clients,
-    "maxmemory": lambda server: 0,
+    "maxmemory": lambda server: server.gateway.max_memory_bytes,
+    "maxmemory-policy": lambda server: "noeviction",
     "notify-keyspace-events": lambda server: "",
     "port": lambda server: server.port,
     "proto-max-bulk-len": lambda server: MAX_BULK_BYTES,
@@ -145,7 +150,6 @@ REMEMBERED: Final = {
     "list-max-listpack-size": "-2",
     "loglevel": "notice",
     "lua-time-limit": "5000",
-    "maxmemory-policy": "noeviction",
     "maxmemory-samples": "5",
     "no-appendfsync-on-rewrite": "no",
     "rdb-key-save-delay": "0",
@@ -193,6 +197,9 @@ class Draft:
         elif name in REMEMBERED:
             self._remembered[name] = text
             return _fault_in(REMEMBERED[name], text)
+        elif name == "maxmemory-policy" and _EVICTING.fullmatch(text):
+            # Programs set this when they start, and would fail after an error.
+            logger.warning("maxmemory-policy %s is ignored: nothing is evicted, a full server refuses more data", text)
         elif text != value_of(self._server, name):  # Tools write back the values that they have read.
             return "can't set immutable config"
         return None

@@ -8,6 +8,7 @@ from functools import partial
 from typing import Final
 
 from tfraft.core.requests import ClientQuery, Consistency
+from tfraft.node.memory_use import resident_bytes, used_bytes
 from tfraft.node.status import NodeStatus
 from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.cluster import node_id
@@ -116,29 +117,21 @@ def _clients(server: ServerState) -> Fields:
 def _memory(server: ServerState) -> Fields:
     import resource  # Not at the top: the module does not exist in web browsers, where INFO is not used.
 
-    used = resident_bytes()
+    used, resident, limit = used_bytes(), resident_bytes(), server.gateway.max_memory_bytes
     # The system updates the peak only occasionally.
-    peak = max(used, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * _KIB)
+    peak = max(resident, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * _KIB)
     return {
         "used_memory": used,
         "used_memory_human": human(used),
-        "used_memory_rss": used,
-        "used_memory_rss_human": human(used),
+        "used_memory_rss": resident,
+        "used_memory_rss_human": human(resident),
         "used_memory_peak": peak,
         "used_memory_peak_human": human(peak),
-        "maxmemory": 0,
-        "maxmemory_human": "0B",
+        "maxmemory": limit,
+        "maxmemory_human": human(limit),
         "maxmemory_policy": "noeviction",
-        "mem_fragmentation_ratio": 1.0,
+        "mem_fragmentation_ratio": round(resident / used, 2),
     }
-
-
-def resident_bytes() -> int:
-    """The current memory usage of this process in bytes."""
-    import resource
-
-    with open("/proc/self/statm", "rb") as statm:
-        return int(statm.read().split()[1]) * resource.getpagesize()
 
 
 def human(count: int) -> str:

@@ -21,6 +21,7 @@ from tfraft.store.transactions import version_in
 command = Declarations("transactions", "@transaction")
 
 _ABORTED = b"EXECABORT Transaction discarded because of previous errors."
+_DISCARDED = b"-EXECABORT Transaction discarded because of: "
 _WRONG_ARITY = b"EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command"
 
 
@@ -94,6 +95,8 @@ def _reply(commands: list[QueuedCommand], nil: bytes, reply: bytes) -> bytes:
     """The reply to EXEC: the replies of the store, combined with those of the connection commands."""
     if reply == replies.NIL:
         return nil
+    if reply.startswith(b"-OOM "):
+        return _DISCARDED + reply[1:]
     if not reply.startswith(b"*") or all(queued.encoded for queued in commands):
         return reply
     parts = []

@@ -83,6 +83,10 @@ class Gateway(Protocol):
     def announce_commits(self) -> None:
         """If this node leads, tell the other servers now what is committed, instead of with the next heartbeat."""
 
+    @property
+    def max_memory_bytes(self) -> int:
+        """The memory limit of this node; 0 if there is none."""
+
     def status(self) -> NodeStatus:
         """The current status of this node, without metrics, since clients may ask for it at any rate."""
 
@@ -183,6 +187,11 @@ class NodeGateway:
         """See `Gateway`. Any linearizable read starts a round of heartbeats, which contain the commit index (§6.4)."""
         if self._node.raft.state.role is Role.LEADER:
             self._reads.request(ClientQuery(_SMALL_QUERY), _ignore)
+
+    @property
+    def max_memory_bytes(self) -> int:
+        """See `Gateway`."""
+        return self._node.limits.max_memory_bytes
 
     def status(self) -> NodeStatus:
         """See `Gateway`."""

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from copy import copy
 from typing import Final, Protocol
 
+from tfraft.adapters.state.segments_on_disk import PLENTY_BYTES
 from tfraft.core.base import NO_BASE, Base, Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save, Saved
@@ -54,6 +55,8 @@ class VirtualDisk:
         """No operation completes before this time."""
         self.failing = False
         """Whether the current or next operation fails."""
+        self.lacks = ""
+        """The resource of which the server has none left: `memory` or `disk`; empty if it has both."""
         self.incarnation = 0
         """How often the disk has lost its data."""
         self.repairing = False
@@ -72,6 +75,14 @@ class VirtualDisk:
         self.slowness = 1.0
         self.stalled_until = 0.0
         self.failing = False
+
+    def spare_memory_bytes(self) -> int:
+        """See `Gauge`."""
+        return -1 if self.lacks == "memory" else PLENTY_BYTES
+
+    def spare_disk_bytes(self) -> int:
+        """See `Gauge`."""
+        return -1 if self.lacks == "disk" else PLENTY_BYTES
 
     @property
     def last_index(self) -> int:

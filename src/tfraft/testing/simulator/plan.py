@@ -137,6 +137,8 @@ class Plan:
     """The average time between backups; None if there are none."""
     upgrade_every_s: float | None = None
     """The average time between upgrades or rollbacks of a server; None if there are none (see `with_upgrades`)."""
+    shortage_every_s: float | None = None
+    """The average time until another server lacks memory or disk space; None if none does (see `with_shortages`)."""
     long_command_every_s: float | None = None
     """The average time between long commands; None if there are none (see `with_long_commands`)."""
 
@@ -219,6 +221,11 @@ def with_long_commands(plan: Plan) -> Plan:
     )
     plan = replace(plan, config=config, change_every_s=None, transfer_every_s=None, priorities=False)
     return limited(plan, frozenset())
+
+
+def with_shortages(plan: Plan) -> Plan:
+    """`plan` with servers that reach their limits of memory or disk space."""
+    return replace(plan, shortage_every_s=between(RandomStreams(plan.seed).stream("plan", "shortage"), 1.0, 6.0))
 
 
 def calm(plan: Plan) -> Plan:

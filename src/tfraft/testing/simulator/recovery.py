@@ -84,6 +84,7 @@ def recover(world: World) -> None:
     world.backups.stop()
     world.fault_injector.stop()
     world.upgrades.stop()
+    world.shortages.stop()
     if quorum_is_lost(world):
         return
     prober = Prober(world)

@@ -37,6 +37,7 @@ SIMPLER: Final[tuple[Callable[[Plan], Plan], ...]] = (
     lambda plan: replace(plan, workloads=(Workload.REGISTER,)),
     lambda plan: replace(plan, workloads=plan.workloads[-1:]),
     lambda plan: replace(plan, upgrade_every_s=None),
+    lambda plan: replace(plan, shortage_every_s=None),
     lambda plan: replace(plan, readers=0),
     lambda plan: replace(plan, sessions=0.0),
     lambda plan: replace(plan, clients=1, readers=0),

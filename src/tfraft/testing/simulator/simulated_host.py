@@ -181,6 +181,9 @@ class SimulatedHost:
             self.node.busy.start(lambda: self.processor_s)
         if self._plan.upgrade_every_s is not None:
             self.begin("version", self.node.version.watch)
+        if self._plan.shortage_every_s is not None:
+            self.node.limits.gauge = self.disk
+            self.begin("limits", self.node.limits.watch)
 
     def install(self, *, upgraded: bool) -> None:
         """Crash the node, and start it with the next release or the current one."""

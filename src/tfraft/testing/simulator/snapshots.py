@@ -5,7 +5,7 @@ from typing import Final
 
 from tfraft.adapters.checksum import crc32c
 from tfraft.core.base import Base, Snapshot
-from tfraft.errors import CorruptSnapshot, StorageFailed, TfRaftError
+from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, StorageFailed, TfRaftError
 from tfraft.ports import OnRead, OnSaved, OnSnapshot
 from tfraft.testing.simulator.disk import KEPT_IN_A_CRASH, VirtualDisk
 from tfraft.testing.simulator.node_loop import Run
@@ -95,6 +95,8 @@ class SimulatedSnapshots:
 
     def failure(self) -> TfRaftError | None:
         """The current error of the disk, if any. Resets it."""
+        if self.disk.lacks == "disk":
+            return SnapshotDoesNotFit("the simulated disk is full")
         if not self.disk.failing:
             return None
         self.disk.failing = False

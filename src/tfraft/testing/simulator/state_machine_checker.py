@@ -12,10 +12,13 @@ from tfraft.core.entry import Entry, EntryKind
 from tfraft.core.requests import ClientRequest, NodeRequest
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope, Registration
+from tfraft.store.growth import adds_data
 from tfraft.store.session import Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
+from tfraft.store.transactions import apart
 from tfraft.testing.simulator.violation import Violation
+from tfraft.version import CLUSTER_VERSION
 
 COMPARE_STATE_EVERY: Final = 64
 """Commands and outcomes are always compared; states, which is slower, after this many commands and at snapshots."""
@@ -159,8 +162,15 @@ def holds(kind: EntryKind, data: bytes, request: NodeRequest) -> bool:
     if kind is not EntryKind.COMMAND:
         return False
     command = CommandEnvelope.decode(data)
-    expected = (request.command, request.client_id, request.sequence_num if request.client_id else 0)
-    return (command.command, command.client_id, command.sequence_num) == expected
+    if (command.client_id, command.sequence_num) != (request.client_id, request.client_id and request.sequence_num):
+        return False
+    logged, sent = apart(command.command), apart(request.command)
+    return len(logged) == len(sent) and all(map(_is_same_or_refused, logged, sent))
+
+
+def _is_same_or_refused(logged: bytes, sent: bytes) -> bool:
+    """A full leader replaces the parts of a batch that add data."""
+    return logged == sent or (b"TF.REFUSE" in logged and adds_data(sent, CLUSTER_VERSION))
 
 
 class CountingStore(Store):

@@ -45,6 +45,7 @@ from tfraft.testing.simulator.operators import MembershipOperator, TransferOpera
 from tfraft.testing.simulator.peers import host_at
 from tfraft.testing.simulator.plan import Plan, PlannedFault, Trigger
 from tfraft.testing.simulator.random_streams import RandomStreams, pick
+from tfraft.testing.simulator.shortages import ShortageInjector
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.state_machine_checker import StateMachineChecker
 from tfraft.testing.simulator.trace import Trace
@@ -108,6 +109,7 @@ class World:
         if plan.upgrade_every_s is not None:
             # Without handshakes, as on a network of a user's own, an old server must stop when it gets the entry.
             self.network.has_handshakes = self.streams.stream("handshakes?")() < 0.7
+        self.shortages = ShortageInjector(self.loop, self.streams, plan.shortage_every_s, self.hosts)
         self.turn_observer = TurnObserver(self.hosts, self.coverage, self._on_trigger)
         self.clients: list[SimulatedClient | RedisClient] = []
         self.jobs = Jobs()
@@ -137,6 +139,7 @@ class World:
         self.backups.begin()
         self.upgrades.begin()
         LongCommands(self.loop, self.streams, self.plan, self.hosts, self.network, self.leader).begin()
+        self.shortages.begin()
 
     def end(self) -> None:
         """Cancel everything that is still waiting."""

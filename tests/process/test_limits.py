@@ -1,0 +1,207 @@
+"""A server at its memory or disk limit refuses only what adds data, and accepts it again once there is room."""
+
+import re
+import subprocess
+from contextlib import ExitStack, suppress
+
+import pytest
+import redis
+
+from tests.process.test_disk_full import may_mount
+from tests.support.server_processes import Site, eventually
+
+pytestmark = pytest.mark.process
+
+MIB = 1 << 20
+VALUE = bytes(MIB)
+MEMORY_LIMIT = ("--max-memory-bytes", str(100 * 10**6))
+
+
+@pytest.fixture
+def mounts():
+    with ExitStack() as stack:
+        yield stack
+
+
+@pytest.fixture
+def site(tmp_path, mounts):
+    with Site(tmp_path) as site:
+        yield site
+
+
+@pytest.fixture
+def small_disk(site, mounts):
+    """A function that gives a server a disk of this many MiB, and returns the path of a file that can fill it."""
+    if not may_mount(site.path):
+        pytest.skip("nobody may mount a file system here")
+
+    def mount(server_id, size_mib):
+        directory = site.data(server_id)
+        directory.mkdir()
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size_mib}m,mode=700", "tmpfs", directory], check=True)
+        mounts.callback(subprocess.run, ["umount", directory], check=True)
+        return directory / "balloon"
+
+    return mount
+
+
+def start(site, *options):
+    """The server n1, once it leads, and a client of it."""
+    server = site.serve("n1", "--bootstrap", "--resp-listen", site.address("redis"), *options)
+    eventually(lambda: server.says("is listening on") and site.leader("n1") == "n1", "n1 to lead")
+    return server, redis.Redis.from_url(f"redis://{site.address('redis')}", socket_timeout=30)
+
+
+def accepts(client, key="probe", value=b"1"):
+    try:
+        return client.set(key, value)
+    except redis.ResponseError as error:
+        assert re.search("maxmemory|^BUSY the disk", str(error)), error  # noqa: PT017
+        return False
+
+
+def fill(client, at_least=1):
+    """Add values of 1 MiB until one is refused, beyond this number. Returns how many were accepted."""
+    for number in range(at_least):
+        eventually(lambda: accepts(client, number, VALUE), f"room for value {number}")  # noqa: B023
+    return next(number for number in range(at_least, 1000) if not accepts(client, number, VALUE))
+
+
+def overfill(client):
+    """Exceed the limit of 100 MB by so much that no snapshot helps."""
+    client.setrange("large", MIB - 10, "x")
+    transaction = client.pipeline()
+    for number in range(100):
+        transaction.copy("large", f"large {number}").append(f"large {number}", "x")
+    transaction.execute()
+    eventually(lambda: not accepts(client), "the limit to be reached")
+
+
+def leave_free(balloon, size_mib):
+    """Fill the disk, except for this many MiB."""
+    with balloon.open("wb", buffering=0) as file:
+        with suppress(OSError):
+            for _ in range(1000):
+                file.write(VALUE)
+        file.truncate(file.tell() - size_mib * MIB)
+
+
+# --- Memory ---
+
+
+def test_full_server_still_expires_keys_and_hands_out_jobs(site):
+    _, client = start(site, *MEMORY_LIMIT)
+    client.mset({"short": 1, "long": 1})
+    client.rpush("jobs", "first", "second")
+    overfill(client)
+    assert client.expire("long", 1000)
+    assert client.ttl("long") > 0
+    assert client.pexpire("short", 50)
+    eventually(lambda: client.info("stats")["expired_keys"] == 1, "the key to expire")
+    assert client.blpop("jobs", 1) == (b"jobs", b"first")
+    assert client.brpoplpush("jobs", "active", 1) == b"second"
+
+
+def test_transaction_is_discarded_if_one_of_its_commands_adds_data(site):
+    _, client = start(site, *MEMORY_LIMIT)
+    client.set("a", 1)
+    overfill(client)
+    with pytest.raises(redis.exceptions.ExecAbortError, match="because of: OOM command not allowed"):
+        client.pipeline().delete("a").set("b", 1).execute()
+    assert client.pipeline().get("a").delete("a").execute() == [b"1", 1]
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_writes_are_accepted_again_after_flushall(site, restarts):
+    server, client = start(site, *MEMORY_LIMIT)
+    count = fill(client, at_least=10)
+    client.flushall()
+    if restarts:
+        server.end()
+        _, client = start(site, *MEMORY_LIMIT)
+    assert fill(client, at_least=10) < count + 30
+
+
+def test_memory_of_scattered_small_keys_is_available_again(site):
+    """The process does not shrink: each page still holds some of the other keys."""
+    _, client = start(site, *MEMORY_LIMIT, "--keep-entries", "0", "--snapshot-log-bytes", "4000000")
+    with suppress(redis.exceptions.OutOfMemoryError):
+        for batch in range(1000):
+            client.mset({f"{batch} {number}": bytes(400) for number in range(1000)})
+    for each in range(batch):
+        client.delete(*(f"{each} {number}" for number in range(1000) if number % 4))
+    for each in range(batch // 3):
+        eventually(lambda: accepts(client), "room for more keys")
+        with suppress(redis.exceptions.OutOfMemoryError):
+            client.mset({f"new {each} {number}": bytes(400) for number in range(1000)})
+    assert client.dbsize() > 500 * batch
+
+
+def test_limit_and_policy_are_reported_truthfully(site):
+    server, client = start(site, *MEMORY_LIMIT)
+    assert client.config_set("maxmemory-policy", "allkeys-lru")
+    assert server.says("maxmemory-policy allkeys-lru is ignored: nothing is evicted")
+    assert client.config_get("maxmemory", "maxmemory-policy") == {
+        "maxmemory": "100000000",
+        "maxmemory-policy": "noeviction",
+    }
+    assert client.info("memory")["maxmemory"] == 100_000_000
+
+
+# --- Disk ---
+
+
+def test_growth_is_refused_while_the_next_snapshot_still_fits(site, small_disk):
+    small_disk("n1", 530)
+    server, client = start(site)
+    count = fill(client, at_least=180)
+    assert count < 240
+    assert site.tf_raft("backup", str(site.path / "backup"), at="n1").returncode == 0
+    assert not server.says("could not take a snapshot")
+    server.end()
+    _, client = start(site)
+    assert client.dbsize() == count
+    client.delete(*range(count // 2))
+    fill(client, at_least=50)
+
+
+@pytest.mark.parametrize("resource", ["memory", "disk"])
+def test_script_may_add_data_only_after_it_has_written(site, small_disk, resource):
+    balloon = small_disk("n1", 100) if resource == "disk" else None
+    _, client = start(site, *MEMORY_LIMIT)
+    client.rpush("jobs", "first", "second")
+    overfill(client) if balloon is None else leave_free(balloon, 20)
+    eventually(lambda: not accepts(client), "the limit to be reached")
+    with pytest.raises(redis.ResponseError, match=r"maxmemory|BUSY the disk"):
+        client.eval("redis.call('set', 'a', 1) return redis.call('lpop', 'jobs')", 0)
+    assert client.eval("return redis.call('lpop', 'jobs')", 0) == b"first"
+    take = "local job = redis.call('rpoplpush', 'jobs', 'active') redis.call('set', 'lock', job) return job"
+    assert client.eval(take, 0) == client.get("lock") == b"second"
+
+
+def test_full_disk_of_a_follower_stops_the_growth(site, small_disk):
+    small_disk("n2", 160)
+    _, client = start(site)
+    follower = site.serve("n2", "--join", site.address("n1"), "--resp-listen", "off")
+    eventually(lambda: site.voters("n1") == ["n1", "n2"], "n2 to vote")
+    assert fill(client, at_least=25) < 50
+    assert follower.process.poll() is None
+    assert not follower.says("could not take a snapshot")
+    client.flushall()
+    fill(client, at_least=25)
+
+
+def test_deletes_free_a_disk_that_another_program_has_nearly_filled(site, small_disk):
+    balloon = small_disk("n1", 400)
+    server, client = start(site)
+    for number in range(100):
+        eventually(lambda: accepts(client, number, VALUE), "room")  # noqa: B023
+    leave_free(balloon, 12)
+    eventually(lambda: server.says("could not take a snapshot"), "a snapshot to fail")
+    assert not accepts(client)
+    server.end()
+    _, client = start(site)
+    for _ in range(2000):
+        client.delete("missing")
+    assert client.delete(*range(100)) == 100
+    eventually(lambda: accepts(client), "free space")
