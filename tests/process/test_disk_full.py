@@ -35,7 +35,8 @@ from tfraft.node.status import Event, EventKind
 
 pytestmark = pytest.mark.process
 
-SMALL_DISK = "8m"
+SMALL_DISK = "80m"
+"""Large enough for the usual sizes of the first segments, so that the log is always preparing the next one."""
 LARGEST_FILE_BYTES = 64 * 1024
 """Much smaller than a segment, and larger than the last output of a node."""
 
