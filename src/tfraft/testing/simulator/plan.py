@@ -57,6 +57,8 @@ class Workload(StrEnum):
     TRANSACTIONS = "transactions"
     DEADLINES = "deadlines"
     CHANCE = "chance"
+    SCRIPTS = "scripts"
+    """None of the random plans has it, because it needs Lua, which web browsers lack."""
 
 
 ELECTION_TIMEOUTS_S: Final = (0.15, 0.25, 0.5, 1.0)
@@ -200,7 +202,7 @@ def draw_plan(seed: int, servers: int | None = None, duration_s: float = 60.0) -
 
 def draw_workloads(streams: RandomStreams) -> tuple[Workload, ...]:
     """The register workload, and a random selection of the others."""
-    others = [workload for workload in Workload if workload is not Workload.REGISTER]
+    others = [workload for workload in Workload if workload not in (Workload.REGISTER, Workload.SCRIPTS)]
     return Workload.REGISTER, *(one for one in others if streams.stream("workload?", one)() < OTHER_WORKLOAD)
 
 
@@ -278,6 +280,8 @@ def draw_settings(streams: RandomStreams) -> NodeSettings:
         max_sessions=pick(draw("most sessions"), (2, 10_000, 10_000)),
         mark_every=8,
         repair_patience_s=pick(draw("repair patience"), (1.0, 1.0, 8.0)),
+        script_time_limit_s=0.03,
+        script_effect_bytes=500,
     )
 
 

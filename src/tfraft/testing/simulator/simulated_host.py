@@ -7,6 +7,7 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from dataclasses import replace
 from functools import partial
+from itertools import count
 from random import Random
 from typing import Any, Final, cast
 
@@ -239,6 +240,7 @@ class SimulatedHost:
             snapshots=self._snapshots,
             latest=opened.latest,
             warn=self._on_warning,
+            work_clock=count(0.0, 0.001).__next__,  # Virtual time stands still while a script runs.
         )
 
     def _priority(self) -> int:

@@ -13,6 +13,7 @@ from tfraft.core.requests import ClientRequest, NodeRequest
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.growth import adds_data
+from tfraft.store.scripting.finding import contains_script
 from tfraft.store.session import Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
@@ -29,6 +30,8 @@ NEXT_VERSION: Final = Store().newest_version + 1
 NEXT_COMMAND: Final = codec.encode([b"NEXT"])
 NEXT_COUNTER: Final = b"next commands"
 """The key to which each `NEXT_COMMAND` appends one byte."""
+STOPPED_KEY: Final = b"stopped"
+"""A key that only scripts write, before they exceed a limit."""
 
 
 class SessionExpiryModel:
@@ -125,6 +128,11 @@ class StateMachineChecker:
         if known != digest:
             self._record_difference("state machine safety", f"{first} and {server} differ after {applied} commands")
 
+    def record_effects(self, server: str, store: Store) -> None:
+        """Record the state of `server` after the effects of a script."""
+        if store.query(codec.encode([b"EXISTS", STOPPED_KEY])) != b":0\r\n":
+            self._record_difference("a stopped script changed nothing", f"{server} has a key that one has written")
+
     def record_time(self, server: str, before: int, after: int) -> None:
         """Record the log time of `server` before and after a command."""
         if after < before:
@@ -156,7 +164,7 @@ class StateMachineChecker:
 
 
 def holds(kind: EntryKind, data: bytes, request: NodeRequest) -> bool:
-    """Whether a log entry contains `request`."""
+    """Whether a log entry contains `request`, or the effects of its scripts."""
     if not isinstance(request, ClientRequest):
         return kind is EntryKind.REGISTER_CLIENT
     if kind is not EntryKind.COMMAND:
@@ -169,7 +177,9 @@ def holds(kind: EntryKind, data: bytes, request: NodeRequest) -> bool:
 
 
 def _is_same_or_refused(logged: bytes, sent: bytes) -> bool:
-    """A full leader replaces the parts of a batch that add data."""
+    """A full leader replaces the parts of a batch that add data, and every leader replaces scripts."""
+    if contains_script(sent) and b"TF.E" in logged:
+        return True
     return logged == sent or (b"TF.REFUSE" in logged and adds_data(sent, CLUSTER_VERSION))
 
 
@@ -241,6 +251,8 @@ class CheckedSessions(Sessions):
             self._applied, partial(self._state_machine_checker.session_expiry.used, data, outcome, self.time_ms)
         )
         self._state_machine_checker.record_time(self._server, log_time, self.time_ms)
+        if b"TF.EFFECTS" in data:
+            self._state_machine_checker.record_effects(self._server, self._store)
         self._record(data, outcome, self._store.executed > before)
         return outcome
 

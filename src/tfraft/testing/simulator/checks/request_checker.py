@@ -108,7 +108,7 @@ class RequestChecker:
         if isinstance(request, ClientRequest | RegisterClient):
             if log.last_index > last_index:
                 pending.place = (log.last_index, log.last_term)
-            elif host.raft.delayed_proposals:
+            elif host.raft.delayed_proposals or host.node.drafts.held:
                 self._delayed.append((pending, record_answer))
         if isinstance(request, ClientQuery):
             self._read_checker.check_accepted(host, request, record_answer)
@@ -130,7 +130,7 @@ class RequestChecker:
                 pending.on_answer(answer)
 
     def _still_delayed(self, pending: CheckedRequest, token: OnAnswer) -> bool:
-        """Find the log entry of a command delayed by a leadership transfer. Returns whether it is still delayed."""
+        """Find the log entry of a command delayed by a transfer or a script. Returns whether it is still delayed."""
         if pending.answers or not pending.host.running or pending.host.life != pending.life:
             return False
         raft = pending.host.raft

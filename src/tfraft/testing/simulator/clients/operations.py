@@ -45,6 +45,8 @@ class ClientOperation:
     commands: tuple[Words, ...]
     consistency: Consistency = Consistency.LINEARIZABLE
     max_staleness_s: float = 0.0
+    scripts: tuple[Words, ...] = ()
+    """What is sent instead of a single command, if anything. The last one has its effect and its reply."""
 
     @property
     def name(self) -> str:
@@ -69,14 +71,14 @@ class ClientOperation:
 
     def command(self) -> bytes:
         """The encoded command for the state machine."""
-        encoded = [codec.encode(list(words)) for words in self.commands]
+        encoded = [codec.encode(list(words)) for words in self.scripts or self.commands]
         return encoded[0] if len(encoded) == 1 else codec.encode(transaction([], encoded))
 
     def replies_in(self, response: bytes) -> tuple[Reply, ...]:
         """The reply to each command, in the format of the history."""
         reply = replies.parse(response)
-        if len(self.commands) > 1 and isinstance(reply, list):
-            return tuple(map(as_recorded, reply))
+        if len(self.scripts or self.commands) > 1 and isinstance(reply, list):
+            return tuple(map(as_recorded, reply[-len(self.commands) :]))
         return (as_recorded(reply),) * len(self.commands)
 
 

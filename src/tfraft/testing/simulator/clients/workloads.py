@@ -5,6 +5,7 @@ checker.
 """
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Final
 
 from tfraft.record import record
@@ -17,12 +18,14 @@ from tfraft.testing.simulator.clients.operations import (
 )
 from tfraft.testing.simulator.plan import Workload
 from tfraft.testing.simulator.random_streams import Draw, pick
+from tfraft.testing.simulator.state_machine_checker import STOPPED_KEY
 
 Commands = tuple[Words, ...]
 """One command, or several that are executed atomically."""
 
 FIELDS: Final = (b"x", b"y", b"z")
 COUNTERS: Final = (b"count 1", b"count 2")
+TOTAL: Final = b"total"
 AMOUNTS: Final = (b"1", b"10", b"100")
 ACCOUNTS: Final = (b"account 1", b"account 2", b"account 3")
 EXPIRING_KEYS: Final = (b"until 1", b"until 2")
@@ -50,6 +53,8 @@ def operation_generator(workload: Workload, *, only_reads: bool) -> Callable[[Dr
             return read_with(draw, *functions.read(draw))
         return ClientOperation(functions.write(draw, value))
 
+    if workload is Workload.SCRIPTS:
+        return lambda draw, value: _as_script(draw, operation(draw, value))
     return operation
 
 
@@ -139,6 +144,28 @@ def _draw_random_member(draw: Draw, value: bytes) -> Commands:
     return (pick(draw, ((b"SADD", b"urn", value), (b"SPOP", b"urn"), (b"HSET", b"wheel", value, b""))),)
 
 
+# --- Scripts, which have the effects of ordinary commands unless they are stopped ---
+
+_READ: Final = b"return redis.call('GET', KEYS[1])"
+_ADD: Final = b"local n = (redis.call('GET', KEYS[1]) or 0) + ARGV[1] redis.call('SET', KEYS[1], n) return n"
+"""Unlike INCRBY, its effect is wrong in any other state than that of its draft."""
+_STOPPED: Final = tuple(
+    b"redis.call('INCRBY', KEYS[1], 1000000) redis.call('SET', KEYS[2], 1) " + ending
+    for ending in (b"while true do end", b"string.rep('x', 2^30)", b"redis.call('SET', KEYS[2], string.rep('x', 999))")
+)
+"""Scripts that exceed the limits of time, memory and effects."""
+
+
+def _as_script(draw: Draw, operation: ClientOperation) -> ClientOperation:
+    """Mostly, send a script instead of the command; sometimes in a transaction after one that is stopped."""
+    [(_, key, *amount)] = operation.commands
+    script = (b"EVAL_RO", _READ, b"1", key) if operation.is_read else (b"EVAL", _ADD, b"1", key, *amount)
+    kind = draw()
+    if kind < 0.1 and not operation.is_read:
+        return replace(operation, scripts=((b"EVAL", pick(draw, _STOPPED), b"2", key, STOPPED_KEY), script))
+    return replace(operation, scripts=(script,)) if kind < 0.8 else operation
+
+
 WORKLOAD_FUNCTIONS: Final = {
     Workload.COLLECTIONS: WorkloadFunctions(
         _read_collection, _change_collection, ((b"HGETALL", b"hash"), (b"SMEMBERS", b"set"))
@@ -151,4 +178,9 @@ WORKLOAD_FUNCTIONS: Final = {
         _read_expiring_key, _write_expiring_key, tuple((b"GET", lease) for lease in EXPIRING_KEYS)
     ),
     Workload.CHANCE: WorkloadFunctions(_read_randomly, _draw_random_member, ((b"SMEMBERS", b"urn"),)),
+    Workload.SCRIPTS: WorkloadFunctions(
+        lambda draw: ((b"GET", TOTAL),),
+        lambda draw, value: ((b"INCRBY", TOTAL, pick(draw, AMOUNTS)),),
+        ((b"GET", TOTAL),),
+    ),
 }

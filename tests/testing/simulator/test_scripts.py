@@ -1,0 +1,58 @@
+"""Clients that send scripts, some of which are stopped, under all faults."""
+
+from dataclasses import replace
+
+import pytest
+
+from tfraft.node import scripts
+from tfraft.node.drafts import Draft, DraftStage
+from tfraft.store.scripting import runner
+from tfraft.store.scripting.effects import Effects
+from tfraft.testing.simulator.plan import Workload, draw_plan, with_upgrades
+from tfraft.testing.simulator.seeds import LINEARIZABILITY, run_plan
+from tfraft.testing.simulator.trace import Trace
+
+
+def plan_of(seed, duration_s=15.0):
+    plan = replace(draw_plan(seed, duration_s=duration_s), workloads=(Workload.SCRIPTS,))
+    return plan if seed % 4 else with_upgrades(plan)
+
+
+def broken_rule(seed, duration_s=15.0):
+    violation = run_plan(plan_of(seed, duration_s), Trace()).violation
+    return None if violation is None else violation.rule
+
+
+@pytest.mark.parametrize(
+    "seed", [2, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 9))], ids="seed {}".format
+)
+def test_scripts_break_no_rule(seed):
+    assert broken_rule(seed) is None
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize("first", range(1_000, 1_500, 50))
+def test_campaign_of_scripts(first):
+    assert [seed for seed in range(first, first + 50) if broken_rule(seed, 60.0)] == []
+
+
+def test_a_seed_with_scripts_gives_the_same_run_each_time():
+    assert len({run_plan(plan_of(2, 3.0), Trace()).checksum for _ in range(2)}) == 1
+
+
+def test_leader_that_drafts_before_it_has_applied_its_log_is_detected(monkeypatch):
+    monkeypatch.setattr(DraftStage, "_is_applied", lambda stage: stage._sessions.version > 0)
+    assert broken_rule(2, 5.0) == LINEARIZABILITY
+
+
+def test_draft_that_keeps_the_writes_of_a_stopped_script_is_detected(monkeypatch):
+    rewind = Draft.rewind
+    monkeypatch.setattr(Draft, "rewind", lambda draft: None if hasattr(draft, "store") else rewind(draft))
+    assert broken_rule(2, 5.0) == LINEARIZABILITY
+
+
+def test_stopped_script_whose_writes_are_logged_is_detected(monkeypatch):
+    latest = []
+    monkeypatch.setattr(runner, "Effects", lambda: latest.append(Effects()) or latest[-1])
+    monkeypatch.setattr(scripts, "Effects", lambda: latest[-1])
+    assert broken_rule(2, 5.0) == "a stopped script changed nothing"
