@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from tests.properties.test_replicas import RARE_WRITES, READS, WRITES, command, words_of
+from tests.properties.test_replicas import OTHERS, RARE_WRITES, READS, WAITING, WRITES, command, words_of
 from tests.support.script_lab import Leader
 from tfraft.store import Store, codec, draft
 from tfraft.store.transactions import together
@@ -19,6 +19,13 @@ def small_is_large(monkeypatch):
     monkeypatch.setattr(chunks, "MAX_ITEMS", 4)
 
 
+def any_command(chance):
+    """A random command of the log, encoded. One in five lets a client wait, or ends that."""
+    ticket = OTHERS["ticket"](chance).encode()
+    block = [b"TF.BLOCK", *words_of(chance, chance.choice(WAITING)), ticket, b"1", chance.choice([b"<=1", b">=1"])]
+    return codec.encode(chance.choices([command(chance), block, [b"TF.RETURN", ticket]], [16, 3, 1])[0])
+
+
 def whole(store):
     """Unlike a digest, a snapshot includes the order of keys and members."""
     return b"".join(store.snapshot())
@@ -29,7 +36,7 @@ def test_a_draft_behaves_like_the_store_and_leaves_it_unchanged(seed):
     chance, store, time_ms = random.Random(seed), Store(), 1000
     for _ in range(40):
         time_ms += chance.choice([0, 1, 100, 2000])
-        commands = [codec.encode(command(chance)) for _ in range(chance.randrange(1, 60))]
+        commands = [any_command(chance) for _ in range(chance.randrange(1, 60))]
         before, drafted = whole(store), store.draft(time_ms)
         replies = [drafted.apply(each) for each in commands]
         assert whole(store) == before
@@ -55,7 +62,7 @@ def test_only_the_effects_of_finished_scripts_reach_another_server(seed):
         before = whole(leader.store)
         assert b"was stopped" in leader.apply(script("while true do end"))
         assert whole(leader.store) == before
-        parts = [script("return all"), codec.encode(command(chance)), script("while true do end"), script("return all")]
+        parts = [script("return all"), any_command(chance), script("while true do end"), script("return all")]
         reply = leader.apply(together(parts))
         assert codec.decode(reply)[-1].startswith(b"*")
         assert follower.apply(leader.log[-1]) == reply

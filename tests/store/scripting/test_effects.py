@@ -68,6 +68,14 @@ def test_an_error_in_a_script_keeps_its_earlier_writes_as_in_redis(leader):
     assert leader.run("GET", "a") == b"$1\r\n1\r\n"
 
 
+def test_a_waiting_client_is_served_after_a_whole_script_and_before_the_next(leader):
+    leader.run("TF.BLOCK", "BLPOP", "q", 0, "ticket 1", 1, ">=1")
+    push = encoded("EVAL", "redis.call('RPUSH', 'q', 'a') return redis.call('LPUSH', 'q', 'b')", 0)
+    pop = encoded("EVAL", "return redis.call('LPOP', 'q')", 0)
+    assert replies_in(leader.apply(together([push, pop]))) == [b":2\r\n", b"$1\r\na\r\n"]
+    assert leader.store.reply_for(b"ticket 1", b"1") == replies.bulks([b"q", b"b"])
+
+
 def test_a_script_in_a_failed_transaction_is_not_executed(leader):
     failed = codec.encode(transaction([(b"n", 99)], [encoded("EVAL", INCR, 0)]))
     assert replies_in(leader.apply(together([failed, encoded("eVaL", INCR, 0), b"eval"])))[:2] == [

@@ -23,6 +23,11 @@ def broken_rule(seed, duration_s=15.0):
     return None if violation is None else violation.rule
 
 
+def broken_rule_when_crowded():
+    """Scripts arrive while others wait for slow disks."""
+    return run_plan(replace(plan_of(2, 2.0), think_time_s=0.02, save_time_s=0.01), Trace()).violation.rule
+
+
 @pytest.mark.parametrize(
     "seed", [2, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 9))], ids="seed {}".format
 )
@@ -42,17 +47,17 @@ def test_a_seed_with_scripts_gives_the_same_run_each_time():
 
 def test_leader_that_drafts_before_it_has_applied_its_log_is_detected(monkeypatch):
     monkeypatch.setattr(DraftStage, "_is_applied", lambda stage: stage._sessions.version > 0)
-    assert broken_rule(2, 5.0) == LINEARIZABILITY
+    assert broken_rule_when_crowded() == LINEARIZABILITY
 
 
 def test_draft_that_keeps_the_writes_of_a_stopped_script_is_detected(monkeypatch):
     rewind = Draft.rewind
     monkeypatch.setattr(Draft, "rewind", lambda draft: None if hasattr(draft, "store") else rewind(draft))
-    assert broken_rule(2, 5.0) == LINEARIZABILITY
+    assert broken_rule_when_crowded() == LINEARIZABILITY
 
 
 def test_stopped_script_whose_writes_are_logged_is_detected(monkeypatch):
     latest = []
     monkeypatch.setattr(runner, "Effects", lambda: latest.append(Effects()) or latest[-1])
     monkeypatch.setattr(scripts, "Effects", lambda: latest[-1])
-    assert broken_rule(2, 5.0) == "a stopped script changed nothing"
+    assert broken_rule_when_crowded() == "a stopped script changed nothing"
