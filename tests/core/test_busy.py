@@ -19,7 +19,7 @@ from tests.support.servers import (
     server,
     settle,
 )
-from tfraft.core.busy import GRACE_S, LIMIT_S
+from tfraft.core.busy import GRACE_S, LIMIT_S, follower_is_busy
 from tfraft.core.messages import Busy
 from tfraft.core.reads import lease_holds, staleness
 from tfraft.core.state import Role
@@ -171,7 +171,22 @@ def test_notices_do_not_expire_while_their_receiver_is_busy():
     for raft in (follower, leader):
         receive(raft, Busy(1, "b", 2.0), at=raft.state.now + STEP_S)
         raft.was_busy(10.0, raft.state.now + 10.0)
-    assert min(role_lasts_s(follower), role_lasts_s(leader)) > GRACE_S
+    assert min(role_lasts_s(follower), role_lasts_s(leader)) >= GRACE_S
+
+
+def test_notice_that_was_read_after_the_busy_time_is_not_extended():
+    raft = follower_of("b")
+    receive(raft, Busy(1, "b", 2.0))
+    raft.was_busy(10.0, raft.state.now)
+    assert role_lasts_s(raft) == GRACE_S
+
+
+def test_follower_counts_as_busy_until_its_notice_expires():
+    raft = followed_leader()
+    receive(raft, Busy(1, "b", 0.0), at=raft.state.now + STEP_S)
+    was_busy = follower_is_busy(raft.state)
+    raft.state.time_is(raft.state.now + GRACE_S + STEP_S)
+    assert (was_busy, follower_is_busy(raft.state)) == (True, False)
 
 
 def test_timers_that_were_restarted_after_the_busy_time_are_not_postponed():

@@ -50,14 +50,21 @@ def present_at(progress: Progress) -> float:
     return progress.heard_at if has_ended else max(progress.heard_at, progress.busy_until)
 
 
+def follower_is_busy(raft: RaftState) -> bool:
+    """Whether we lead, and a notice of one of our followers is valid."""
+    return any(present_at(progress) > raft.now for progress in raft.progress.values())
+
+
 def was_busy(raft: RaftState, busy_s: float) -> None:
     """Do not count the last `busy_s` seconds, in which we were busy, as silence of the others or of our disk."""
-    now = raft.now
-    # The timers may have been restarted since we were busy, and then need no more time.
-    latest = max(raft.election_deadline, now + raft.config.election_timeout_s)
-    raft.election_deadline = min(raft.election_deadline + busy_s, latest)
-    raft.save_started_at = min(raft.save_started_at + busy_s, now)
-    raft.leader_busy_until += busy_s
+
+    def postponed(deadline: float, at_most_s: float) -> float:
+        # The deadline may have been set after we were busy, and then needs no more time.
+        return min(deadline + busy_s, max(deadline, raft.now + at_most_s))
+
+    raft.election_deadline = postponed(raft.election_deadline, raft.config.election_timeout_s)
+    raft.leader_busy_until = postponed(raft.leader_busy_until, GRACE_S)
+    raft.save_started_at = postponed(raft.save_started_at, 0.0)
     for progress in raft.progress.values():
-        progress.busy_until += busy_s
-        progress.heard_at = min(progress.heard_at + busy_s, now)
+        progress.heard_at = postponed(progress.heard_at, 0.0)
+        progress.busy_until = postponed(progress.busy_until, GRACE_S)
