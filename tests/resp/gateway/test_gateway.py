@@ -10,7 +10,7 @@ from tests.resp.gateway_lab import RecordingMachine, follower, three_gateways
 from tests.support.recorder import eventually, run
 from tfraft.core.config import IN_PROCESS, RaftConfig
 from tfraft.core.entry import Entries, Entry, EntryKind
-from tfraft.core.messages import AppendEntries
+from tfraft.core.messages import AppendEntries, Busy
 from tfraft.core.requests import (
     Answer,
     AnswerStatus,
@@ -396,6 +396,20 @@ def test_a_leader_that_does_not_answer_is_abandoned_after_a_timeout() -> None:
             lab.ask("read", READ)
             write_answer, read_answer = await lab.answered("write", "read")
             assert (write_answer.status, read_answer.status) == (AnswerStatus.TIMEOUT, AnswerStatus.NOT_LEADER)
+
+    run(scenario())
+
+
+def test_requests_wait_for_a_busy_follower_beyond_their_timeout():
+    async def scenario():
+        async with follower("b") as lab:
+            await lab.lead()
+            lab.node.receive(Busy(lab.term, "c", 0.0))
+            lab.ask("write", write("1"))
+            await eventually(lab.commands)
+            lab.gateway._writes._local[0].ends_at = asyncio.get_running_loop().time()
+            lab.gateway._writes._check_timeouts()
+            assert lab.answers == {}
 
     run(scenario())
 

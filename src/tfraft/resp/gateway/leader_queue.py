@@ -19,6 +19,7 @@ from heapq import heapify, heappop, heappush
 from itertools import chain, count, repeat
 from typing import Final
 
+from tfraft.core.busy import follower_is_busy
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import (
     Answer,
@@ -203,8 +204,9 @@ class LeaderQueue:
         outcome."""
         self._timeout_timer = None
         now = self._loop.time()
-        if self._local and now - self._local[0].ends_at > SUSPENSION_S:
-            for pending in self._local:  # The process was suspended, and the answers may have arrived meanwhile.
+        # After a suspension of the process, the answers may have arrived. Busy followers will send theirs later.
+        if (self._local and now - self._local[0].ends_at > SUSPENSION_S) or follower_is_busy(self._raft):
+            for pending in self._local:
                 pending.ends_at = now + self._timeouts.answer_wait_s
         still_leads = self._raft.role is Role.LEADER and self._local_term == self._raft.current_term
         while self._has_local() and self._local[0].ends_at <= now:
