@@ -1,5 +1,7 @@
 """The slow log shows what clients have sent, whichever internal commands carried it."""
 
+from hashlib import sha1
+
 import pytest
 
 from tests.support.node_lab import NOW_S, Lab
@@ -27,6 +29,16 @@ def test_node_logs_writes_and_reads_that_reach_the_threshold():
     lab.ask(ClientQuery(encoded("GET a"), Consistency.STALE, max_staleness_s=1e9))
     found = [(one.number, one.time_s, one.words) for one in lab.node.slow_log.commands]
     assert found == [(1, NOW_S, [b"GET", b"a"]), (0, NOW_S, [b"SET", b"a", b"1"])]
+
+
+def test_leader_logs_a_script_and_then_its_writes():
+    script = b"return redis.call('incr', 'n')"
+    lab = Lab().lead()
+    lab.node.slow_log.configure(0, 10)
+    lab.ask(ClientRequest(encoded("EVAL", script, b"0")))
+    lab.commit(2)
+    found = [one.words for one in lab.node.slow_log.commands]
+    assert found == [[b"EVALSHA", sha1(script).hexdigest().encode()], [b"EVAL", script, b"0"]]
 
 
 @pytest.mark.parametrize("threshold_us", [-1, 10**9])

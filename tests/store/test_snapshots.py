@@ -187,6 +187,20 @@ def test_the_memory_of_an_abandoned_snapshot_is_freed_in_steps(
     assert len(list(freed[0])) == 10
 
 
+def test_flushing_large_values_in_steps_does_not_change_a_snapshot(store, run, monkeypatch):
+    monkeypatch.setattr("tfraft.store.buckets.FREED_AT_ONCE", 2)
+    for line in ("RPUSH list a b c", "ZADD zset 1 a 2 b 3 c", "SET string a"):
+        run(line)
+    before = store.digest()
+    freed = []
+    store.free_in_steps(freed.append)
+    pieces = store.snapshot()
+    first = next(pieces)
+    run("FLUSHALL")
+    assert list(freed[0])
+    assert restored(first, *pieces).digest() == before
+
+
 @pytest.fixture
 def large(store: Store) -> Store:
     """A store whose hash and set fill several pieces each."""

@@ -6,6 +6,7 @@ from tfraft.node.drafts import Draft
 from tfraft.node.limits import Limits
 from tfraft.node.scripts import Scripts
 from tfraft.node.settings import NodeSettings
+from tfraft.node.slow_log import SlowLog
 from tfraft.store import Store, codec
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.scripting.finding import contains_script
@@ -24,7 +25,9 @@ class Leader:
         self.limits = Limits()
         self.log = []
         self.published = []
-        self.scripts = Scripts(self.store, NodeSettings(**settings), self.limits, count(0.0, tick_s).__next__)
+        self.scripts = Scripts(
+            self.store, NodeSettings(**settings), self.limits, count(0.0, tick_s).__next__, SlowLog(lambda: 0.0)
+        )
         self.scripts.publish = self.published.append
         self._sessions = Sessions(self.store)
         self._sessions.set_version(self.store.newest_version)

@@ -141,7 +141,7 @@ class RaftNode:
             )
             self.counters.parts.append(self._compaction)
         self.limits = Limits(self.raft.state, machine.machine, self._compaction, self._peers, loop.time)
-        self.scripts = Scripts(machine.machine, settings, self.limits, work_clock)
+        self.scripts = Scripts(machine.machine, settings, self.limits, work_clock, self.slow_log)
 
     @classmethod
     async def create(

@@ -8,13 +8,15 @@ import logging
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
+from time import perf_counter
 from typing import Final
 
 from tfraft.core.config import MAX_ENTRY_BYTES
 from tfraft.node.drafts import Draft, Prepared
 from tfraft.node.limits import Limits
 from tfraft.node.settings import NodeSettings
-from tfraft.store import replies
+from tfraft.node.slow_log import SlowLog
+from tfraft.store import codec, replies
 from tfraft.store.database import Database
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.scripting.effects import Effects, apply_effects
@@ -37,10 +39,13 @@ _SHOWN_BYTES: Final = 100
 class Scripts:
     """The scripts of one node, if its state `machine` is the store. `clock` returns seconds."""
 
-    def __init__(self, machine: object, settings: NodeSettings, limits: Limits, clock: Callable[[], float]) -> None:
+    def __init__(
+        self, machine: object, settings: NodeSettings, limits: Limits, clock: Callable[[], float], slow_log: SlowLog
+    ) -> None:
         own = ScriptLimits(settings.script_time_limit_s, settings.script_memory_bytes, settings.script_effect_bytes)
         self.runner = ScriptRunner(own, clock)
         self._limits = limits
+        self._slow_log = slow_log
         self.publish: Callable[[list[bytes]], None] = lambda words: None
         """Executes a PUBLISH or SPUBLISH."""
         if isinstance(machine, Store):
@@ -52,13 +57,20 @@ class Scripts:
         request = _Request(entry.command, self.runner, b"" if shortage is None else shortage.error)
         while True:  # Each repetition has one more script whose outcome is known.
             request.is_spoiled = False
-            draft.store.run_scripts_with(request.run)
+            draft.store.run_scripts_with(partial(self._run_timed, request))
             draft.execute(replace(entry, command=request.command))
             draft.store.run_scripts_with(lambda database, number: None)
             if not request.is_spoiled:
                 break
             draft.rewind()
         return Prepared(request.with_effects(), partial(self._publish, request.messages) if request.messages else None)
+
+    def _run_timed(self, request: "_Request", database: Database, number: bytes) -> bytes | None:
+        began = perf_counter()
+        reply = request.run(database, number)
+        if (took_s := perf_counter() - began) >= self._slow_log.threshold_s and reply is not None:
+            self._slow_log.add(codec.encode(request.scripts[number]), took_s)
+        return reply
 
     def _answer(self, store: Store, query: bytes, now_ms: int) -> bytes:
         """The reply to a query with scripts. It needs no entry to advance log time: only the draft advances."""
@@ -76,21 +88,21 @@ class _Request:
 
     def __init__(self, command: bytes, runner: ScriptRunner, shortage: bytes, *, is_query: bool = False) -> None:
         self._runner, self._shortage, self._is_query = runner, shortage, is_query
-        self._scripts: dict[bytes, list[bytes]] = {}
+        self.scripts: dict[bytes, list[bytes]] = {}
         self._effects: dict[bytes, list[bytes]] = {}
         """The TF.EFFECTS of the scripts that have run, by number."""
         self.command = replace_scripts(command, self._numbered)
         self.messages: list[list[bytes]] = []
         self.is_spoiled = False
         """Whether the draft may have writes of a script that was stopped."""
-        self._room_bytes = MAX_ENTRY_BYTES - len(self.command) - _FRAME_BYTES * len(self._scripts)
+        self._room_bytes = MAX_ENTRY_BYTES - len(self.command) - _FRAME_BYTES * len(self.scripts)
         self._ends_at = runner.clock() + LIMITS_PER_REQUEST * runner.limits.time_s
 
     def _numbered(self, args: list[bytes]) -> list[bytes]:
         if not is_script(args):
             return _MISPLACED if has_script(args) else args
-        number = b"%d" % len(self._scripts)
-        self._scripts[number] = args
+        number = b"%d" % len(self.scripts)
+        self.scripts[number] = args
         return [b"TF.EVAL", number]
 
     def with_effects(self) -> bytes:
@@ -101,7 +113,7 @@ class _Request:
 
     def run(self, database: Database, number: bytes) -> bytes | None:
         """Execute a TF.EVAL."""
-        if self.is_spoiled or number not in self._scripts:
+        if self.is_spoiled or number not in self.scripts:
             return None
         if number in self._effects:
             return apply_effects(database, self._effects[number])
@@ -109,7 +121,7 @@ class _Request:
         if runner.clock() > self._ends_at:
             return self._record(number, Result(b"", _TOO_LATE, Effects()))
         try:
-            return self._record(number, runner.run(database, self._scripts[number], self._shortage))
+            return self._record(number, runner.run(database, self.scripts[number], self._shortage))
         except Exception as error:
             is_bug = not isinstance(error, ScriptStopped)
             reason = f"one of its commands raised {type(error).__name__}" if is_bug else str(error)

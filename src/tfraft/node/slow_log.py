@@ -79,6 +79,8 @@ def _describe(words: list[bytes], thresholds: float, depth: int = 0) -> tuple[st
     command = registry.find(words)
     if command is None or not command.takes(len(words) - 1) or depth > _MAX_DEPTH:
         return "", []
+    if command.name == "TF.EFFECTS":  # The writes of a script that the leader has run.
+        return "EVALSHA", [b"EVALSHA", words[1]]
     if command.wraps is None:
         name = command.name.encode().removeprefix(AS_TWIN)
         if name not in registry.COMMANDS:
