@@ -1,5 +1,7 @@
 """The leader holds writes behind a script until it has applied its log, and then logs the effects."""
 
+import gc
+import tracemalloc
 from dataclasses import replace
 
 import pytest
@@ -129,6 +131,23 @@ def test_the_number_of_held_requests_is_limited():
     for request in (DOUBLE, INCR, INCR):
         lab.ask(request)
     assert outcomes(lab) == [AnswerStatus.OVERLOADED]
+
+
+@pytest.mark.parametrize("ending", ["", "redis.call('SET', 'a', ('x'):rep(2000))"], ids=["finished", "stopped"])
+def test_the_memory_of_a_draft_is_freed_without_the_garbage_collector(ending):
+    lab = leader(settings=NodeSettings(script_effect_bytes=1000))
+    lab.ask(DOUBLE)
+    commit_all(lab)
+    lab.ask(ClientRequest(encoded("EVAL", "redis.call('SETBIT', 'day', 6e7, 1) " + ending, 0)))
+    gc.disable()
+    tracemalloc.start()
+    try:
+        commit_all(lab)
+        kept_bytes, most_bytes = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+        gc.enable()
+    assert kept_bytes < 1_000_000 < most_bytes
 
 
 def test_a_cluster_of_version_2_logs_the_script_itself():

@@ -1,9 +1,9 @@
 """A store whose scripts run as on a leader, without Raft: on a draft, and then as their effects."""
 
 from itertools import count
+from types import SimpleNamespace
 
 from tfraft.node.drafts import Draft
-from tfraft.node.limits import Limits
 from tfraft.node.scripts import Scripts
 from tfraft.node.settings import NodeSettings
 from tfraft.node.slow_log import SlowLog
@@ -22,7 +22,7 @@ class Leader:
 
     def __init__(self, store=None, tick_s=0.0, **settings):
         self.store = store or Store()
-        self.limits = Limits()
+        self.limits = SimpleNamespace(shortage=None)
         self.log = []
         self.published = []
         self.scripts = Scripts(

@@ -39,10 +39,14 @@ class Draft:
         self._real, self._time_ms, self._client_ids = real, time_ms, client_ids
         self.entries: list[bytes] = []
         """The entries that were appended in this round."""
-        self.rewind()
+        self._build()
 
     def rewind(self) -> None:
         """Undo all that was executed after the last of `entries`."""
+        self.store.drop_draft()
+        self._build()
+
+    def _build(self) -> None:
         assert isinstance(self._real.machine, Store), "only the store has drafts"
         self.store = self._real.machine.draft(self._time_ms)
         self._sessions = self._real.draft(self.store, self._time_ms, self._client_ids)
@@ -141,7 +145,8 @@ class DraftStage:
             self._raft.propose(draft.entries[-1], on_answer)
             is_refused = raft.log.last_index == last_index  # Then the draft has changes that the log lacks.
             if self._unprepared and (is_refused or overload(raft) or self._clock() > ends_at):
-                return
+                break
+        draft.store.drop_draft()
 
     def _take(self) -> tuple[ClientRequest, OnAnswer, Preparer | None]:
         request, _, prepare = taken = self.held.popleft()

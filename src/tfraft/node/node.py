@@ -65,6 +65,7 @@ from tfraft.node.settings import NodeSettings
 from tfraft.node.shutdown import HAND_OVER_TIMEOUTS, GracefulShutdown
 from tfraft.node.slow_log import SlowLog
 from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, log_entries, status_of
+from tfraft.node.work_clock import WorkClock
 from tfraft.ports import OnAnswer, OnReply, OnSnapshot, PeerFactory, Server, SnapshotStore, StateMachine, StateManager
 from tfraft.store.scripting.finding import FIRST_VERSION, contains_script
 from tfraft.store.sessions import Sessions
@@ -80,7 +81,7 @@ class RaftNode:
 
     Create it with `create`, and use it as an async context manager, which stops it at the end. Simulations use the
     constructor and `start`, which need no coroutine; `machine` must then contain the state of the `latest` snapshot.
-    `work_clock` measures how long scripts run: the clock of an event loop may stand still during a callback."""
+    They also replace `work_clock`, which measures how long scripts run."""
 
     def __init__(
         self,
@@ -99,9 +100,9 @@ class RaftNode:
         snapshots: SnapshotStore | None = None,
         latest: Snapshot | None = None,
         warn: Callable[[str], None] = logger.warning,
-        work_clock: Callable[[], float] = time.monotonic,
+        work_clock: Callable[[], float] | None = None,
     ) -> None:
-        settings = settings or NodeSettings()
+        settings, work_clock = settings or NodeSettings(), work_clock or WorkClock()
         self.server_id = server_id
         self.raft = Raft(config, server_id, rng, loop.time(), saved, latest)
         self._machine = machine

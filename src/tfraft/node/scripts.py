@@ -32,7 +32,9 @@ LIMITS_PER_REQUEST: Final = 3
 _TOO_LATE: Final = b"-BUSY the script was not executed, because the scripts before it took too long\r\n"
 _MISPLACED: Final = [b"TF.REFUSE", b"ERR a script cannot be part of this command"]
 _FRAME_BYTES: Final = 256
-"""Room in an entry for the rest of a TF.EFFECTS, or for the error of a script that is stopped."""
+"""The room in an entry that is reserved for each script. It is enough for the error of one that is stopped."""
+_WORD_BYTES: Final = 5
+"""Maximum size of the header of an encoded word."""
 _SHOWN_BYTES: Final = 100
 
 
@@ -48,13 +50,14 @@ class Scripts:
         self._slow_log = slow_log
         self.publish: Callable[[list[bytes]], None] = lambda words: None
         """Executes a PUBLISH or SPUBLISH."""
+        self.warn: Callable[[str], None] = logger.warning
         if isinstance(machine, Store):
             machine.query_script = partial(self._answer, machine)
 
     def prepare(self, draft: Draft, entry: CommandEnvelope) -> Prepared:
         """See `Preparer`."""
         shortage = self._limits.shortage
-        request = _Request(entry.command, self.runner, b"" if shortage is None else shortage.error)
+        request = _Request(entry.command, self, b"" if shortage is None else shortage.error)
         while True:  # Each repetition has one more script whose outcome is known.
             request.is_spoiled = False
             draft.store.run_scripts_with(partial(self._run_timed, request))
@@ -74,9 +77,11 @@ class Scripts:
 
     def _answer(self, store: Store, query: bytes, now_ms: int) -> bytes:
         """The reply to a query with scripts. It needs no entry to advance log time: only the draft advances."""
-        request, draft = _Request(query, self.runner, b"", is_query=True), store.draft(now_ms)
+        request, draft = _Request(query, self, b"", is_query=True), store.draft(now_ms)
         draft.run_scripts_with(request.run)
-        return draft.apply(request.command)
+        reply = draft.apply(request.command)
+        draft.drop_draft()
+        return reply
 
     def _publish(self, messages: list[list[bytes]]) -> None:
         for words in messages:
@@ -86,8 +91,9 @@ class Scripts:
 class _Request:
     """The scripts of one request. `command` has a TF.EVAL in place of each."""
 
-    def __init__(self, command: bytes, runner: ScriptRunner, shortage: bytes, *, is_query: bool = False) -> None:
-        self._runner, self._shortage, self._is_query = runner, shortage, is_query
+    def __init__(self, command: bytes, node: Scripts, shortage: bytes, *, is_query: bool = False) -> None:
+        self._runner = runner = node.runner
+        self._warn, self._shortage, self._is_query = node.warn, shortage, is_query
         self.scripts: dict[bytes, list[bytes]] = {}
         self._effects: dict[bytes, list[bytes]] = {}
         """The TF.EFFECTS of the scripts that have run, by number."""
@@ -122,11 +128,13 @@ class _Request:
             return self._record(number, Result(b"", _TOO_LATE, Effects()))
         try:
             return self._record(number, runner.run(database, self.scripts[number], self._shortage))
+        except ScriptStopped as stopped:
+            reason = str(stopped)
         except Exception as error:
-            is_bug = not isinstance(error, ScriptStopped)
-            reason = f"one of its commands raised {type(error).__name__}" if is_bug else str(error)
-            name = f"{runner.sha.decode()} ({runner.text[:_SHOWN_BYTES].decode(errors='replace')!r})"
-            logger.warning("script %s was stopped, and has changed nothing: %s", name, reason, exc_info=is_bug)
+            logger.exception("exception in the state machine while executing a script")
+            reason = f"one of its commands raised {type(error).__name__}"
+        start = runner.text[:_SHOWN_BYTES].decode(errors="replace")
+        self._warn(f"script {runner.sha.decode()} ({start!r}) was stopped, and has changed nothing: {reason}")
         self.is_spoiled = not self._is_query
         reply = replies.error(b"ERR the script was stopped, and has changed nothing: " + reason.encode())
         self._effects[number] = Effects().as_command(runner.sha, reply)
@@ -135,8 +143,8 @@ class _Request:
     def _record(self, number: bytes, result: Result) -> bytes:
         if not self._is_query:
             effects = result.effects.as_command(result.sha, result.reply)
-            size_bytes = sum(map(len, effects)) + 5 * len(effects)  # Each word has a header.
-            if size_bytes > max(self._room_bytes, _FRAME_BYTES):
+            size_bytes = sum(_WORD_BYTES + len(word) for word in effects) - _FRAME_BYTES
+            if size_bytes > max(self._room_bytes, 0):
                 raise ScriptStopped(f"its writes and its reply do not fit into an entry of {MAX_ENTRY_BYTES:,} bytes")
             self._room_bytes -= size_bytes
             self._effects[number] = effects

@@ -26,7 +26,7 @@ class NodeSettings:
     max_cluster_version: int = 0
     """The cluster does not move beyond this version while this server is a member; 0 for no limit."""
     script_time_limit_s: float = 4.0
-    """A script that runs for longer is stopped. Servers wait 5 s for the answer to a request of a Redis client."""
+    """A script that uses more processor time is stopped. Redis clients wait 5 s for the answer of a leader."""
     script_memory_bytes: int = 256 * 1024 * 1024
     """A script is stopped if its variables, or the values that it writes, need more memory."""
     script_effect_bytes: int = 64 * 1024 * 1024

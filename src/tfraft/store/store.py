@@ -167,6 +167,11 @@ class Store:
         draft.advance(time_ms)
         return draft
 
+    def drop_draft(self) -> None:
+        """Free the memory of this draft now. The garbage collector would do so much later."""
+        self._shared.databases.clear()
+        del self._shared.first
+
     def run_scripts_with(self, run: Callable[[Database, bytes], bytes | None]) -> None:
         """Let `run` execute the scripts on this draft (see `scripting/effects.py`)."""
         self._shared.run_script = run

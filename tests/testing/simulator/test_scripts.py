@@ -51,8 +51,7 @@ def test_leader_that_drafts_before_it_has_applied_its_log_is_detected(monkeypatc
 
 
 def test_draft_that_keeps_the_writes_of_a_stopped_script_is_detected(monkeypatch):
-    rewind = Draft.rewind
-    monkeypatch.setattr(Draft, "rewind", lambda draft: None if hasattr(draft, "store") else rewind(draft))
+    monkeypatch.setattr(Draft, "rewind", lambda draft: None)
     assert broken_rule_when_crowded() == LINEARIZABILITY
 
 

@@ -224,7 +224,7 @@ class ServeSettings:
         Count, _count("N", "Maximum number of client sessions; the least recently used ones expire (§6.3).")
     ] = _NODE.max_sessions
     script_time_limit_s: Annotated[
-        float, msgspec.Meta(gt=0, le=3600), _seconds("Stop a Lua script that runs for longer.", 3600)
+        float, msgspec.Meta(gt=0, le=3600), _seconds("Stop a Lua script that uses more processor time.", 3600)
     ] = _NODE.script_time_limit_s
     script_memory_bytes: Annotated[
         Count, _count("BYTES", "Stop a Lua script whose variables, or the values that it writes, need more memory.")

@@ -41,9 +41,9 @@ class Effects:
         """The calls of PUBLISH and SPUBLISH. They are not logged: the leader executes them after the commit."""
         self.size_bytes = 0
 
-    def write(self, database: Database, number: int, run: Run, words: list[bytes]) -> bytes:
-        """Execute and record a command that `run` handles, in the database with this number. Returns its reply."""
-        self._commands.append(codec.encode(in_database(number, words)))
+    def write(self, database: Database, run: Run, words: list[bytes]) -> bytes:
+        """Execute and record a command that `run` handles. Returns its reply."""
+        self._commands.append(codec.encode(in_database(database.number, words)))
         self.size_bytes += len(self._commands[-1])
         reply = _write(database, run, words)
         self._checksum = zlib.crc32(reply, self._checksum)

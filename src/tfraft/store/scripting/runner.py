@@ -51,6 +51,8 @@ class ScriptRunner(ScriptCalls):
         self.clock = clock
         self.count_receivers: Callable[[list[bytes]], int] = lambda words: 0
         """Returns the reply to a PUBLISH or SPUBLISH, without sending the message."""
+        self.sha = self.text = b""
+        """The script that runs, or ran last."""
         self._has_runtime = False
         self._compiled: dict[bytes, tuple[Flags, LuaFunction]] = {}
 
@@ -58,32 +60,37 @@ class ScriptRunner(ScriptCalls):
         """Execute a command with the flag `runs_lua` on a draft. Raises ScriptStopped.
 
         `shortage` is the error for commands that add data, if there is no room for them."""
-        self.sha, self.text = b"", b""
-        """The script that runs, or ran last."""
-        self._effects, self._shortage, self._added_bytes = Effects(), shortage, 0
+        self.sha = self.text = b""
+        self._database, self._effects, self._shortage, self._added_bytes = database, Effects(), shortage, 0
         self._deadline = self.clock() + self.limits.time_s
-        self.failure, draws = None, database.shared.first.draws
+        draws = database.shared.first.draws
         try:
-            reply = self._load(database, args[2]) if args[0].upper() == b"SCRIPT" else self._evaluate(database, args)
-        except CommandFailed as failure:
-            reply = failure.reply
-        except PackageMissing as error:
-            reply = replies.error(b"ERR " + str(error).encode())
-        except (OutOfMemory, MemoryError) as error:
-            reply = b""
-            self._fail(error)
-        database.shared.first.draws = draws  # The other servers execute only the writes.
-        self._free_memory()
-        if self.failure is not None:
-            raise self.failure
-        return Result(self.sha, reply, self._effects)
+            reply = self._reply_to(args)
+            if self.failure is not None:
+                raise self.failure
+            return Result(self.sha, reply, self._effects)
+        finally:
+            database.shared.first.draws = draws  # The other servers execute only the writes.
+            self._free_memory()
 
-    def _load(self, database: Database, text: bytes) -> bytes:
+    def _reply_to(self, args: list[bytes]) -> bytes:
+        try:
+            return self._load(args[2]) if args[0].upper() == b"SCRIPT" else self._evaluate(args)
+        except CommandFailed as failure:
+            return failure.reply
+        except PackageMissing as error:
+            return replies.error(b"ERR " + str(error).encode())
+        except (OutOfMemory, MemoryError) as error:
+            self._fail(error)
+            return b""
+
+    def _load(self, text: bytes) -> bytes:
         self._compile(sha_of(text), text)
-        self._keep(database, text, b"LOADED")
+        self._keep(text, b"LOADED")
         return replies.bulk(self.sha)
 
-    def _evaluate(self, database: Database, args: list[bytes]) -> bytes:
+    def _evaluate(self, args: list[bytes]) -> bytes:
+        database = self._database
         call = parse_call(database.shared, args)
         flags, function = self._compile(call.sha, call.script.text)
         self.begin(database, call.may_write(flags))
@@ -92,11 +99,11 @@ class ScriptRunner(ScriptCalls):
         elif self._shortage and flags.is_declared and flags.may_write:
             raise CommandFailed(self._shortage)
         if not call.only_reads and not call.script.is_loaded:
-            self._keep(database, *(() if call.sha in database.shared.scripts else (call.script.text, b"USED")))
+            self._keep(*(() if call.sha in database.shared.scripts else (call.script.text, b"USED")))
         return reply_of(call.sha, self.runtime.run(function, call.key_count, args[3:]))
 
-    def _keep(self, database: Database, *words: bytes) -> None:
-        self._effects.write(database, 0, registry.run, [b"TF.KEEP", self.sha, *words])
+    def _keep(self, *words: bytes) -> None:
+        self._effects.write(self._database.shared.first, registry.run, [b"TF.KEEP", self.sha, *words])
 
     # --- The interpreter ---
 
@@ -111,13 +118,15 @@ class ScriptRunner(ScriptCalls):
         return self._compiled[sha]
 
     def _free_memory(self) -> None:
-        """Close the interpreter if a script was interrupted in it, or if the next one would not get enough memory."""
+        """Release the draft. Close the interpreter if a script was interrupted, or the next would lack memory."""
+        was_interrupted, self.failure, self._reply = self.failure is not None, None, False
+        del self._database, self._effects
         if not self._has_runtime:
             return
         most_bytes = self.limits.memory_bytes // _KEPT_SHARE
-        if self.failure is None and self.runtime.used_bytes() > most_bytes:
+        if not was_interrupted and self.runtime.used_bytes() > most_bytes:
             self.runtime.collect_garbage()
-        if self.failure is not None or self.runtime.used_bytes() > most_bytes:
+        if was_interrupted or self.runtime.used_bytes() > most_bytes:
             self._compiled.clear()
             self.runtime.close()
             self._has_runtime = False
@@ -154,7 +163,7 @@ class ScriptRunner(ScriptCalls):
                 return replies.error(self._shortage)
             self._added_bytes += MEMBER_BYTES * (len(words) - 2)
         self._shortage = b""  # As in Redis, a script that has written is not refused halfway.
-        reply = self._effects.write(database, database.number, command.run, words)
+        reply = self._effects.write(database, command.run, words)
         self._check_effects()
         return reply
 

@@ -225,7 +225,7 @@ class SimulatedHost:
             self.server_id, self._state_machine_checker, self._snapshot_index, is_upgraded=self.is_upgraded
         )
         opened = load(self._state, self._snapshots, self._machine)
-        return RaftNode(
+        node = RaftNode(
             self.server_id,
             opened.saved,
             self._state,
@@ -242,6 +242,8 @@ class SimulatedHost:
             warn=self._on_warning,
             work_clock=count(0.0, 0.001).__next__,  # Virtual time stands still while a script runs.
         )
+        node.scripts.warn = lambda warning: None  # Scripts are stopped on purpose.
+        return node
 
     def _priority(self) -> int:
         return int(3 * self._streams.stream("priority", self.server_id)()) if self._plan.priorities else 0

@@ -1,0 +1,23 @@
+"""The clock for the time limit of scripts."""
+
+import time
+from math import inf
+from typing import Final
+
+RESOLUTION_S: Final = 0.002
+_processor_time: Final = getattr(time, "thread_time", time.monotonic)  # Web browsers lack it.
+
+
+class WorkClock:
+    """The processor time of this thread in seconds, so that neither a pause nor other processes stop a script.
+
+    Reading it takes a system call, which in some containers costs as much as a command. So the value is reused."""
+
+    def __init__(self) -> None:
+        self._used_s = 0.0
+        self._valid_until = -inf
+
+    def __call__(self) -> float:
+        if (now := time.monotonic()) >= self._valid_until:
+            self._used_s, self._valid_until = _processor_time(), now + RESOLUTION_S
+        return self._used_s
