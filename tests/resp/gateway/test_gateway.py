@@ -400,6 +400,26 @@ def test_a_leader_that_does_not_answer_is_abandoned_after_a_timeout() -> None:
     run(scenario())
 
 
+def test_writes_wait_behind_a_batch_while_the_leader_is_busy():
+    async def scenario():
+        async with follower("b") as lab:
+            lab.ask("script", write("1"))
+            await lab.batch("b")
+            lab.node.receive(Busy(lab.term, "b", 0.0))
+            lab.ask("later", write("2"))
+            [(_, later)] = await eventually_waiting(lab)
+            later.deadline = 0.0
+            lab.gateway._writes._retry_waiting()
+            lab.answer("b", done("x"))
+            assert await lab.batch("b", 1) == ClientBatch((write("2"),))
+
+    async def eventually_waiting(lab):
+        await eventually(lambda: lab.gateway._writes._waiting)
+        return lab.gateway._writes._waiting
+
+    run(scenario())
+
+
 def test_requests_wait_for_a_busy_follower_beyond_their_timeout():
     async def scenario():
         async with follower("b") as lab:

@@ -19,7 +19,7 @@ from heapq import heapify, heappop, heappush
 from itertools import chain, count, repeat
 from typing import Final
 
-from tfraft.core.busy import follower_is_busy
+from tfraft.core.busy import follower_is_busy, leader_is_busy
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import (
     Answer,
@@ -94,6 +94,7 @@ class LeaderQueue:
         self._send_due = False
         self._must_wait = False
         """Whether an attempt has just failed, so that the next one is made after a pause."""
+        self._patient_until = 0.0
         self._retry_timer: asyncio.TimerHandle | None = None
         self._timeout_timer: asyncio.TimerHandle | None = None
 
@@ -159,7 +160,10 @@ class LeaderQueue:
         self._retry_timer = None
         self._must_wait = False
         now = self._loop.time()
-        late = [pending for _, pending in self._waiting if pending.deadline <= now]
+        # Requests that queue behind a long command, such as a script, do not lack a leader.
+        if leader_is_busy(self._raft) or (self._raft.role is Role.LEADER and self._has_local()):
+            self._patient_until = now + self._timeouts.leader_wait_s
+        late = [pending for _, pending in self._waiting if max(pending.deadline, self._patient_until) <= now]
         if late:
             self._waiting = [item for item in self._waiting if item[1].deadline > now]
             heapify(self._waiting)
