@@ -89,7 +89,7 @@ class Deliveries:
             return
         place = delivery.database, delivery.items.key
         holders = self.holders[place]
-        for member in set(delivery.items.members):
+        for member in dict.fromkeys(delivery.items.members):
             holders[member].remove(ticket)
             if not holders[member]:
                 del holders[member]
@@ -134,7 +134,7 @@ class Deliveries:
     def set_expiry(self, place: Place, expires_ms: int | None) -> None:
         """Note the new deadline of a key."""
         for ticket, items in self.items_at(place):
-            self.set_items(ticket, items._replace(expires_ms=expires_ms))
+            self.by_ticket[ticket] = self.by_ticket[ticket]._replace(items=items._replace(expires_ms=expires_ms))
 
     def move(self, old: Place, new: Place) -> None:
         """Let the items of a key follow it to its new name."""
