@@ -377,8 +377,8 @@ async def test_ending_all_waits_needs_no_leader_and_loses_nothing():
         client = await waiting(one)
         apply_unnoticed(one, "RPUSH", "q", "a")
         one.gateway.holds = True
-        one.server.state.blocked_clients.end_all(b"-CLUSTERDOWN\r\n")
-        await client.expect(b"-CLUSTERDOWN\r\n")
+        one.server.state.blocked_clients.end_all()
+        await client.expect(b"-CLUSTERDOWN No Raft leader\r\n")
         await eventually(lambda: one.gateway.held)
         one.gateway.release()
         assert items(one) == [b"a"]

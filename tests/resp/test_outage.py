@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests.resp.resp_lab import STATUS, lab, on_both_loops, request, requests
+from tests.resp.resp_lab import STATUS, lab, on_both_loops, requests
 from tests.support.recorder import eventually
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp.outage import OutageWatch
@@ -105,14 +105,22 @@ async def test_connection_that_needs_no_leader_stays(commands):
         assert await stays(client)
 
 
+@pytest.mark.parametrize(
+    ("command", "error"),
+    [
+        ("BLPOP jobs 0", NO_LEADER),
+        ("XREAD BLOCK 0 STREAMS jobs $", NO_LEADER),
+        ("BLMOVE jobs active LEFT RIGHT 0", UNKNOWN),
+    ],
+)
 @on_both_loops
-async def test_waiting_client_gets_an_error_and_is_disconnected():
+async def test_waiting_client_gets_an_error_and_is_disconnected(command, error):
     async with watched() as (one, spend):
         client = await one.client()
-        client.send(request("BLPOP", "jobs", "0"))
+        client.send(requests(command))
         await eventually(lambda: one.server.state.blocked_clients.count == 1)
         spend(PATIENCE_S)
-        assert await client.read_until_closed() == NO_LEADER
+        assert await client.read_until_closed() == error
 
 
 @on_both_loops

@@ -66,12 +66,12 @@ class BlockedClients:
         blocking = client.blocking = self.commands[ticket] = BlockingCommand(self, client, command, args, ticket, once)
         blocking.send()
 
-    def end_all(self, reply: bytes | None) -> None:
-        """End all waits with `reply` or none, without waiting for a leader. What was taken for them is put back.
+    def end_all(self) -> None:
+        """End all waits with an error, without waiting for a leader. What was taken for them is put back.
 
         If a command is on its way, it ends with its answer."""
         for command in list(self.commands.values()):
-            command.end(reply, at_once=True)
+            command.abandon()
 
     def stop(self) -> None:
         """End all waits, as the server is shutting down. Only clients that were served by then get a reply."""

@@ -14,7 +14,7 @@ from typing import Final, Protocol
 
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp.gateway.gateway import Gateway
-from tfraft.resp.protocol.answers import reply_to_write
+from tfraft.resp.protocol.answers import NO_LEADER, UNKNOWN, reply_to_write
 from tfraft.resp.protocol.resp2 import NIL_ARRAY
 from tfraft.resp.reply_queue import ReplySlot
 from tfraft.resp.store_commands import args_for_store
@@ -115,6 +115,13 @@ class BlockingCommand:
                 self._leave()
             else:
                 self._unblock()
+
+    def abandon(self) -> None:
+        """Stop waiting with an error, as there is no leader. The other servers may have served the client meanwhile.
+
+        An item that they have popped is put back. One that they have moved may have been seen at its new place."""
+        may_have_effect = self._attempts and self._command.writes and not is_pop(self._command)
+        self.end(UNKNOWN if may_have_effect else NO_LEADER, at_once=True)
 
     def _on_called(self) -> None:
         if self._is_finished or not self._is_called:

@@ -17,7 +17,6 @@ from typing import Final
 
 from tfraft.core.requests import Consistency
 from tfraft.resp.connection import Connection
-from tfraft.resp.protocol.answers import NO_LEADER
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.store.registry import COMMANDS
 
@@ -40,7 +39,7 @@ class OutageWatch:
                 client = connection.client
                 if client is not None and _must_leave(client, has_just_begun=not self._was_cut_off):
                     connection.send_away()
-            self._server.blocked_clients.end_all(NO_LEADER)
+            self._server.blocked_clients.end_all()
         elif self._was_cut_off:
             for connection in connections:
                 connection.is_sent_away = False
