@@ -71,8 +71,12 @@ async def holds_within(seconds: float, queue: RunningQueue, condition: Callable[
 
 
 async def warm_up(queue: RunningQueue) -> bool:
-    """Wait until the worker has executed some jobs. Returns whether it has."""
-    return await holds_within(START_S, queue, lambda: len(queue.executed()) >= WARM_UP_JOBS)
+    """Wait until the worker has executed some jobs, and has no backlog from its start. Returns whether that is so."""
+
+    def keeps_up() -> bool:
+        return len(queue.executed()) >= max(WARM_UP_JOBS, len(queue.acknowledged()) - 1)
+
+    return await holds_within(START_S, queue, keeps_up)
 
 
 async def observe(queue: RunningQueue, has_started: bool, resumed: asyncio.Event) -> Cell:

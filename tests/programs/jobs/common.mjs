@@ -4,7 +4,7 @@ import { appendFileSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { setTimeout } from "node:timers/promises";
 
-const INTERVAL_MS = 250;
+const INTERVAL_MS = 500;
 
 const { SENTINELS, REDIS_USER: username, REDIS_PASSWORD: password, REDIS_CA } = process.env;
 const sentinels = SENTINELS.split(",").map((one) => ({ host: one.split(":")[0], port: Number(one.split(":")[1]) }));

@@ -4,7 +4,7 @@ import os
 import sys
 import time
 
-INTERVAL_S = 0.25
+INTERVAL_S = 0.5
 
 
 def done(number):
