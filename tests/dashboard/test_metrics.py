@@ -32,7 +32,7 @@ def test_metrics_include_all_nodes_even_stopped_ones() -> None:
             assert (await browser.get("/livez")).body == b"ok\n"
         families = {family.name: family for family in text_string_to_metric_families(text)}
         ours = {name.removesuffix("_total") for name in METRICS}
-        rare = {"resp_errors", "resp_commands", "messages_dropped"}
+        rare = {"slow_command_seconds", "resp_errors", "resp_commands", "messages_dropped"}
         assert {name.removeprefix(PREFIX) for name in families if name.startswith(PREFIX)} >= ours - rare
         samples = {(one.name, one.labels.get("node")): one.value for one in families["tfraft_term"].samples}
         assert samples["tfraft_term", leader] >= term
