@@ -105,7 +105,9 @@ class Limits:
         """The disk space for the data in the log and in snapshots, used or not."""
         self._changes = -1
         """The number of changes of the store when the last early snapshot began."""
-        self._idle_at = self._snapshot_at = self._retry_at = self._trimmed_at = -inf
+        self._idle_at = time()
+        """When no snapshot was last seen in progress."""
+        self._snapshot_at = self._retry_at = self._trimmed_at = -inf
 
     def shortage_for(self, size_bytes: int) -> Shortage | None:
         """The shortage that applies to a new command of this size, if any."""

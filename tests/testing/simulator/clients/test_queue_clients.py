@@ -8,7 +8,7 @@ from tfraft.resp.gateway.write_session import WriteSession
 from tfraft.store.deliveries import Deliveries
 from tfraft.testing.museum.exhibit import Patch, patched
 from tfraft.testing.simulator.clients.queue_clients import AT_MOST_ONCE, DELETED, Job, Jobs, QueueClient
-from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan
+from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan, with_shortages
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation
@@ -40,6 +40,12 @@ def plan_of(seed, duration_s=20.0):
 def test_no_job_is_lost_or_taken_twice_while_servers_fail(seed):
     report = run_plan(plan_of(seed), Trace())
     assert report.violation is None
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(2))
+def test_no_job_is_lost_or_taken_twice_while_servers_are_full(seed):
+    assert run_plan(with_shortages(plan_of(seed)), Trace()).violation is None
 
 
 @pytest.mark.campaign
