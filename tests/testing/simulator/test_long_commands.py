@@ -1,5 +1,7 @@
 """Long commands, under all other faults and without them."""
 
+from dataclasses import replace
+
 import pytest
 
 from tfraft.core import busy
@@ -68,5 +70,8 @@ def test_notice_that_renews_a_lease_is_detected(monkeypatch):
 
     correct = busy.on_busy
     monkeypatch.setattr(busy, "on_busy", on_busy)
-    with_leases = (plan for plan in plans(range(1, 100)) if plan.config.lease_reads)
-    assert first_broken_rule(with_leases) == "a lease is guaranteed by a quorum"
+    with_leases = (plan for plan in plans(range(1, 100), 20.0) if plan.config.lease_reads and plan.is_peaceful)
+    only_reading = (
+        replace(plan, readers=plan.clients, redis_clients=0, long_command_every_s=2.0) for plan in with_leases
+    )
+    assert first_broken_rule(only_reading) == "a lease is guaranteed by a quorum"
