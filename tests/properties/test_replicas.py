@@ -134,6 +134,12 @@ def command(chance):
         return [b"TF.EACH", *(codec.encode(simple(chance)) for _ in range(3))]
     if kind < 0.3:
         return [b"TF.WAIT", *words_of(chance, chance.choice(WAITING)), OTHERS["ticket"](chance).encode()]
+    if kind < 0.45:
+        ticket, mode = b"block %d" % chance.randrange(12), chance.choice([b"<=1", b">=1"])
+        blocking = [b"TF.BLOCK", *words_of(chance, chance.choice(WAITING)), ticket, b"1", mode]
+        return chance.choice(
+            [blocking, blocking, [chance.choice([b"TF.RETURN", b"TF.UNBLOCK", b"TF.DELIVERED"]), ticket]]
+        )
     return simple(chance)
 
 

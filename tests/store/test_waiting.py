@@ -328,7 +328,7 @@ def test_waiting_clients_are_not_part_of_the_state(store, run):
 
 
 def test_an_invalid_blocking_command_returns_its_error(store):
-    assert store.apply(codec.encode([b"TF.WAIT", b"BLPOP", b"l", b"ticket"])).startswith(b"-ERR wrong number")
+    assert store.apply(codec.encode([b"TF.WAIT", b"BLMOVE", b"l", b"0", b"ticket"])).startswith(b"-ERR wrong number")
 
 
 def test_a_command_that_cannot_block_leaves_no_ticket(run, notified):

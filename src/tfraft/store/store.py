@@ -114,18 +114,19 @@ class Store:
             args = codec.decode(command)
         except CommandError as error:
             return _refusal(error)
-        found = resolve(args, self._shared.version)
+        shared = self._shared
+        found = resolve(args, shared.version)
         if isinstance(found, bytes):
             return found
-        database = self._shared.first
+        database = shared.first
         database.draws = 0
         database.executed += 1
         try:  # Like `found.run`, whose call would add 6 % to a SET.
             reply = found.handler(database, args)
         except CommandFailed as failure:
             reply = failure.reply
-        if self._shared.waiters.ready:
-            serve(self._shared)
+        if shared.waiters.ready:
+            serve(shared)
         return reply
 
     def query(self, query: bytes) -> bytes:
@@ -239,9 +240,10 @@ class Store:
     def next_deadline_ms(self) -> int | None:
         """When the next key or field expires, or what was taken for a client is put back, in milliseconds since 1970;
         None if nothing will."""
-        databases, taken, deliveries = self._shared.databases, self._shared.taken, self._shared.deliveries.by_ticket
+        shared = self._shared
+        databases, taken, deliveries = shared.databases, shared.taken, shared.deliveries.by_ticket
         if len(databases) == 1 and not taken and not deliveries:  # Saves several calls for each write.
-            return self._shared.first.next_deadline_ms()
+            return shared.first.next_deadline_ms()
         deadlines = [database.next_deadline_ms() for database in databases.values()]
         deadlines += (item.deadline_ms for item in islice(taken.values(), 1))
         deadlines += (item.deadline_ms for item in islice(deliveries.values(), 1))
