@@ -25,7 +25,7 @@ class NodeSettings:
     """Maximum time that a server with a damaged disk waits for a leader to repair it, before it stops."""
     max_cluster_version: int = 0
     """The cluster does not move beyond this version while this server is a member; 0 for no limit."""
-    script_time_limit_s: float = 4.0
+    script_time_limit_s: float = 4.5
     """A script that uses more processor time is stopped. Redis clients wait 5 s for the answer of a leader."""
     script_memory_bytes: int = 256 * 1024 * 1024
     """A script is stopped if its variables, or the values that it writes, need more memory."""

@@ -36,7 +36,7 @@ class _Buckets(dict[int, Bucket]):
 
 
 class DraftDatabase(Database):
-    """A database of a draft. `held_bytes` estimates the memory for the whole values that were stored in it."""
+    """A database of a draft. The first one counts the `held_bytes` of all."""
 
     __slots__ = ("held_bytes",)
 
@@ -69,22 +69,24 @@ class DraftDatabase(Database):
         return super().for_change(key)
 
     def put(self, key: bytes, value: Value, deadline_ms: int | None = None) -> None:
-        self._count(key, value)
+        self._count(key, self.get(key), value)
         super().put(key, value, deadline_ms)
 
     def put_back(self, key: bytes, value: Value) -> None:
-        self._count(key, value)
+        self._count(key, self.get(key), value)
         super().put_back(key, value)
 
     def take(self, key: bytes) -> Value | None:
-        self._count(key, None)
-        return super().take(key)
+        value = super().take(key)
+        if value is not None:
+            self._count(key, value, None)
+        return value
 
-    def _count(self, key: bytes, value: Value | None) -> None:
+    def _count(self, key: bytes, before: Value | None, value: Value | None) -> None:
         """Count the memory for replacing the value of `key`. That of a real value is not freed."""
-        before = self.get(key)
         if before is not value:
-            self.held_bytes += _size_of(value) - (0 if self._is_real(key, before) else _size_of(before))
+            freed_bytes = 0 if self._is_real(key, before) else _size_of(before)
+            cast(DraftDatabase, self.shared.first).held_bytes += _size_of(value) - freed_bytes
 
     def _is_real(self, key: bytes, value: Value | None) -> bool:
         return self._frozen[crc32(key) % BUCKETS].values.get(key) is value
@@ -112,4 +114,4 @@ def draft_of(real: Shared, time_ms: int) -> Shared:
 
 def held_bytes(draft: Shared) -> int:
     """The approximate memory for the whole values that were stored in a draft."""
-    return sum(cast(DraftDatabase, database).held_bytes for database in draft.databases.values())
+    return cast(DraftDatabase, draft.first).held_bytes

@@ -156,7 +156,7 @@ class ScriptRunner(ScriptCalls):
         if self._must_stop():
             raise ScriptStopped
         database = self._database
-        if not command.is_write(words):
+        if not (command.writes and command.is_write(words)):
             return command.run(database, words)
         if command.adds_data(words):
             if self._shortage:

@@ -10,7 +10,7 @@ collectgarbage("restart")
 
 -- Asking for the time takes as long as some hundred instructions. But with large strings and tables, a single
 -- instruction can take milliseconds.
-local ASK_EVERY, LARGE_KIB = 10, 4096
+local ASK_EVERY, LARGE_KIB = 10, 32 * 1024
 local skipped = 0
 
 -- The other files call this whenever one of their counters has reached `limits.instructions`.
