@@ -3,6 +3,7 @@
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from itertools import filterfalse
 from math import inf
 from typing import Final
 
@@ -22,6 +23,9 @@ MAX_WORD_BYTES: Final = 128
 """Longer commands are abbreviated, as in Redis."""
 _MAX_DEPTH: Final = 8
 """Servers nest at most four internal commands."""
+_FAST: Final = frozenset((b"SET", *(name for name, command in registry.COMMANDS.items() if "fast" in command.flags)))
+_FEW_WORDS: Final = bytes(range(0x91, 0xA0))
+"""The first bytes of encoded commands with up to 15 words. The third byte is the length of the name."""
 
 
 @record
@@ -86,9 +90,9 @@ def _describe(words: list[bytes], thresholds: float, depth: int = 0) -> tuple[st
         if name not in registry.COMMANDS:
             return "", []
         return name.decode(), [name, *words[1:]] if command.internal else words
-    parts = list(command.wraps(words))
-    if command.name.encode() == EACH and thresholds < len(parts):
-        parts = [part for part in parts if not _is_fast(part)]
+    if command.name.encode() == EACH and thresholds < len(words) - 1:
+        words = [EACH, *filterfalse(_is_fast, words[1:])]
+    parts = command.wraps(words)
     described = [one for one in (_describe(part, thresholds, depth + 1) for part in parts) if one[0]]
     is_transaction = command.name.encode() == EXEC
     if len(described) <= 1 and not (described and is_transaction):
@@ -97,9 +101,11 @@ def _describe(words: list[bytes], thresholds: float, depth: int = 0) -> tuple[st
     return name.decode(), [name, *(b" ".join(_shorten(part)) for _, part in described)]
 
 
-def _is_fast(words: list[bytes]) -> bool:
-    command = registry.find(words)
-    return command is None or (("fast" in command.flags or command.name == "SET") and len(words) <= MAX_WORDS)
+def _is_fast(encoded: bytes) -> bool:
+    """Whether a command has few arguments, and a duration that does not depend on the data.
+
+    It is not decoded, which would add half to the time of a large batch of SETs."""
+    return encoded[:1] in _FEW_WORDS and encoded[3 : 3 + int.from_bytes(encoded[2:3])].upper() in _FAST
 
 
 def _shorten(words: list[bytes]) -> list[bytes]:
