@@ -23,7 +23,8 @@ class TicketReports:
         self._gateway = gateway
         self._loop = loop
         self._unsent: dict[bytes, list[bytes]] = {}
-        self._unanswered = 0
+        self.unanswered = 0
+        """The number of commands that are on their way."""
         self._all_answered: asyncio.Future[None] | None = None
         self._is_stopped = False
 
@@ -47,7 +48,7 @@ class TicketReports:
 
     async def wait_answered(self, patience_s: float) -> None:
         """Wait at most `patience_s` seconds until all reports that were sent are answered."""
-        if self._unanswered:
+        if self.unanswered:
             self._all_answered = asyncio.get_running_loop().create_future()
             with suppress(TimeoutError):
                 async with asyncio.timeout(patience_s):
@@ -63,12 +64,12 @@ class TicketReports:
 
     def _send(self, name: bytes) -> None:
         if tickets := self._unsent.pop(name, None):
-            self._unanswered += 1
+            self.unanswered += 1
             self._gateway.write([codec.encode([name, *tickets])], partial(self._on_answer, name, tickets))
 
     def _on_answer(self, name: bytes, tickets: list[bytes], answer: Answer) -> None:
-        self._unanswered -= 1
+        self.unanswered -= 1
         if answer.status is not AnswerStatus.OK and not self._is_stopped:
             self._add(name, tickets, RETRY_S)
-        if not self._unanswered and self._all_answered is not None and not self._all_answered.done():
+        if not self.unanswered and self._all_answered is not None and not self._all_answered.done():
             self._all_answered.set_result(None)

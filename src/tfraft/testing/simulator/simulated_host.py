@@ -442,7 +442,8 @@ class SimulatedShutdown:
         """Record since when there is another leader and no open request. Must be called after each event."""
         host, raft = self._host, self._host.raft
         is_followed = raft.role is not Role.LEADER and raft.leader_id is not None
-        has_clients = host.redis_server is not None and host.redis_server.connections
+        redis = host.redis_server
+        has_clients = redis is not None and (redis.connections or redis.state.blocked_clients.reports.unanswered)
         if not is_followed or has_clients or has_open_requests(raft):
             self._idle_since = None
         elif self._idle_since is None:

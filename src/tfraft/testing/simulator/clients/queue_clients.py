@@ -36,7 +36,7 @@ DISCONNECT_PROBABILITY: Final = 0.1
 
 @dataclass(slots=True)
 class Job:
-    """A job: when its client got the reply that it was added, and when the command that took it was sent.
+    """A job: when its client got the reply that it was added, and when the first command that took it was sent.
 
     `added_at` is infinite if there was no reply, and `taken_at` if it was not taken. `deleted_at` is when a client got
     the reply to a DEL that it had sent after `added_at`."""
@@ -73,7 +73,7 @@ class Jobs:
             raise Violation("a job is taken once", f"{name!r} was taken twice")
         if job.deleted_at < sent_at:
             raise Violation("what was deleted stays deleted", f"{name!r} was taken after its queue was deleted")
-        job.taken_at, job.is_unconfirmed = sent_at, is_unconfirmed
+        job.taken_at, job.is_unconfirmed = min(job.taken_at, sent_at), is_unconfirmed
 
     def delete(self, sent_at: float, answered_at: float) -> None:
         """Record that a client has deleted the queue DELETED."""
