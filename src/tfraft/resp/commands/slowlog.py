@@ -11,7 +11,7 @@ command = Declarations("server")
 command.container("SLOWLOG", "A container for commands about the slow log of this server.")
 
 
-@command("SLOWLOG GET [count]", arity=-2, max_args=2, flags="admin loading stale", rank=Rank.ADMIN)
+@command("SLOWLOG GET [count]", arity=-2, max_args=2, flags="admin loading stale", rank=Rank.READ)
 def get(client: ClientState, args: list[bytes]) -> bytes:
     """Return the latest slow commands: 10 by default, all with -1."""
     count = 10
@@ -27,7 +27,7 @@ def len_(client: ClientState, args: list[bytes]) -> bytes:
     return replies.integer(len(client.server.gateway.slow_log.commands))
 
 
-@command("SLOWLOG RESET", arity=2, flags="admin loading stale", rank=Rank.ADMIN)
+@command("SLOWLOG RESET", arity=2, flags="admin loading stale", rank=Rank.READ)
 def reset(client: ClientState, args: list[bytes]) -> bytes:
     """Clear the slow log."""
     client.server.gateway.slow_log.commands.clear()
