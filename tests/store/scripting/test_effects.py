@@ -86,10 +86,19 @@ def test_a_script_in_a_failed_transaction_is_not_executed(leader):
 
 @pytest.mark.parametrize("name", [name for name, command in COMMANDS.items() if "runs_lua" in command.flags])
 def test_every_command_that_runs_lua_is_found(name):
-    assert contains_script(encoded(*name.title().split(), *["0"] * (3 - len(name.split()))))
+    command = encoded(*name.title().split(), *["0"] * (3 - len(name.split())))
+    assert contains_script(command)
+    assert contains_script(together([encoded("SET", "a", 1), command]))
 
 
-@pytest.mark.parametrize("command", [encoded("SET", "eval", "script"), encoded("EVAL"), b"eval", encoded("GET", "a")])
+@pytest.mark.parametrize("count", [20, 70_000])
+def test_a_script_with_many_arguments_is_found_in_a_batch(count):
+    assert contains_script(together([encoded("SET", "a", 1), encoded("EVAL", INCR, *[0] * count)]))
+
+
+@pytest.mark.parametrize(
+    "command", [encoded("SET", "eval", "script"), encoded("EVAL"), b"eval", together([encoded("GET", "eval")])]
+)
 def test_other_commands_need_no_draft(command):
     assert not contains_script(command)
 
@@ -98,6 +107,10 @@ def test_other_commands_need_no_draft(command):
 def test_a_script_in_a_wrapper_for_other_commands_is_refused(leader, depth):
     reply = leader.run(*["TF.NULLARRAY"] * depth, "EVAL", INCR, 0)
     assert reply == b"-ERR a script cannot be part of this command\r\n"
+
+
+def test_a_transaction_that_only_mentions_eval_needs_no_draft():
+    assert not contains_script(codec.encode(transaction([], [encoded("SET", "eval", 1)])))
 
 
 def test_effects_with_other_results_than_on_the_leader_raise_an_error(leader):

@@ -1,6 +1,8 @@
 """Finds the scripts in a request, also within transactions and other wrappers, and replaces them."""
 
+import re
 from collections.abc import Callable
+from operator import itemgetter
 from typing import Final
 
 from tfraft.errors import CommandError
@@ -14,6 +16,10 @@ FIRST_VERSION: Final = 3
 
 Replace = Callable[[list[bytes]], list[bytes]]
 
+_start_of: Final = itemgetter(slice(5))
+_is_plain: Final = re.compile(rb"[\x91-\x9f]\xc4..[^VCF]", re.DOTALL | re.IGNORECASE).match
+"""Matches the start of most encoded commands, by the second letter of their names, but never EVAL…, SCRIPT or TF.…"""
+
 
 def _may_have_script(command: bytes) -> bool:
     """Whether an encoded command contains the name of a command for scripts. Much faster than decoding it."""
@@ -23,10 +29,16 @@ def _may_have_script(command: bytes) -> bool:
 
 def contains_script(command: bytes) -> bool:
     """Like `has_script`, for an encoded command. The leader calls this for every write."""
+    if _is_plain(command):
+        return False
     try:
-        return _may_have_script(command) and has_script(codec.decode(command))
+        args = codec.decode(command)
     except CommandError:
         return False
+    # For a batch of SETs, this takes half as long as searching their values.
+    if args[0] == EACH and all(map(_is_plain, set(map(_start_of, args[1:])))):
+        return False
+    return _may_have_script(command) and has_script(args)
 
 
 def is_script(args: list[bytes]) -> bool:
