@@ -43,7 +43,8 @@ AT_LEAST_ONCE: Final = b">=1"
 LATER: Final = b">"
 """Precedes the command that waits, if the original one refers to the current moment. Starts no other reply."""
 
-CONFIRM_MS: Final = 2_500
+CONFIRM_MS: Final = 5_000
+"""Two periods must outlast the 5 s for which a confirmation can be stuck at a leader that has frozen."""
 
 _NOTHING: Final = (replies.NIL, replies.NULL_ARRAY)
 
