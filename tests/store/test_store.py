@@ -169,3 +169,11 @@ def test_flushall_removes_all_keys_immediately_and_may_free_their_memory_later(s
     store.apply(codec.encode([b"FLUSHALL"]))
     assert store.query(codec.encode([b"DBSIZE"])) == b":0\r\n"
     assert [list(steps) for steps in later] == [[]]
+
+
+def test_number_of_changes_grows_only_when_a_key_changes(store, run):
+    counts = []
+    for line in ("SET a 1", "GET a", "DEL none", "TF.IN 1 SET a 1"):
+        run(line)
+        counts.append(store.changes)
+    assert counts[0] == counts[1] == counts[2] < counts[3]
