@@ -20,9 +20,15 @@ if "REDIS_CA" in os.environ:
 TO_SENTINELS = {**LOGIN, "socket_timeout": 1}
 OPTIONS = {**LOGIN, "socket_timeout": 5, "sentinel_kwargs": TO_SENTINELS}
 
+
+def aborted(text, **details):
+    return (redis.ConnectionError if ": OOM " in text else redis.exceptions.ExecAbortError)(text, **details)
+
+
 # Wait out an outage: treat these replies like a broken connection, and repeat the request until it succeeds.
 for code in ("CLUSTERDOWN", "UNKNOWN", "BUSY", "OOM"):
     redis.connection.DefaultParser.EXCEPTION_CLASSES[code] = redis.ConnectionError
+redis.connection.DefaultParser.EXCEPTION_CLASSES["EXECABORT"] = aborted  # A transaction at the memory limit.
 OPTIONS["retry_on_error"] = [redis.ConnectionError, redis.TimeoutError]
 FOREVER = (ConstantBackoff(0.5), -1)
 
