@@ -36,7 +36,7 @@ def contains_script(command: bytes) -> bool:
     except CommandError:
         return False
     # For a batch of SETs, this takes half as long as searching their values.
-    if args[0] == EACH and all(map(_is_plain, set(map(_start_of, args[1:])))):
+    if args[0] == EACH and all(map(_is_plain, dict.fromkeys(map(_start_of, args[1:])))):
         return False
     return _may_have_script(command) and has_script(args)
 
