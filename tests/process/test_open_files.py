@@ -28,7 +28,7 @@ def test_node_raises_its_limit_on_open_files(tmp_path: Path) -> None:
             name = await cluster.add("--bootstrap", launch_options=FEW)
             await cluster.wait_for_answer(name)
             first = await clients.enter_async_context(connect(cluster.redis_addresses[name]))
-            assert await first.execute(packed("CONFIG", "GET", "maxclients")) == [[b"maxclients", b"2996"]]
+            assert await first.execute(packed("CONFIG", "GET", "maxclients")) == [[b"maxclients", b"2048"]]
             for number in range(2 * GRANTED):
                 client = await clients.enter_async_context(connect(cluster.redis_addresses[name]))
                 assert await client.execute(packed("SET", "k", str(number))) == [b"OK"]
