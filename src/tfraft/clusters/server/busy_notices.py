@@ -5,10 +5,12 @@ always carry frames over TCP, which every server accepts, because gRPC would nee
 """
 
 import asyncio
+import atexit
 import threading
 import time
 from collections.abc import Callable
 from functools import partial
+from typing import Final
 
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp.peer import TcpPeerConnection
@@ -17,6 +19,8 @@ from tfraft.clusters import event_loop
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.node.busy import BEAT_S
 from tfraft.node.node import RaftNode
+
+JOIN_TIMEOUT_S: Final = 2.0
 
 Peer = tuple[ServerId, str]
 """The id and the current address of a server."""
@@ -39,7 +43,14 @@ class NoticeSender:
     def start(self) -> None:
         """Start the thread, which ends when the node stops. Call this on the event loop of the node."""
         self._node.busy.start(_processor_clock())
-        threading.Thread(target=lambda: event_loop.run(self._run()), name="busy notices", daemon=True).start()
+        thread = threading.Thread(target=lambda: event_loop.run(self._run()), name="busy notices", daemon=True)
+        atexit.register(self._join, thread)
+        thread.start()
+
+    def _join(self, thread: threading.Thread) -> None:
+        """End the thread before the interpreter does: a callback of uvloop after that crashes the process."""
+        self._node.busy.is_stopped = True
+        thread.join(JOIN_TIMEOUT_S)
 
     async def _run(self) -> None:
         watch, raft = self._node.busy, self._node.raft.state
