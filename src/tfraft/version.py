@@ -4,7 +4,7 @@ from typing import Final
 
 __version__ = "0.2.0"
 
-CLUSTER_VERSION: Final = 3
+CLUSTER_VERSION: Final = 4
 """The newest cluster version that changes existing behaviour (see `node/cluster_version.py`); docs/upgrades.md lists
 them. A version that only adds commands needs no change here: it follows from their `since`."""
 
