@@ -5,6 +5,9 @@ from hashlib import sha1
 import pytest
 
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
+from tfraft.core.requests import ClientQuery, ClientRequest
+from tfraft.resp.reading_scripts import cannot_write
+from tfraft.store import codec
 from tfraft.store.commands import scripts
 
 UNLOCK = 'if redis.call("get",KEYS[1]) == ARGV[1] then return redis.call("del",KEYS[1]) else return 0 end'
@@ -64,3 +67,78 @@ async def test_the_error_of_eval_without_lupa_explains_how_to_install_it(monkeyp
         client = await one.client()
         for words in (("EVAL", "return 1", "0"), ("EVAL_RO", "return 1", "0"), ("SCRIPT", "LOAD", "return 1")):
             assert b"pip install lupa" in await client.replies_to(request(*words))
+
+
+# --- Scripts that cannot write ---
+
+GET = "return redis.call('GET', KEYS[1])"
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        "return 1",
+        GET,
+        'return {redis.pcall ( "hlen", KEYS[1]), redis.call("time")}',
+        "redis.log(redis.LOG_NOTICE, 'x') return redis.status_reply(redis.sha1hex(''))",
+        "#!lua flags=no-writes\nreturn redis.call(ARGV[1])",
+    ],
+)
+def test_a_script_that_names_only_reads_cannot_write(script):
+    assert cannot_write(script.encode())
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        UNLOCK,
+        "return redis.call(ARGV[1])",
+        "return redis.call('GET' .. 'DEL', 'a')",
+        "return redis.call('PUBLISH', 'a', 'b')",
+        "return redis.call('SORT', 'a', ARGV[1], 'b')",
+        "local call = redis.call return call('DEL', 'a')",
+        "return redis['call']('DEL', 'a')",
+        "return _G['red' .. 'is'].call('DEL', 'a')",
+        "return loadstring(ARGV[1])()",
+        "#!lua\nreturn 1",
+        "#!python\nreturn 1",
+    ],
+)
+def test_any_other_script_may_write(script):
+    assert not cannot_write(script.encode())
+
+
+@pytest.mark.parametrize("call", [("EVAL", GET), ("EVALSHA", sha_of(GET))])
+@on_both_loops
+async def test_a_stored_script_that_cannot_write_is_a_query(call):
+    async with lab() as one:
+        client = await one.client()
+        await client.replies_to(requests("SELECT 2\nSET a 1") + request("EVAL", GET, "1", "a"))
+        assert await client.replies_to(request(*call, "1", "a")) == b"$1\r\n1\r\n"
+        assert isinstance(one.gateway.asked[-1], ClientQuery)
+
+
+@on_both_loops
+async def test_a_script_that_cannot_write_sees_the_writes_before_it_in_a_pipeline():
+    async with lab() as one:
+        client = await one.client()
+        await client.replies_to(request("SCRIPT", "LOAD", GET))
+        one.gateway.holds, before = True, len(one.gateway.asked)
+        client.send(requests("SET a 1") + request("EVAL", GET, "1", "a"))
+        await one.asked(before + 2)
+        assert [type(asked) for asked in one.gateway.asked[before:]] == [ClientRequest, ClientRequest]
+
+
+@on_both_loops
+async def test_eval_stores_a_script_again_that_was_removed_through_another_server():
+    async with lab() as one:
+        client = await one.client()
+        await client.replies_to(request("SCRIPT", "LOAD", GET))
+        one.gateway.holds, before = True, len(one.gateway.asked)
+        client.send(request("EVAL", GET, "1", "a") + requests("SET a 1"))
+        await one.asked(before + 1)
+        one.gateway.store.apply(codec.encode([b"SCRIPT", b"FLUSH"]))
+        one.gateway.holds = False
+        one.gateway.release()
+        await client.expect(b"$-1\r\n+OK\r\n")
+        assert one.gateway.store.script_text(sha_of(GET).encode()) == GET.encode()

@@ -7,6 +7,7 @@ from tfraft.resp.admission import AnyCommand, Refused, admit
 from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCommand, Order
 from tfraft.resp.commands.registry import find
 from tfraft.resp.pipelined_writes import execute_run
+from tfraft.resp.reading_scripts import send_as_read
 from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction
 from tfraft.resp.store_commands import args_for_store
 from tfraft.store import codec
@@ -40,6 +41,8 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
         client.server.blocked_clients.start(client, command, args)
         return True
     writes = command.writes and (command.is_read is None or command.is_write(args))
+    if writes and command.is_read is not None and send_as_read(client, command, args):
+        return True
     if writes and client.replies.open_reads:
         return False
     if writes and client.unprocessed and execute_run(client, args):

@@ -177,6 +177,11 @@ class Store:
         """Let `run` execute the scripts on this draft (see `scripting/effects.py`)."""
         self._shared.run_script = run
 
+    def script_text(self, sha: bytes) -> bytes | None:
+        """The stored script with this SHA-1; None if there is none."""
+        script = self._shared.scripts.get(sha)
+        return None if script is None else script.text
+
     @staticmethod
     def is_read(args: list[bytes]) -> bool:
         """Whether `query` can answer the command, so that it need not go through the log.

@@ -317,3 +317,9 @@ def test_publish_is_refused_where_redis_refuses_it(leader, name, call, error):
 )
 def test_lua_gives_the_result_of_redis(leader, script, reply):
     assert leader.evaluate(script).startswith(reply)
+
+
+def test_the_store_returns_the_text_of_a_script_only_if_it_is_stored():
+    store = Store()
+    store.apply(codec.encode([b"TF.KEEP", b"1" * 40, b"return 1", b"USED"]))
+    assert (store.script_text(b"1" * 40), store.script_text(b"2" * 40)) == (b"return 1", None)
