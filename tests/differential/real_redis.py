@@ -10,16 +10,20 @@ import tempfile
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from functools import cache
 from pathlib import Path
-from typing import Final, NoReturn
+from typing import Final
 
 import pytest
 
 from tests.differential.resp3 import Answer, Incomplete, read_reply
+from tests.support.project import ROOT
 from tfraft.store import MAX_VALUE_BYTES
 
-VERSION: Final = "7.0"
+VERSION: Final = "7.4"
 """Error texts differ between versions; we promise the replies of this one."""
+PREFIX: Final = "build/redis"
+INSTALL: Final = f"micromamba create -y -p ./{PREFIX} -c conda-forge redis-server={VERSION}"
 START_LIMIT_S: Final = 60.0
 STOP_LIMIT_S: Final = 60.0
 
@@ -27,26 +31,31 @@ Command = list[bytes]
 
 
 def find_redis() -> str:
-    """The path of the program. Without the right version the tests are skipped; on CI they fail."""
-    program = shutil.which("redis-server")
-    if program is None:
-        _skip_or_fail("there is no redis-server here")
-    version = subprocess.run([program, "--version"], capture_output=True, text=True, check=True, timeout=60).stdout
-    if f"v={VERSION}." not in version:
-        _skip_or_fail(f"expected redis-server {VERSION}, saw {version.strip()!r}")
-    return program
+    """The path of a redis-server of our version: in REDIS_SERVER, below build/, or on PATH.
 
-
-def _skip_or_fail(why: str) -> NoReturn:
-    text = f"NOT COMPARED WITH REDIS: {why}. On Debian 12: apt-get install redis-server"
-    if os.environ.get("CI"):
+    Without one, the test is skipped. On CI it fails instead, if there is a micromamba to install one with."""
+    named = os.environ.get("REDIS_SERVER")
+    places = [named] if named else [str(ROOT / PREFIX / "bin" / "redis-server"), "redis-server"]
+    versions = {program: _version_of(program) for program in map(shutil.which, places) if program is not None}
+    for program, version in versions.items():
+        if version.startswith(VERSION + "."):
+            return program
+    found = " and ".join(f"{version} in {program}" for program, version in versions.items()) or "none"
+    text = f"NOT COMPARED WITH REDIS: expected redis-server {VERSION}, found {found}. Set REDIS_SERVER, or: {INSTALL}"
+    if os.environ.get("CI") and shutil.which("micromamba"):
         pytest.fail(text)
     pytest.skip(text)
 
 
+@cache
+def _version_of(program: str) -> str:
+    printed = subprocess.run([program, "--version"], capture_output=True, text=True, check=False, timeout=60).stdout
+    return printed.partition("v=")[2].partition(" ")[0] or "no version"
+
+
 @contextmanager
 def running_redis(program: str) -> Iterator[Path]:
-    """Run a Redis without persistence, with one database and our maximum string size. Yields the path of its socket."""
+    """Run a Redis without persistence, with our maximum string size. Yields the path of its socket."""
     with tempfile.TemporaryDirectory(prefix="redis-") as directory:  # Its path is short enough for a socket.
         path = Path(directory, "socket")
         settings = {
