@@ -129,3 +129,10 @@ def test_initial_file_of_each_step_fails_by_a_rule_of_that_step(step, tmp_path):
     report = checked(tmp_path, step, STEPS[step].start, 0)
     assert report.failure.mistake.rule not in (rules.HAS_FUNCTIONS, rules.IS_PYTHON, rules.RAISES_NOTHING, rules.ENDS)
     assert report.grade == 0
+
+
+def test_report_names_the_broken_rules_and_whether_safety_is_among_them(tmp_path):
+    unsafe = checked(tmp_path, "election", changed("election", "> len(me.servers)", ">= len(me.servers)"), 0)
+    incomplete = checked(tmp_path, "election", STEPS["election"].start, 0)
+    assert [rule.guarantee for rule in unsafe.broken_rules] == [rules.Guarantee.ELECTION_SAFETY]
+    assert (unsafe.is_unsafe, incomplete.is_unsafe) == (True, False)

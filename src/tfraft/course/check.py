@@ -10,7 +10,7 @@ from typing import Final
 from tfraft.course.observers import CourseStory
 from tfraft.course.runs import Run, random_run, run_actions, shrink
 from tfraft.course.steps import CourseStep
-from tfraft.course.student import Broken, Mistake, Student
+from tfraft.course.student import Broken, Mistake, Rule, Student
 from tfraft.record import inspected, record
 
 SEEDS: Final = 200
@@ -36,13 +36,20 @@ class FailedRun:
 class Report:
     """The result of a check. `passed` and `failed` have the titles of scenes.
 
-    `seeds` is the number of random clusters that have passed. They are only tried if all scenes have passed."""
+    `seeds` is the number of random clusters that have passed. They are only tried if all scenes have passed.
+    `broken_rules` has each rule that any run has broken, once, beginning with that of `failure`."""
 
     passed: list[str]
     failed: list[str]
     seeds: int
     wanted_seeds: int
     failure: FailedRun | None
+    broken_rules: tuple[Rule, ...] = ()
+
+    @property
+    def is_unsafe(self) -> bool:
+        """Whether any run has violated safety. A file that fails otherwise is incomplete, stalls or raises."""
+        return any(rule.is_safety for rule in self.broken_rules)
 
     @property
     def grade(self) -> int:
@@ -72,20 +79,22 @@ def _check(step: CourseStep, path: Path, seeds: int, before_run: Callable[[], No
     passed: list[str] = []
     failed: list[str] = []
     failure: FailedRun | None = None
+    rules: dict[Rule, None] = {}
     for scene in step.scenes:
         run = run_actions(step.world, student, scene.logs, scene.play)
         (passed if run.mistake is None else failed).append(scene.title)
         on_result(scene.title, run.mistake is None)
-        if run.mistake is not None and failure is None:
-            failure = _explained(step, student, scene.title, run)
+        if run.mistake is not None:
+            rules[run.mistake.rule] = None
+            failure = failure or _explained(step, student, scene.title, run)
     if failure is not None:
-        return Report(passed, failed, 0, seeds, failure)
+        return Report(passed, failed, 0, seeds, failure, tuple(rules))
     for seed in range(1, seeds + 1):
         title = f"random cluster {seed}"
         run = run_actions(step.world, student, *random_run(step.world, seed))
         on_result(title, run.mistake is None)
         if run.mistake is not None:
-            return Report(passed, failed, seed - 1, seeds, _explained(step, student, title, run))
+            return Report(passed, failed, seed - 1, seeds, _explained(step, student, title, run), (run.mistake.rule,))
     return Report(passed, failed, seeds, seeds, None)
 
 

@@ -57,7 +57,7 @@ def _ended(step: CourseStep, path: Path, seeds: int, stopped: str, code: int) ->
     failure = FailedRun(
         "a function that does not return", [], Mistake(ENDS, facts, None if place is None else int(place[1]))
     )
-    return Report([], [scene.title for scene in step.scenes], 0, seeds, failure)
+    return Report([], [scene.title for scene in step.scenes], 0, seeds, failure, (ENDS,))
 
 
 def main(step: str, path: str, seeds: str, directory: str, run_timeout_s: str) -> None:

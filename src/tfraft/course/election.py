@@ -4,33 +4,54 @@ from typing import ClassVar, Final
 
 from tfraft.course.runs import CourseScene
 from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER, RequestVote, RequestVoteReply, Server
-from tfraft.course.student import Call, Rule, Student
+from tfraft.course.student import Call, Guarantee, Rule, Student
 from tfraft.course.student_api import Received, Voter
 from tfraft.course.world import EMPTY, CourseWorld, Logs, Observer, Sent
 from tfraft.record import record
 
-NEW_TERM: Final = Rule("Each election has a new term: a candidate first increments its term.", "§3.4")
-BECOMES_CANDIDATE: Final = Rule("A server that times out becomes a candidate.", "§3.4")
-VOTES_FOR_ITSELF: Final = Rule("A candidate votes for itself, and so for no other in its term.", "§3.4")
-ASKS_FOR_VOTES: Final = Rule("A candidate asks all other servers for their votes, in its new term.", "§3.4")
-ADOPTS_TERM: Final = Rule("A server that sees a higher term adopts it.", "§3.3")
-KEEPS_TERM: Final = Rule("A message changes a server's term only if it has a higher one.", "§3.3")
-FOLLOWS: Final = Rule("A server that sees a higher term becomes a follower.", "§3.3")
-KEEPS_ROLE: Final = Rule("A request or an answer ends a server's role only if it has a higher term.", "§3.3")
+NEW_TERM: Final = Rule(
+    "Each election has a new term: a candidate first increments its term.", "§3.4", Guarantee.PROGRESS
+)
+BECOMES_CANDIDATE: Final = Rule("A server that times out becomes a candidate.", "§3.4", Guarantee.PROGRESS)
+VOTES_FOR_ITSELF: Final = Rule(
+    "A candidate votes for itself, and so for no other in its term.", "§3.4", Guarantee.ELECTION_SAFETY
+)
+ASKS_FOR_VOTES: Final = Rule(
+    "A candidate asks all other servers for their votes, in its new term.", "§3.4", Guarantee.PROGRESS
+)
+ADOPTS_TERM: Final = Rule("A server that sees a higher term adopts it.", "§3.3", Guarantee.PROGRESS)
+KEEPS_TERM: Final = Rule(
+    "A message changes a server's term only if it has a higher one.", "§3.3", Guarantee.ELECTION_SAFETY
+)
+FOLLOWS: Final = Rule("A server that sees a higher term becomes a follower.", "§3.3", Guarantee.ELECTION_SAFETY)
+KEEPS_ROLE: Final = Rule(
+    "A request or an answer ends a server's role only if it has a higher term.", "§3.3", Guarantee.PROGRESS
+)
 ANSWERS_YES_OR_NO: Final = Rule("on_request_vote() returns True to vote for the candidate, and False to refuse.")
-REFUSES_OLD_TERMS: Final = Rule("A server refuses requests of older terms.", "§3.3")
-VOTES_ONCE: Final = Rule("A server votes once in a term. Otherwise two servers could lead in the same term.", "§3.4")
+REFUSES_OLD_TERMS: Final = Rule("A server refuses requests of older terms.", "§3.3", Guarantee.ELECTION_SAFETY)
+VOTES_ONCE: Final = Rule(
+    "A server votes once in a term. Otherwise two servers could lead in the same term.",
+    "§3.4",
+    Guarantee.ELECTION_SAFETY,
+)
 COMPARES_LOGS: Final = Rule(
     "A vote goes only to a log that is at least as up-to-date: the later last term wins, then the longer log.",
     "§3.6.1",
+    Guarantee.LEADER_COMPLETENESS,
 )
-REMEMBERS_VOTE: Final = Rule("A server remembers its vote, so that it votes only once in a term.", "§3.4")
+REMEMBERS_VOTE: Final = Rule(
+    "A server remembers its vote, so that it votes only once in a term.", "§3.4", Guarantee.ELECTION_SAFETY
+)
 VOTES_IF_IT_CAN: Final = Rule(
-    "In each term a server votes for the first candidate that asks and whose log is up-to-date.", "§3.4"
+    "In each term a server votes for the first candidate that asks and whose log is up-to-date.",
+    "§3.4",
+    Guarantee.PROGRESS,
 )
-MAJORITY_LEADS: Final = Rule("A candidate with the votes of a majority becomes the leader.", "§3.4")
+MAJORITY_LEADS: Final = Rule("A candidate with the votes of a majority becomes the leader.", "§3.4", Guarantee.PROGRESS)
 ONLY_MAJORITY_LEADS: Final = Rule(
-    "A candidate leads only when a majority has voted for it in its current term. Each server counts once.", "§3.4"
+    "A candidate leads only when a majority has voted for it in its current term. Each server counts once.",
+    "§3.4",
+    Guarantee.ELECTION_SAFETY,
 )
 
 

@@ -4,45 +4,70 @@ from typing import ClassVar, Final
 
 from tfraft.course.runs import CourseScene
 from tfraft.course.server import AppendEntries, AppendEntriesReply, Entry, Server
-from tfraft.course.student import Call, Rule
+from tfraft.course.student import Call, Guarantee, Rule
 from tfraft.course.student_api import Received, Replica
 from tfraft.course.world import CourseWorld, Sent, committed, log_after, stored
 
 ANSWERS_YES_OR_NO: Final = Rule("on_append_entries() returns True to accept the entries, and False to refuse.")
 NEEDS_ENTRY_BEFORE: Final = Rule(
-    "A follower accepts entries only if its log has the entry before them, with the same term.", "§3.5"
+    "A follower accepts entries only if its log has the entry before them, with the same term.",
+    "§3.5",
+    Guarantee.LOG_MATCHING,
 )
 ACCEPTS_WHAT_FITS: Final = Rule(
-    "A follower accepts entries if its log has the entry before them, with the same term.", "§3.5"
+    "A follower accepts entries if its log has the entry before them, with the same term.", "§3.5", Guarantee.PROGRESS
 )
-STORES_ENTRIES: Final = Rule("A follower that accepts entries has all of them in its log, at their index.", "§3.5")
-DELETES_CONFLICTS: Final = Rule("An entry that conflicts with the leader's is deleted, and all after it.", "§3.5")
+STORES_ENTRIES: Final = Rule(
+    "A follower that accepts entries has all of them in its log, at their index.", "§3.5", Guarantee.LOG_MATCHING
+)
+DELETES_CONFLICTS: Final = Rule(
+    "An entry that conflicts with the leader's is deleted, and all after it.", "§3.5", Guarantee.LOG_MATCHING
+)
 KEEPS_THE_REST: Final = Rule(
     "Only a conflict deletes entries. A request that arrives late has fewer entries than the log, and no conflict.",
     "§3.5",
+    Guarantee.DURABILITY,
 )
-COMMIT_GROWS: Final = Rule("The commit index never goes down. Messages may arrive late.", "§3.5")
+COMMIT_GROWS: Final = Rule(
+    "The commit index never goes down. Messages may arrive late.", "§3.5", Guarantee.STATE_MACHINE_SAFETY
+)
 COMMITS_WHAT_MATCHES: Final = Rule(
     "A follower commits only up to the last entry that the request confirms. Later ones may be others.",
     "§3.5",
+    Guarantee.STATE_MACHINE_SAFETY,
 )
-LEARNS_COMMIT: Final = Rule("A follower commits what the leader has committed, as far as its log matches.", "§3.5")
-MATCH_GROWS: Final = Rule("match_index never goes down. Replies may arrive late.", "§3.5")
-KNOWS_MATCH: Final = Rule("After a success, match_index is the last index that the follower has confirmed.", "§3.5")
-NEXT_FALLS: Final = Rule("After a refusal the leader tries an earlier entry: next_index goes down.", "§3.5")
+LEARNS_COMMIT: Final = Rule(
+    "A follower commits what the leader has committed, as far as its log matches.", "§3.5", Guarantee.PROGRESS
+)
+MATCH_GROWS: Final = Rule("match_index never goes down. Replies may arrive late.", "§3.5", Guarantee.PROGRESS)
+KNOWS_MATCH: Final = Rule(
+    "After a success, match_index is the last index that the follower has confirmed.",
+    "§3.5",
+    Guarantee.LEADER_COMPLETENESS,
+)
+NEXT_FALLS: Final = Rule(
+    "After a refusal the leader tries an earlier entry: next_index goes down.", "§3.5", Guarantee.PROGRESS
+)
 NEXT_IS_VALID: Final = Rule(
-    "next_index is the index of the next entry to send: from 1 to the one after the leader's last entry.", "§3.5"
+    "next_index is the index of the next entry to send: from 1 to the one after the leader's last entry.",
+    "§3.5",
+    Guarantee.PROGRESS,
 )
-NEXT_GROWS: Final = Rule("After a success the leader goes on behind what the follower has.", "§3.5")
+NEXT_GROWS: Final = Rule("After a success the leader goes on behind what the follower has.", "§3.5", Guarantee.PROGRESS)
 NEEDS_MAJORITY: Final = Rule(
-    "An entry is committed when a majority of the servers has it, the leader included.", "§3.5"
+    "An entry is committed when a majority of the servers has it, the leader included.",
+    "§3.5",
+    Guarantee.LEADER_COMPLETENESS,
 )
 OWN_TERM_ONLY: Final = Rule(
     "A leader counts copies only for entries of its own term. Older ones can still be overwritten, see Figure 3.7; "
     "they are committed together with a newer one.",
     "§3.6.2",
+    Guarantee.LEADER_COMPLETENESS,
 )
-COMMITS_WHAT_IT_CAN: Final = Rule("A leader commits the last entry of its term that a majority has.", "§3.6.2")
+COMMITS_WHAT_IT_CAN: Final = Rule(
+    "A leader commits the last entry of its term that a majority has.", "§3.6.2", Guarantee.PROGRESS
+)
 
 
 class Replication(CourseWorld):

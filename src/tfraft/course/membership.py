@@ -18,7 +18,7 @@ from tfraft.course.server import (
     RequestVoteReply,
     Server,
 )
-from tfraft.course.student import Call, Rule, Student
+from tfraft.course.student import Call, Guarantee, Rule, Student
 from tfraft.course.student_api import Member
 from tfraft.course.world import EMPTY, CourseWorld, Logs, Observer, Sent
 
@@ -26,26 +26,35 @@ FIRST_SERVERS: Final = 3
 """The number of initial members. The other servers can be added."""
 
 ANSWERS_YES_OR_NO: Final = Rule("may_change, has_won, is_committed and steps_down return True or False.")
-USES_LATEST: Final = Rule("A server uses the latest configuration in its log, committed or not.", "§4.1")
+USES_LATEST: Final = Rule(
+    "A server uses the latest configuration in its log, committed or not.", "§4.1", Guarantee.ELECTION_SAFETY
+)
 ONE_AT_A_TIME: Final = Rule(
     "One server at a time is added or removed. Otherwise an old and a new majority may have no server in common.",
     "§4.1",
+    Guarantee.ELECTION_SAFETY,
 )
-WAITS_FOR_LAST_CHANGE: Final = Rule("A change begins only when the configuration before it is committed.", "§4.1")
+WAITS_FOR_LAST_CHANGE: Final = Rule(
+    "A change begins only when the configuration before it is committed.", "§4.1", Guarantee.ELECTION_SAFETY
+)
 WAITS_FOR_OWN_ENTRY: Final = Rule(
     "A leader changes the configuration only after it has committed an entry of its own term. Until then, a change "
     "of an earlier leader may still come back.",
     "§4.1",
+    Guarantee.ELECTION_SAFETY,
 )
-ALLOWS_CHANGES: Final = Rule("A leader accepts a change if nothing speaks against it.", "§4.1")
-MAJORITY_WINS: Final = Rule("A candidate needs the votes of a majority of its latest configuration.", "§4.1")
+ALLOWS_CHANGES: Final = Rule("A leader accepts a change if nothing speaks against it.", "§4.1", Guarantee.PROGRESS)
+MAJORITY_WINS: Final = Rule(
+    "A candidate needs the votes of a majority of its latest configuration.", "§4.1", Guarantee.ELECTION_SAFETY
+)
 MAJORITY_COMMITS: Final = Rule(
     "An entry is committed when a majority of the latest configuration has it. A leader that is being removed does not "
     "count itself.",
     "§4.2.2",
+    Guarantee.LEADER_COMPLETENESS,
 )
 REMOVED_LEADER_ENDS: Final = Rule(
-    "A leader that is removed goes on until its removal is committed, and no longer.", "§4.2.2"
+    "A leader that is removed goes on until its removal is committed, and no longer.", "§4.2.2", Guarantee.PROGRESS
 )
 _FEWEST: Final = 2
 

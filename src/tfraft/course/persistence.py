@@ -12,21 +12,29 @@ from tfraft.course.election import Election
 from tfraft.course.log import Replication
 from tfraft.course.runs import CourseScene
 from tfraft.course.server import FOLLOWER, AppendEntries, Entry, RequestVote, Server
-from tfraft.course.student import Call, Rule, Student
+from tfraft.course.student import Call, Guarantee, Rule, Student
 from tfraft.course.student_api import Durable
 from tfraft.course.world import EMPTY, Logs, Observer, Sent
 
 SAVES_TERM: Final = Rule(
-    "A server saves its term before others rely on it. Otherwise it could follow an old leader.", "§3.8"
+    "A server saves its term before others rely on it. Otherwise it could follow an old leader.",
+    "§3.8",
+    Guarantee.DURABILITY,
 )
 SAVES_VOTE: Final = Rule(
-    "A server saves its vote before others rely on it. Otherwise it could vote twice in a term.", "§3.8"
+    "A server saves its vote before others rely on it. Otherwise it could vote twice in a term.",
+    "§3.8",
+    Guarantee.ELECTION_SAFETY,
 )
 SAVES_LOG: Final = Rule(
-    "A server saves entries before others rely on them. Otherwise committed ones could be lost.", "§3.8"
+    "A server saves entries before others rely on them. Otherwise committed ones could be lost.",
+    "§3.8",
+    Guarantee.DURABILITY,
 )
-STARTS_AS_FOLLOWER: Final = Rule("A server that starts again is a follower.", "§3.4")
-APPENDS_COMMAND: Final = Rule("A leader appends the command of a client to its log, in its own term.", "§3.5")
+STARTS_AS_FOLLOWER: Final = Rule("A server that starts again is a follower.", "§3.4", Guarantee.ELECTION_SAFETY)
+APPENDS_COMMAND: Final = Rule(
+    "A leader appends the command of a client to its log, in its own term.", "§3.5", Guarantee.PROGRESS
+)
 
 
 class Persistence(Election, Replication):

@@ -14,32 +14,52 @@ from tfraft.course.server import (
     Server,
     Snapshot,
 )
-from tfraft.course.student import Call, Rule
+from tfraft.course.student import Call, Guarantee, Rule
 from tfraft.course.student_api import Compactor, Received
 from tfraft.course.world import CourseWorld, Sent
 from tfraft.record import record
 
-SAVES_FIRST: Final = Rule("Entries may be discarded only if a snapshot has them. take_snapshot() saves one.", "§5.1")
+SAVES_FIRST: Final = Rule(
+    "Entries may be discarded only if a snapshot has them. take_snapshot() saves one.", "§5.1", Guarantee.DURABILITY
+)
 ONLY_COMMITTED: Final = Rule(
-    "A snapshot ends at the latest with the last committed entry. Later ones may still be replaced.", "§5.1"
+    "A snapshot ends at the latest with the last committed entry. Later ones may still be replaced.",
+    "§5.1",
+    Guarantee.STATE_MACHINE_SAFETY,
 )
 KNOWS_LAST_TERM: Final = Rule(
-    "A snapshot records the term of its last entry, with which the next AppendEntries is compared.", "§5.1"
+    "A snapshot records the term of its last entry, with which the next AppendEntries is compared.",
+    "§5.1",
+    Guarantee.LOG_MATCHING,
 )
-STATE_FITS: Final = Rule("A snapshot has the state after its last entry.", "§5.1")
-DISCARDS: Final = Rule("The entries that a snapshot covers are discarded, and the log begins after them.", "§5.1")
-KEEPS_LATER: Final = Rule("Entries after the last one of a snapshot stay in the log: others rely on them.", "§5.1")
-CHANGES_NOTHING_ELSE: Final = Rule("Taking a snapshot changes neither the state nor the commit index.", "§5.1")
+STATE_FITS: Final = Rule("A snapshot has the state after its last entry.", "§5.1", Guarantee.STATE_MACHINE_SAFETY)
+DISCARDS: Final = Rule(
+    "The entries that a snapshot covers are discarded, and the log begins after them.", "§5.1", Guarantee.PROGRESS
+)
+KEEPS_LATER: Final = Rule(
+    "Entries after the last one of a snapshot stay in the log: others rely on them.", "§5.1", Guarantee.DURABILITY
+)
+CHANGES_NOTHING_ELSE: Final = Rule(
+    "Taking a snapshot changes neither the state nor the commit index.", "§5.1", Guarantee.STATE_MACHINE_SAFETY
+)
 SENDS_IF_NEEDED: Final = Rule(
-    "A leader sends its snapshot if, and only if, it has discarded the next entry that a follower needs.", "§5.1"
+    "A leader sends its snapshot if, and only if, it has discarded the next entry that a follower needs.",
+    "§5.1",
+    Guarantee.PROGRESS,
 )
-NEVER_BACK: Final = Rule("A snapshot that arrives late must not take the state back.", "§5.1")
-REPLACES_STATE: Final = Rule("A newer snapshot replaces the state, and all its entries are committed.", "§5.1")
+NEVER_BACK: Final = Rule(
+    "A snapshot that arrives late must not take the state back.", "§5.1", Guarantee.STATE_MACHINE_SAFETY
+)
+REPLACES_STATE: Final = Rule(
+    "A newer snapshot replaces the state, and all its entries are committed.", "§5.1", Guarantee.STATE_MACHINE_SAFETY
+)
 SAVES_INSTALLED: Final = Rule(
-    "A snapshot of the leader is saved with its last index and term, like an own one.", "§5.1"
+    "A snapshot of the leader is saved with its last index and term, like an own one.", "§5.1", Guarantee.DURABILITY
 )
 DELETES_CONFLICTS: Final = Rule(
-    "If the log has another entry in the place of the snapshot's last one, the whole log is deleted.", "§5.1"
+    "If the log has another entry in the place of the snapshot's last one, the whole log is deleted.",
+    "§5.1",
+    Guarantee.LOG_MATCHING,
 )
 
 

@@ -9,6 +9,7 @@ import random
 import sys
 import traceback
 from collections.abc import Callable, Sequence
+from enum import StrEnum
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from importlib.util import module_from_spec
 from pathlib import Path
@@ -22,12 +23,33 @@ MAX_LINES: Final = 20_000
 """Maximum number of lines that a call may execute. A function of the course needs fewer than 100."""
 
 
+class Guarantee(StrEnum):
+    """What Raft promises: the properties of Figure 3.2, durability of what is committed, and progress."""
+
+    ELECTION_SAFETY = "Election Safety"
+    LEADER_APPEND_ONLY = "Leader Append-Only"
+    LOG_MATCHING = "Log Matching"
+    LEADER_COMPLETENESS = "Leader Completeness"
+    STATE_MACHINE_SAFETY = "State Machine Safety"
+    DURABILITY = "Durability"
+    PROGRESS = "Progress"
+
+
 @record
 class Rule:
-    """What must hold, in one or two sentences, and the section of the dissertation that explains it."""
+    """What must hold, in one or two sentences, and the section of the dissertation that explains it.
+
+    The rule is the kind of a mistake: equal rules can be counted across files. `guarantee` is what depends on it, or
+    None if the code cannot run at all without it."""
 
     text: str
     section: str = ""
+    guarantee: Guarantee | None = None
+
+    @property
+    def is_safety(self) -> bool:
+        """Whether breaking it can lead to two leaders, or to lost or wrong data."""
+        return self.guarantee not in (None, Guarantee.PROGRESS)
 
 
 @record
