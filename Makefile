@@ -3,7 +3,7 @@
 # Pass arguments in ARGS:  make start ARGS="TCP 5"     make test ARGS="tests/paper -k vote"
 
 .DEFAULT_GOAL := help
-.PHONY: help start test check lint types layers format bench reference docs site simulate museum mutants faults redis programs fuzz proto clean pure lowest coverage chaos FORCE
+.PHONY: help start test check lint types layers format bench reference docs site browse simulate museum mutants faults redis programs fuzz proto clean pure lowest coverage chaos FORCE
 .NOTPARALLEL:
 MAKEFLAGS += --no-builtin-rules --no-print-directory
 # If this is set, each process compiles all modules again, which takes a third of the startup time of a node.
@@ -77,15 +77,15 @@ bench: $(RUNTIME_READY) ## run the benchmarks; see bench/
 reference: $(DEV_READY) ## write the pages that are generated from the code, such as docs/reference/
 	@$(BIN)/python -m website.reference
 
-docs: $(DEV_READY) ## build the documentation in build/site
-	@$(BIN)/sphinx-build --quiet --fail-on-warning --keep-going -c website . build/site
-	@echo "build/site/index.html is there."
+docs: $(DEV_READY) ## build only the manual, in build/docs
+	@$(BIN)/sphinx-build --quiet --fail-on-warning --keep-going --doctree-dir build/doctrees -c website . build/docs
+	@echo "Open build/docs/index.html."
 
-site: $(DEV_READY) ## build the documentation with a cluster that runs in the browser; needs npm
-	@$(BIN)/python -m website.tab.build build/site/live
-	@$(BIN)/python -m website.course.build build/site/learn
-	@$(BIN)/sphinx-build --quiet --fail-on-warning --keep-going --fresh-env --tag tab -c website . build/site
-	@echo "build/site is complete: copy it to any web server."
+site: $(DEV_READY) ## build the site in build/site: a live cluster, lessons, museum, course and manual; needs npm
+	@$(BIN)/python -m website.build build/site $(ARGS)
+
+browse: $(DEV_READY) ## build the site, and serve it on this machine
+	@exec $(BIN)/python -m website.build build/site --serve $(ARGS)
 
 simulate: $(DEV_READY) ## run the long simulator campaign
 	@$(BIN)/python -m pytest tests/testing/simulator -m campaign -n $(WORKERS) --timeout=0 $(ARGS)
@@ -126,7 +126,7 @@ clean: ## remove generated files, except .venv
 # --- the dashboard's page: its tools come from npm, and are skipped without it ---
 
 PAGE := "src/tfraft/dashboard/static/**/*.{js,css}" "tests/dashboard/page/*.js" "website/tab/**/*.{js,mjs,css}" \
-    "website/course/page/*.{js,css}"
+    "website/{course/page,museum}/*.{js,css}"
 NPM := $(VENV)/npm
 NPM_READY := $(NPM)/.ready
 with_npm = if command -v npm >/dev/null; then $(MAKE) $(NPM_READY) && $(NPM)/node_modules/.bin/$(1); \

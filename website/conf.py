@@ -26,6 +26,7 @@ html_favicon = "../src/tfraft/dashboard/static/icon.svg"
 html_copy_source = False
 html_show_copyright = False
 html_extra_path = ["top"]
+templates_path = ["templates"]
 
 myst_heading_anchors = 4
 """Generate the same anchors for headings as the repository's web interface."""

@@ -7,8 +7,10 @@ from typing import Final
 
 from sphinx.application import Sphinx
 
+from website.frame import navigation, stylesheet
+
 TREE: Final = {
-    "Learn": ["README", "docs/tutorial/index", "docs/prompt", "docs/dashboard", "docs/learn"],
+    "Learn": ["README", "docs/site", "docs/tutorial/index", "docs/prompt", "docs/dashboard", "docs/learn"],
     "How to": [
         *(
             "docs/operations",
@@ -38,14 +40,22 @@ TITLES: Final = {"README": "Start here"}
 MUSEUM: Final = "docs/reference/museum"
 BUG: Final = re.compile(r"^\| `([a-z-]+)`", re.MULTILINE)
 LESSON: Final = re.compile(r"docs/tutorial/(\d+)")
-LIVE: Final = "../../live/index.html"
-"""The page without a server, relative to the museum and the lessons. Sphinx does not know it."""
+LIVE: Final = "../../index.html"
+"""The page with the cluster, relative to the museum and the lessons. Sphinx does not know it."""
 
 
 def setup(sphinx: Sphinx) -> dict[str, bool]:
-    """Register `fill` with Sphinx."""
+    """Register `fill` and `add_frame` with Sphinx."""
     sphinx.connect("source-read", fill)
+    sphinx.connect("html-page-context", add_frame)
     return {"parallel_read_safe": True}
+
+
+def add_frame(sphinx: Sphinx, page: str, template: str, context: dict[str, object], doctree: object) -> None:
+    """Give the template the navigation bar of the site, unless only the manual is built."""
+    if sphinx.tags.has("tab"):
+        root = "../" * page.count("/")
+        context.update(site_navigation=navigation(root, "Manual"), site_stylesheet=stylesheet(root))
 
 
 def fill(sphinx: Sphinx, page: str, source: list[str]) -> None:
@@ -62,7 +72,8 @@ def with_links_to_the_tab(page: str, text: str) -> str:
         return text.replace("\n\n", f"\n\n{link}\n\n", 1)
     if page != MUSEUM:
         return text
-    text = text.replace("\n## ", "\n**Select a bug to watch it in this browser**, up to the broken rule.\n\n## ", 1)
+    gallery = '<a href="../../museum/index.html">The gallery</a> describes each bug, and plays it in your browser.'
+    text = text.replace("\n\n", f"\n\n{gallery}\n\n", 1)
     return BUG.sub(rf'| <a href="{LIVE}#bug=\1"><code>\1</code></a>', text)
 
 

@@ -6,23 +6,18 @@ import subprocess
 import sys
 from fcntl import LOCK_EX, flock
 from functools import partial
-from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from http.server import ThreadingHTTPServer
+from pathlib import Path
 from threading import Thread
 
 import pytest
 
 from tests.dashboard.chromium import CHROMIUM
 from tests.support.project import ROOT
+from website.build import SiteFiles
 
-PATH = "under/a/path"
+PATH = "a-path"
 BUILD_S = 600
-PACKAGES = {"tab": "live", "course": "learn"}
-"""The packages in `website` that build a part of the site, and their folders."""
-
-
-class QuietHandler(SimpleHTTPRequestHandler):
-    def log_message(self, format, *args):
-        """Log nothing."""
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -33,23 +28,31 @@ def end_of_the_browser():
 
 
 @pytest.fixture(scope="session")
-def site(tmp_path_factory):
-    """The URL of a web server with the cluster (`live/`) and the course (`learn/`)."""
+def site_folder(tmp_path_factory):
+    """The folder of the built site. SITE_FOLDER names one that is built already, which saves a minute."""
+    if built := os.environ.get("SITE_FOLDER"):
+        return Path(built).resolve()
     if shutil.which("npm") is None:
         pytest.skip("there is no npm here, which has Python for web browsers")
     folder = shared_by_workers(tmp_path_factory) / "site"
     with folder.with_suffix(".lock").open("w") as lock:
         flock(lock, LOCK_EX)
-        for package, name in PACKAGES.items():
-            if not (done := folder / f"{name}.done").exists():
-                command = [sys.executable, "-m", f"website.{package}.build", folder / PATH / name]
-                subprocess.run(command, cwd=ROOT, check=True, timeout=BUILD_S)
-                done.touch()
-    with ThreadingHTTPServer(("127.0.0.1", 0), partial(QuietHandler, directory=folder)) as server:
+        if not (done := folder / "done").exists():
+            subprocess.run(
+                [sys.executable, "-m", "website.build", folder / PATH], cwd=ROOT, check=True, timeout=BUILD_S
+            )
+            done.touch()
+    return folder / PATH
+
+
+@pytest.fixture(scope="session")
+def site(site_folder):
+    """The URL of the site, which is below a path, as on GitHub Pages."""
+    with ThreadingHTTPServer(("127.0.0.1", 0), partial(SiteFiles, directory=site_folder.parent)) as server:
         thread = Thread(target=server.serve_forever)
         thread.start()
         try:
-            yield f"http://127.0.0.1:{server.server_port}/{PATH}"
+            yield f"http://127.0.0.1:{server.server_port}/{site_folder.name}"
         finally:
             server.shutdown()
             thread.join()

@@ -54,7 +54,7 @@ def test_wrong_election_is_explained_and_passes_after_the_correction(site):
 
             await page.reload()
             await expect(page.get_by_role("button", name="1 election")).to_have_attribute("data-finished", "")
-            await expect(page.get_by_role("textbox", name="Your code")).to_contain_text("def see_term(me, term):")
+            await expect(page.get_by_role("textbox", name="Your code")).to_contain_text("election: a solution")
 
     run(story(), limit_s=LIMIT_S)
 
@@ -91,7 +91,7 @@ request.send()
             await expect(page.locator("#explanation")).to_contain_text("request.send()")
 
             await page.get_by_role("button", name="Back to my code").click()
-            await expect(page.get_by_role("textbox", name="Your code")).to_contain_text("def see_term(me, term):")
+            await expect(page.get_by_role("textbox", name="Your code")).to_contain_text("election: a solution")
 
     run(story(), limit_s=LIMIT_S)
 

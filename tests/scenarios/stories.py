@@ -9,7 +9,7 @@ from tests.scenarios.transcript import INDENT, Transcript
 from tests.support.raftlab import Lab
 from tfraft.core.configuration import ServerId
 from tfraft.trace.rate_limit import StepRateLimit
-from tfraft.trace.sections import SECTIONS
+from tfraft.trace.sections import PAPER, SECTIONS
 from tfraft.trace.step import DOWN, Header, Network, Step, line_of
 from tfraft.trace.traced_raft import TracedRaft
 
@@ -112,8 +112,11 @@ def explanations() -> str:
     lines = ["/** The sections and their ideas. Written by tests/scenarios from src/tfraft/trace/sections.py. */"]
     lines += ["export const SECTIONS = ["]
     for section in SECTIONS.values():
-        number, title, idea = (
-            json.dumps(text, ensure_ascii=False) for text in (section.number, section.title, section.idea)
-        )
-        lines += ["  {", f"    number: {number},", f"    title: {title},", f"    idea: {idea},", "  },"]
+        fields = {"number": section.number, "paper": PAPER.get(section.number, "")}
+        fields |= {"title": section.title, "idea": section.idea}
+        lines += [
+            "  {",
+            *(f"    {name}: {json.dumps(text, ensure_ascii=False)}," for name, text in fields.items()),
+            "  },",
+        ]
     return "\n".join([*lines, "];", ""])

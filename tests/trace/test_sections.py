@@ -6,13 +6,14 @@ import pytest
 
 from tests.support.project import SOURCE
 from tfraft.testing.museum.registry import EXHIBITS
-from tfraft.trace.sections import SECTIONS, TERMS, sections_in, sections_of
+from tfraft.trace.sections import SECTIONS, TERMS, citation, sections_in, sections_of
 
 CITED = re.compile(r'"§([0-9.]+)(?: / §([0-9.]+))?"')
 
 
 def test_each_cited_section_has_an_explanation() -> None:
     files = [*SOURCE.glob("trace/*.py"), *SOURCE.glob("node/*.py"), *SOURCE.glob("dashboard/static/text/*.js")]
+    files = [file for file in files if file.name not in ("sections.py", "dissertation.js")]  # They cite the paper, too.
     cited = {number for file in files for pair in CITED.findall(file.read_text(encoding="utf-8")) for number in pair}
     assert cited - {""} <= SECTIONS.keys()
     assert {exhibit.section.removeprefix("§") for exhibit in EXHIBITS.values()} <= SECTIONS.keys()
@@ -29,3 +30,9 @@ def test_all_sections_cited_in_a_text_are_found() -> None:
 @pytest.mark.parametrize(("word", "number"), [("Terms", "3.3"), ("entries", ""), ("Joint  Consensus", "4.3")])
 def test_a_raft_term_is_found_in_any_case_and_in_plural(word: str, number: str) -> None:
     assert [section.number for section in sections_of(word)] == ([number] if number else [])
+
+
+def test_citation_gives_the_sections_of_the_paper_beside_those_of_the_dissertation() -> None:
+    assert citation("§3.6.2 and Figure 3.7") == "Dissertation §3.6.2 and Figure 3.7 · paper §5.4.2, Figure 8"
+    assert citation("§4.1 and §4.2.1") == "Dissertation §4.1 and §4.2.1 · paper §6"
+    assert citation("§9.6") == "Dissertation §9.6 · not in the paper"

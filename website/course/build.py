@@ -7,22 +7,20 @@ and loads nothing from elsewhere.
 import base64
 import hashlib
 import json
-import re
 import shutil
 import subprocess
 import sys
-import textwrap
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
 from tfraft.course.check import SEEDS
 from tfraft.course.steps import STEPS, CourseStep
+from website.course.task import task_and_code
+from website.frame import framed, replaced
 
 HERE: Final = Path(__file__).parent
 PAGE: Final = HERE / "page"
-WIDTH: Final = 80
-"""Columns of the editor on a laptop."""
 STATIC: Final = HERE.parents[1] / "src" / "tfraft" / "dashboard" / "static"
 
 
@@ -41,8 +39,8 @@ def build(site: Path) -> None:
     size = sum(path.stat().st_size for path in (live / "tab").rglob("*") if path.is_file())
     download = f'<meta name="tfraft-download" content="{size}">'
     index = (PAGE / "index.html").read_text(encoding="utf-8")
-    index = _replaced(index, '<meta name="tfraft-download" content="">', download)
-    (site / "index.html").write_text(index, encoding="utf-8")
+    index = replaced(index, '<meta name="tfraft-download" content="">', download)
+    (site / "index.html").write_text(framed(index, "../", "Course"), encoding="utf-8")
     (site / "replay.html").write_text(_replay(site.name), encoding="utf-8")
     (site / "run.html").write_text(_run_page(site.name, download), encoding="utf-8")
 
@@ -62,26 +60,18 @@ def _bundle(site: Path) -> None:
 
 
 def _step(step: CourseStep) -> dict[str, Any]:
-    # The page has buttons for the commands that the file explains.
-    start = re.sub(r"\n(?: {4}tf-raft learn .*\n)+", "", step.start)
-    assert start != step.start
-    introduction, quotes, code = start.partition('\n"""\n')
-    start = "\n\n".join(map(_narrow, introduction.split("\n\n"))) + quotes + code
+    task, start = task_and_code(step.start)
     scenes = [scene.title for scene in step.scenes]
     return {
         "name": step.name,
         "summary": step.summary,
+        "task": task,
         "start": start,
         "answer": step.answer,
         "hints": step.hints,
         "scenes": scenes,
         "seeds": SEEDS,
     }
-
-
-def _narrow(paragraph: str) -> str:
-    """The paragraph with lines that fit into the editor. Lists are indented, and stay as they are."""
-    return paragraph if paragraph.startswith(" ") else textwrap.fill(paragraph, WIDTH, break_on_hyphens=False)
 
 
 def _sandbox() -> str:
@@ -98,9 +88,9 @@ def _sandbox() -> str:
 def _dashboard(*elements: str) -> str:
     """The dashboard's page, with these elements before its script."""
     page = (STATIC / "index.html").read_text(encoding="utf-8")
-    page = _replaced(page, '<meta charset="utf-8">', '<meta charset="utf-8">\n  <base href="../live/">')
+    page = replaced(page, '<meta charset="utf-8">', '<meta charset="utf-8">\n  <base href="../live/">')
     app = '<script type="module" src="app.js">'
-    return _replaced(page, app, "\n  ".join((*elements, app)))
+    return replaced(page, app, "\n  ".join((*elements, app)))
 
 
 def _replay(folder: str) -> str:
@@ -113,16 +103,12 @@ def _run_page(folder: str, download: str) -> str:
     """The dashboard's page for a cluster with the reader's code."""
     page = _dashboard(_script(f"../{folder}/run.js"), _script("tab/tab.js"))
     mode = '<meta name="tfraft-mode" content="">'
-    return _replaced(page, mode, f'<meta name="tfraft-mode" content="live">\n  {download}')
+    page = replaced(page, mode, f'<meta name="tfraft-mode" content="live">\n  {download}')
+    return framed(page, "../", "Course")
 
 
 def _script(address: str) -> str:
     return f'<script type="module" src="{address}"></script>'
-
-
-def _replaced(page: str, old: str, new: str) -> str:
-    assert old in page, old
-    return page.replace(old, new)
 
 
 def _execute(*command: str) -> None:

@@ -6,16 +6,18 @@ The folder works on any web server, under any path, and loads nothing from elsew
 import hashlib
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
+import zlib
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 from zipfile import ZIP_DEFLATED, ZipFile
 
-from tfraft.testing.museum.registry import CHAPTERS
+from website.frame import framed, replaced
 from website.tab.lessons import lessons
 
 ROOT: Final = Path(__file__).parents[2]
@@ -47,24 +49,13 @@ def build(site: Path) -> None:
     shutil.copytree(STATIC, site)
     tab = site / "tab"
     tab.mkdir()
-    for script in HERE.glob("*.js"):
-        shutil.copy(script, tab)
+    for file in (*HERE.glob("*.js"), *HERE.glob("*.css")):
+        shutil.copy(file, tab)
     shutil.copytree(HERE / "guide", tab / "guide")
     (tab / "guide" / "lessons.json").write_text(json.dumps(list(lessons())), encoding="utf-8")
     with TemporaryDirectory() as scratch:
         _add_python(tab, Path(scratch))
-    _add_bugs(site / "stories" / "index.json")
-    size = sum(path.stat().st_size for path in tab.rglob("*") if path.is_file())
-    (site / "index.html").write_text(_index(size, _modules(site)), encoding="utf-8")
-
-
-def _add_bugs(index: Path) -> None:
-    """Add the bugs of the museum to the list of stories: this page computes them."""
-    listed = json.loads(index.read_text(encoding="utf-8"))
-    for chapter in CHAPTERS:
-        for name in chapter.exhibits:
-            listed.append({"name": name, "title": name.replace("-", " ").capitalize(), "chapter": chapter.title})
-    index.write_text(json.dumps(listed), encoding="utf-8")
+    (site / "index.html").write_text(page(site), encoding="utf-8")
 
 
 def _add_python(tab: Path, scratch: Path) -> None:
@@ -89,7 +80,9 @@ def _add_python(tab: Path, scratch: Path) -> None:
     (tab / "pyodide").mkdir()
     shutil.copy(_compiled_library(pyodide, scratch), tab / "pyodide" / "python_stdlib.zip")
     _zip(packages, tab / "packages.zip")
-    shutil.copy(pyodide / "pyodide.asm.wasm", tab / "pyodide")
+    # Many web servers do not compress this file, which is half of the download. The page decompresses it.
+    wasm = zlib.compress((pyodide / "pyodide.asm.wasm").read_bytes(), level=9)
+    (tab / "pyodide" / "pyodide.asm.wasm.deflated").write_bytes(wasm)
     lock = json.loads((pyodide / "pyodide-lock.json").read_text(encoding="utf-8"))
     # The packages of Pyodide's own distribution are not on the site.
     (tab / "pyodide" / "pyodide-lock.json").write_text(json.dumps({**lock, "packages": {}}), encoding="utf-8")
@@ -138,28 +131,32 @@ def _modules(site: Path) -> Iterator[str]:
     """The scripts of the page, without those of the workers."""
     for path in _files(site):
         name = path.relative_to(site).as_posix()
-        if path.suffix == ".js" and not name.startswith(("tab/pyodide/", "tab/worker")):
+        if path.suffix == ".js" and not name.startswith(("tab/pyodide/", "tab/worker", "tab/from_disk")):
             yield name
 
 
-def _index(download_bytes: int, modules: Iterable[str]) -> str:
-    """The dashboard's own page, which is told that it has a cluster in this tab.
+def page(site: Path, *, from_root: bool = False) -> str:
+    """The dashboard's own page, which is told that it has a cluster in this tab; for `site`, or the folder above it.
 
     The browser loads all modules at once, instead of each after the module that imports it."""
-    page = (STATIC / "index.html").read_text(encoding="utf-8")
-    script = '<script type="module" src="app.js"></script>'
-    mode = '<meta name="tfraft-mode" content="">'
-    assert script in page
-    assert mode in page
+    download_bytes = sum(path.stat().st_size for path in _files(site / "tab"))
     about = (
-        '<meta name="tfraft-mode" content="live">\n'
-        f'  <meta name="tfraft-meanwhile" content="{STORY}">\n'
-        f'  <meta name="tfraft-download" content="{download_bytes}">\n'
-        + "\n".join(f'  <link rel="modulepreload" href="{name}">' for name in modules)
+        '<meta name="tfraft-mode" content="live">',
+        f'<meta name="tfraft-meanwhile" content="{STORY}">',
+        f'<meta name="tfraft-download" content="{download_bytes}">',
+        *(f'<link rel="modulepreload" href="{name}">' for name in _modules(site)),
     )
-    before = '<link rel="stylesheet" href="tab/guide/guide.css">\n  <script type="module" src="tab/tab.js"></script>'
-    after = '<script type="module" src="tab/guide/panel.js"></script>'
-    return page.replace(mode, about).replace(script, f"{before}\n  {script}\n  {after}")
+    script = '<script type="module" src="{}"></script>'.format
+    scripts = map(script, ("tab/tab.js", "app.js", "tab/guide/panel.js"))
+    html = (STATIC / "index.html").read_text(encoding="utf-8")
+    html = replaced(html, '<meta name="tfraft-mode" content="">', "\n  ".join(about))
+    html = replaced(
+        html, script("app.js"), "\n  ".join(('<link rel="stylesheet" href="tab/guide/guide.css">', *scripts))
+    )
+    html = re.sub("<h1>.*</h1>", "<h1>Live cluster</h1>", html)
+    if from_root:
+        html = re.sub(r'\b(href|src)="', rf"\g<0>{site.name}/", html)
+    return framed(html, "" if from_root else "../", has_cluster=True)
 
 
 def _run(*command: str) -> None:

@@ -5,7 +5,8 @@
 
 import { Progress } from "./progress.js";
 
-const RUN = /^(?:bugs|seeds)\//;
+const RUN = /^(?:bugs|seeds)\/.*\.jsonl/;
+const load = window.fetch.bind(window);
 /** A link to a run; the cluster then starts afterwards, so that the run is there sooner. */
 export const isLinked = /^#(?:bug|seed)=/.test(location.hash);
 
@@ -18,11 +19,26 @@ let endFirst = () => {};
 /** Resolved after the first run. */
 export const first = /** @type {Promise<void>} */ (new Promise((done) => (endFirst = done)));
 
-/** Whether this file is computed. @param {string} path */
+/** Whether this file is a run of the simulator. @param {string} path */
 export const isRun = (path) => RUN.test(path);
 
 /** The trace of a run as a response. It has status 404 if there is no such run, and 500 if Python failed. @param {string} path */
-export async function compute(path) {
+export async function runOf(path) {
+  const isRecorded = (await bugs())[/^bugs\/(.*)\.jsonl$/.exec(path)?.[1] ?? ""]?.isRecorded;
+  const response = await (isRecorded ? load(new URL(`../${path}`, import.meta.url)) : compute(path));
+  endFirst();
+  return response;
+}
+
+/** @typedef {Record<string, {title: string, html: string, isRecorded: boolean} | undefined>} Bugs */
+/** @type {Promise<Bugs> | null} */
+let described = null;
+/** The bugs of the museum by name, from `website/museum/build.py`; none without a gallery. @returns {Promise<Bugs>} */
+export const bugs = () =>
+  (described ??= load(new URL("../bugs/index.json", import.meta.url)).then((file) => (file.ok ? file.json() : {})));
+
+/** @param {string} path */
+async function compute(path) {
   if (current) {
     // Another run was requested, so this one is not needed any more.
     current.end();
@@ -34,7 +50,6 @@ export async function compute(path) {
   const response = await answerOf(worker, path, progress);
   progress.end();
   current = null;
-  endFirst();
   return response;
 }
 

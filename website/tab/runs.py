@@ -44,7 +44,7 @@ def trace_of(address: str, report: Callable[[float], object]) -> tuple[str | Non
         return None, "The address of a run has the name of a bug, or the number of a seed."
     kind, name, minutes = match.groups(str(MINUTES))
     try:
-        return (_bug(name) if kind == "bugs" else _seed(int(name), _minutes(minutes), report)), ""
+        return (trace_of_bug(name) if kind == "bugs" else _seed(int(name), _minutes(minutes), report)), ""
     except SettingError as error:
         return None, str(error)
     except ValueError:
@@ -58,7 +58,8 @@ def _minutes(text: str) -> float:
     return minutes
 
 
-def _bug(name: str) -> str:
+def trace_of_bug(name: str) -> str:
+    """The trace of the script of a bug. Raises SettingError if there is no such bug."""
     exhibit, file = exhibit_named(name), StringIO()
     with exhibit.on_show():
         exhibit.script.play([], Trace(file, "museum", exhibit.name))

@@ -5,9 +5,12 @@
  */
 
 import { Progress } from "./progress.js";
-import { compute, first, isLinked, isRun } from "./runs.js";
+import { first, isLinked, isRun, runOf } from "./runs.js";
 
+/** The folder of the dashboard's files. */
 const SITE = new URL("../", import.meta.url).href;
+/** The folder of this page: the same one, or the one above for the start page. */
+const PAGE = new URL(".", document.baseURI).href;
 const API = /^(?:forks\/[0-9]+\/)?(?:v1\/|openapi\.json$|$)/;
 const FORK = /^forks\/[0-9]+\//;
 const SIZES = [3, 4, 5, 6, 7, 9, 11, 13, 15];
@@ -50,14 +53,14 @@ function sizeChoice() {
   const select = document.createElement("select");
   select.setAttribute("aria-label", "Nodes of a new cluster");
   select.append(...SIZES.map((size) => new Option(`${size} nodes`, String(size), size === nodes, size === nodes)));
-  select.addEventListener("change", () => location.assign(`${SITE}?nodes=${select.value}`));
+  select.addEventListener("change", () => location.assign(`${PAGE}?nodes=${select.value}`));
   const link = (/** @type {string} */ text, /** @type {string} */ hash) =>
     Object.assign(document.createElement("a"), { textContent: text, href: hash });
   return [
     "This cluster runs in this tab, and ends with it. Start a new one with ",
     select,
     " · New to Raft? ",
-    link("An introduction of three minutes", "#introduction"),
+    link("A three-minute introduction", "#introduction"),
     " · ",
     link("Twelve lessons", "#lesson=1"),
   ];
@@ -100,13 +103,14 @@ async function ask(path, { method = "GET", headers = {}, body = "" } = {}) {
 /** The part of an address below this site; null for another site. @param {string | URL | Request} input */
 function pathOf(input) {
   const address = new URL(input instanceof Request ? input.url : input, document.baseURI).href;
-  return address.startsWith(SITE) ? address.slice(SITE.length) : null;
+  const folder = [SITE, PAGE].find((one) => address.startsWith(one));
+  return folder ? address.slice(folder.length) : null;
 }
 
 window.fetch = (input, init) => {
   const path = pathOf(input);
   if (path === null) return load(input, init);
-  if (isRun(path)) return compute(path);
+  if (isRun(path)) return runOf(path);
   // A fork has the same files as the original.
   return API.test(path) ? ask(path, init) : load(SITE + path.replace(FORK, ""), init);
 };
@@ -153,6 +157,9 @@ window.open = (address, target, features) => {
 };
 
 if (fork) {
+  // Links with only a fragment would lead to the base, where there is no page.
+  for (const link of document.querySelectorAll("#site a[href^='#']"))
+    link.setAttribute("href", PAGE + link.getAttribute("href"));
   const base = document.createElement("base");
   base.href = SITE + fork;
   document.head.prepend(base);

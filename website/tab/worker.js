@@ -21,14 +21,15 @@ const tasks = new Map();
 /** Python with our packages. @type {Promise<any> | null} */
 let loading = null;
 
-/** Tell the page how much has been loaded. */
+/** Tell the page how much has been loaded, and decompress Python itself, see `build.py`. */
 function countDownloads() {
   const load = self.fetch;
   let loaded = 0;
   let reported = 0;
-  self.fetch = async (...request) => {
-    const response = await load(...request);
-    if (!response.body) return response;
+  self.fetch = async (address, init) => {
+    const isWasm = String(address).endsWith(".wasm");
+    const response = await load(isWasm ? `${address}.deflated` : address, init);
+    if (!response.ok || !response.body) return response;
     const counter = new TransformStream({
       transform(part, controller) {
         loaded += part.length;
@@ -36,7 +37,10 @@ function countDownloads() {
         controller.enqueue(part);
       },
     });
-    return new Response(response.body.pipeThrough(counter), response);
+    const body = response.body.pipeThrough(counter);
+    if (!isWasm) return new Response(body, response);
+    const headers = { "Content-Type": "application/wasm" };
+    return new Response(body.pipeThrough(new DecompressionStream("deflate")), { headers });
   };
 }
 

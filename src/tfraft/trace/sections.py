@@ -178,6 +178,27 @@ _ALL: Final = (
 )
 SECTIONS: Final = {section.number: section for section in _ALL}
 
+PAPER: Final = {
+    "2.1": "§2",
+    "3.3": "§5.1",
+    "3.4": "§5.2",
+    "3.5": "§5.3",
+    "3.6": "§5.4",
+    "3.6.1": "§5.4.1",
+    "3.6.2": "§5.4.2",
+    "3.6.3": "§5.4.3",
+    "3.7": "§5.5",
+    "3.8": "Figure 2",
+    "3.9": "§5.6",
+    **dict.fromkeys(("4.1", "4.2", "4.2.1", "4.2.2", "4.2.3", "4.3"), "§6"),
+    "5.1": "§7",
+    **dict.fromkeys(("6.2", "6.3", "6.4", "6.4.1"), "§8"),
+    "Figure 3.1": "Figure 2",
+    "Figure 3.2": "Figure 3",
+    "Figure 3.7": "Figure 8",
+}
+"""Where the same topic is in the paper "In Search of an Understandable Consensus Algorithm (Extended Version)"."""
+
 TERMS: Final = {
     "candidate": "3.4",
     "commit": "3.6.2",
@@ -213,6 +234,17 @@ TERMS: Final = {
 def sections_in(text: str) -> list[Section]:
     """The sections mentioned in a text such as "§3.6.2 / §6.4" that have a summary."""
     return [SECTIONS[number] for number in re.findall(r"\d+(?:\.\d+)+", text) if number in SECTIONS]
+
+
+def in_paper(text: str) -> str:
+    """The places in the paper for the sections and figures in a text such as "§3.3 and §3.4"; empty if it has none."""
+    numbers = re.findall(r"(?:Figure )?\d+(?:\.\d+)+", text)
+    return ", ".join(dict.fromkeys(PAPER[number] for number in numbers if number in PAPER))
+
+
+def citation(text: str) -> str:
+    """These sections of the dissertation, and those of the paper beside them."""
+    return f"Dissertation {text} · {f'paper {paper}' if (paper := in_paper(text)) else 'not in the paper'}"
 
 
 def sections_of(word: str) -> list[Section]:

@@ -11,7 +11,8 @@ import { recall, remember } from "./store.js";
  * @typedef {object} Step
  * @property {string} name
  * @property {string} summary
- * @property {string} start  The file that explains the step.
+ * @property {string} task  As HTML.
+ * @property {string} start  The code that the reader starts with.
  * @property {string} answer
  * @property {string[]} hints
  * @property {string[]} scenes
@@ -51,6 +52,8 @@ class Course {
     this.#isShared = shared !== null;
     this.editor.open(shared ?? recall(step.name).code ?? step.start, this.#isShared);
     byId("summary").textContent = `${step.name}: ${step.summary}`;
+    byId("task-text").innerHTML = step.task; // Only our own text.
+    byId("task").scrollTop = 0;
     byId("shared").hidden = !this.#isShared;
     byId("tools").hidden = this.#isShared;
     this.results.clear();

@@ -6,7 +6,7 @@ const PYTHON = new URL("../live/tab/", HERE);
 const FILES = {
   "pyodide.js": new URL("pyodide/pyodide.js", PYTHON),
   "pyodide.asm.js": new URL("pyodide/pyodide.asm.js", PYTHON),
-  "pyodide.asm.wasm": new URL("pyodide/pyodide.asm.wasm", PYTHON),
+  "pyodide.asm.wasm": new URL("pyodide/pyodide.asm.wasm.deflated", PYTHON),
   "pyodide-lock.json": new URL("pyodide/pyodide-lock.json", PYTHON),
   "python_stdlib.zip": new URL("pyodide/python_stdlib.zip", PYTHON),
   "packages.zip": new URL("packages.zip", PYTHON),
@@ -78,7 +78,9 @@ export class Python {
             controller.enqueue(part);
           },
         });
-        return [name, await new Response(response.body.pipeThrough(counter)).arrayBuffer()];
+        const body = response.body.pipeThrough(counter);
+        const file = name.endsWith(".wasm") ? body.pipeThrough(new DecompressionStream("deflate")) : body;
+        return [name, await new Response(file).arrayBuffer()];
       }),
     );
     this.source = await (await fetch(new URL(`${this.module}.py`, HERE))).text();

@@ -1,4 +1,4 @@
-/** The right half of the page: which scenes passed, what went wrong, and a replay of it. */
+/** The results beside the editor: which scenes passed, what went wrong, and a replay of it. */
 
 /** @import {Report} from "./checking.js" */
 

@@ -1,9 +1,9 @@
-/** The list of recorded stories, of bugs if the page has a simulator, and of experiments for a running cluster.
+/** The list of recorded stories, and of experiments for a running cluster.
  *
  * @import {Link, Run} from "../server/run_links.js"
  */
 
-import { addressOf } from "../server/api.js";
+import { addressOf, contentOf } from "../server/api.js";
 import { byId, make } from "./dom.js";
 
 /** First experiments for a test cluster. @type {[string, string][]} */
@@ -27,7 +27,7 @@ const EXPERIMENTS = [
   ["Transfer leadership.", "Choose a follower, then Make leader. This needs no election timeout."],
 ];
 
-/** @typedef {{name: string, title: string, chapter?: string}} Listed  Only bugs have a chapter. */
+/** @typedef {{name: string, title: string}} Listed */
 
 /**
  * Set up the dialog behind the "Stories" button.
@@ -50,7 +50,6 @@ export function prepareStories(open, openText, isLive) {
       dialog.close();
       open({ kind, name, minutes: "", at: null });
     };
-    const bugs = listed.filter(({ chapter }) => chapter);
     dialog.replaceChildren(
       make(
         "form",
@@ -63,11 +62,9 @@ export function prepareStories(open, openText, isLive) {
             ...EXPERIMENTS.map(([title, text]) => make("li", {}, make("b", {}, title), ` ${text}`)),
           ),
         make("h2", {}, "Step by step"),
-        buttons(
-          listed.filter(({ chapter }) => !chapter),
-          (name) => play("story", name),
-        ),
-        ...(bugs.length ? simulated(bugs, play) : []),
+        buttons(listed, (name) => play("story", name)),
+        // Only the page that downloads Python has a simulator.
+        ...(contentOf("tfraft-meanwhile") ? seedChoice((seed) => play("seed", seed)) : []),
         make("label", { class: "file" }, "Play a trace file: ", file),
         make("menu", {}, make("button", { class: "strong" }, "Close")),
       ),
@@ -83,20 +80,10 @@ function buttons(runs, play) {
   return make("div", { class: "stories" }, ...created);
 }
 
-/** What the simulator can play: bugs by chapter, and any seed. @param {Listed[]} bugs @param {(kind: "bug" | "seed", name: string) => void} play */
-function simulated(bugs, play) {
-  const chapters = [...new Set(bugs.map(({ chapter }) => chapter))].map((chapter) => {
-    const own = bugs.filter((bug) => bug.chapter === chapter);
-    const summary = make("summary", {}, `${chapter} (${own.length})`);
-    return make(
-      "details",
-      {},
-      summary,
-      buttons(own, (name) => play("bug", name)),
-    );
-  });
+/** A field for any seed of the simulator. @param {(seed: string) => void} play */
+function seedChoice(play) {
   const seed = make("input", { type: "number", min: 0, value: 7, "aria-label": "Seed" });
-  const start = () => seed.reportValidity() && play("seed", seed.value);
+  const start = () => seed.reportValidity() && play(seed.value);
   // Enter would close the dialog otherwise.
   seed.addEventListener("keydown", (event) => {
     if (event.key !== "Enter") return;
@@ -104,9 +91,6 @@ function simulated(bugs, play) {
     start();
   });
   return [
-    make("h2", {}, "Bugs"),
-    make("p", { class: "hint" }, "Each is added to the real code for one run. The simulator stops at the broken rule."),
-    ...chapters,
     make("h2", {}, "Random faults"),
     make("p", { class: "buttons" }, "Seed ", seed, make("button", { type: "button", click: start }, "Simulate")),
   ];
