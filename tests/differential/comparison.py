@@ -10,14 +10,21 @@ from tests.differential.grammar import ReplyMatch
 from tests.differential.grammar_keys import GRAMMAR
 from tests.differential.resp3 import Answer
 
-IN_SECONDS = {b"TTL", b"EXPIRETIME"}
+IN_SECONDS = {b"TTL", b"EXPIRETIME", b"HTTL", b"HEXPIRETIME"}
 
 
 class Different(AssertionError):
     """Redis and our store have different replies or data."""
 
     def __init__(self, command: Sequence[bytes], theirs: object, ours: object) -> None:
-        super().__init__(f"{b' '.join(command)!r}\n  Redis: {theirs}\n  ours:  {ours}")
+        super().__init__(f"{b' '.join(command)!r}\n  Redis: {_shown(theirs)}\n  ours:  {_shown(ours)}")
+
+
+def _shown(reply: object) -> str:
+    if not isinstance(reply, Answer):
+        return str(reply)
+    members = f"[{' '.join(map(_shown, reply.members))}]" if reply.members else ""
+    return (reply.marker + reply.text).decode(errors="backslashreplace") + members
 
 
 def reply_match_of(command: Sequence[bytes]) -> ReplyMatch:
@@ -99,7 +106,7 @@ def _without_times(answer: Answer) -> Answer:
     members = list(map(_without_times, answer.members))
     if answer.marker == b"%":
         for place, name in enumerate(members[::2]):
-            if name.text in (b"idle", b"seen-time"):
+            if name.text in (b"idle", b"seen-time", b"inactive", b"active-time") and members[2 * place + 1].number >= 0:
                 members[2 * place + 1] = Answer(b":")
     elif len(members) in (3, 4) and members[-2].marker == b":":
         members[-2] = Answer(b":")
@@ -107,6 +114,8 @@ def _without_times(answer: Answer) -> Answer:
 
 
 def _is_sooner(earlier: Answer, later: Answer, by_at_most: int) -> bool:
+    if earlier.members or later.members:  # One time for each field.
+        return all(_is_sooner(*pair, by_at_most) for pair in zip(earlier.members, later.members, strict=True))
     if earlier.number < 0 or later.number < 0:  # The key or its deadline does not exist.
         return earlier == later
     return 0 <= later.number - earlier.number <= by_at_most

@@ -1,10 +1,14 @@
 """The grammar of the HASH commands, including invalid arguments."""
 
+from hypothesis import strategies as st
+
 from tests.differential.grammar import Grammar, ReplyMatch, Table
 from tests.differential.words import (
     FIELD,
     FLOAT,
     INTEGER,
+    LATER_MS,
+    LATER_S,
     NO_INTEGERS,
     PATTERN,
     VALUE,
@@ -12,6 +16,7 @@ from tests.differential.words import (
     key_of,
     maybe,
     mostly,
+    one,
     options,
     row,
     some,
@@ -25,6 +30,12 @@ SCANNING = options(
     row(cased(b"COUNT"), mostly((b"1", b"3", b"1000"), (b"0", b"-1", b"x", b""))),
 )
 CURSOR = mostly((b"0",), (b"", b"x", b"-1", b"1.5", b"17", b"18446744073709551616"))
+FIELDS = st.one_of(
+    row(cased(b"FIELDS"), mostly((b"1",), (b"0", b"2", b"-1", b"x")), FIELD),
+    row(one(b"FIELDS"), one(b"2"), FIELD, FIELD),
+)
+CONDITION = maybe(cased(b"NX", b"XX", b"GT", b"LT"))
+NO_TIMES = (b"-1", b"x", b"70368744177664", b"9223372036854775807")
 
 HASHES: Table = {
     b"HSET": Grammar(row(KEY, some(row(FIELD, VALUE)))),
@@ -45,4 +56,13 @@ HASHES: Table = {
         row(KEY, maybe(row(HOW_MANY, maybe(cased(b"WITHVALUES"))))), ReplyMatch.RANDOM_CHOICE, in_transactions=False
     ),
     b"HSCAN": Grammar(row(KEY, CURSOR, SCANNING), ReplyMatch.COMPLETE_SCAN, in_transactions=False),
+    b"HEXPIRE": Grammar(row(KEY, mostly((LATER_S, b"0"), NO_TIMES), CONDITION, FIELDS)),
+    b"HPEXPIRE": Grammar(row(KEY, mostly((LATER_MS, b"0"), NO_TIMES), CONDITION, FIELDS)),
+    b"HEXPIREAT": Grammar(row(KEY, mostly((b"4102444800", b"4102444801", b"1"), NO_TIMES), CONDITION, FIELDS)),
+    b"HPEXPIREAT": Grammar(row(KEY, mostly((b"4102444800000", b"4102444800001", b"1"), NO_TIMES), CONDITION, FIELDS)),
+    b"HTTL": Grammar(row(KEY, FIELDS), ReplyMatch.TIME_LEFT, in_transactions=False),
+    b"HPTTL": Grammar(row(KEY, FIELDS), ReplyMatch.TIME_LEFT, in_transactions=False),
+    b"HEXPIRETIME": Grammar(row(KEY, FIELDS), ReplyMatch.POINT_IN_TIME, in_transactions=False),
+    b"HPEXPIRETIME": Grammar(row(KEY, FIELDS), ReplyMatch.POINT_IN_TIME, in_transactions=False),
+    b"HPERSIST": Grammar(row(KEY, FIELDS)),
 }

@@ -28,7 +28,7 @@ STREAMS: Table = {
     b"XRANGE": Grammar(row(KEY, LIMIT, LIMIT, READING)),
     b"XREVRANGE": Grammar(row(KEY, LIMIT, LIMIT, READING)),
     b"XREAD": Grammar(
-        row(READING, STREAM, mostly((b"0", b"1-1", b"$", b"2"), (b">", *NO_IDS)))
+        row(READING, STREAM, mostly((b"0", b"1-1", b"$", b"2", b"+"), (b">", *NO_IDS)))
         | row(READING, cased(b"STREAMS"), KEY, KEY, ID, ID)
     ),
     b"XREADGROUP": Grammar(

@@ -56,6 +56,15 @@ RIGHT: Final = {
     "HINCRBYFLOAT": "HINCRBYFLOAT {key} a 0.5",
     "HRANDFIELD": "HRANDFIELD {key} 2",
     "HSCAN": "HSCAN {key} 0",
+    "HEXPIRE": "HEXPIRE {key} 1000 FIELDS 2 a z",
+    "HPEXPIRE": "HPEXPIRE {key} 1000000 NX FIELDS 1 a",
+    "HEXPIREAT": "HEXPIREAT {key} 4102444800 FIELDS 1 a",
+    "HPEXPIREAT": "HPEXPIREAT {key} 1 FIELDS 1 a",
+    "HTTL": "HTTL {key} FIELDS 2 a z",
+    "HPTTL": "HPTTL {key} FIELDS 1 a",
+    "HEXPIRETIME": "HEXPIRETIME {key} FIELDS 1 a",
+    "HPEXPIRETIME": "HPEXPIRETIME {key} FIELDS 1 a",
+    "HPERSIST": "HPERSIST {key} FIELDS 2 a z",
     "SADD": "SADD {key} a z",
     "SREM": "SREM {key} a z",
     "SCARD": "SCARD {key}",
@@ -363,6 +372,14 @@ ODD: Final = {
         HRANDFIELD none 0 WITHVALUES
         HRANDFIELD none
     """,
+    "HEXPIRE": """
+        HEXPIRE h -1 FIELDS 1 a | HEXPIRE h x FIELDS 1 a | HEXPIRE h 9223372036854775807 FIELDS 1 a
+        HEXPIRE h 1000 FIELDS 0 a | HEXPIRE h 1000 FIELDS 2 a | HEXPIRE h 1000 FIELDS 1 a b | HEXPIRE h 1000 FIELDS x a
+        HEXPIRE h 1000 NX XX FIELDS 1 a | HEXPIRE h 1000 NX FIELDS 1 | HEXPIRE h 1000 GT FIELDS 1 a
+        HEXPIRE h 1000 LT FIELDS 2 a a | HTTL h FIELDS 3 a b z | HEXPIRE h 0 FIELDS 2 b b
+    """,
+    "HTTL": "HTTL h FIELDS 0 a | HTTL h FIELDS 2 a | HTTL h FIELDS 1 a b | HTTL h FIELDS x a | HTTL h x 1 a",
+    "HPERSIST": "HPERSIST h FIELDS 0 a | HPERSIST h FIELDS 2 a | HPERSIST h FIELDS 1 a b | HPERSIST h x 1 a",
     "HSCAN": """
         HSCAN h x
         HSCAN h -1

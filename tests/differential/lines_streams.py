@@ -129,6 +129,10 @@ ODD_ON_STREAMS: Final = {
         XREAD STREAMS none $
         XREAD STREAMS x >
         XREAD STREAMS x +
+        XREAD COUNT 3 STREAMS x none X + + +
+        XDEL x 4-0
+        XREAD STREAMS x +
+        XREAD BLOCK 9223372036854775807 STREAMS x 0
         XREAD STREAMS x (1
         XREAD STREAMS x x 0 2
         XREAD STREAMS x s 0 0

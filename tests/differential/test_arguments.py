@@ -19,10 +19,6 @@ BLOCKING = {"BLPOP", "BRPOP", "BLMOVE", "BRPOPLPUSH", "BLMPOP", "BZPOPMIN", "BZP
 """These are compared in test_transactions, where they do not block."""
 
 
-NEWER = {("ZRANK", 3), ("ZREVRANK", 3)}
-"""Numbers of arguments that only later versions of Redis accept."""
-
-
 def words(line: str) -> Command:
     return [word.encode() for word in shlex.split(line)]
 
@@ -39,8 +35,7 @@ commands = pytest.mark.parametrize("name", RIGHT)
 @commands
 def test_a_command_accepts_the_same_numbers_of_arguments_as_redis(pair: Pair, name: str) -> None:
     for word, count in product([b"4102444800000", b"x", b"s"], range(MOST_ARGUMENTS)):
-        if (name, count) not in NEWER:
-            pair.run([name.encode(), *[word] * count])
+        pair.run([name.encode(), *[word] * count])
     pair.compare_states()
 
 

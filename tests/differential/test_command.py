@@ -82,7 +82,7 @@ def test_each_command_has_the_arity_flags_and_key_positions_of_redis(redis):
     theirs = table_of(plain(redis.call([b"COMMAND"])))
     [reply] = asked(["COMMAND"])
     ours = table_of(plain(reply))
-    common = ours.keys() & theirs.keys() - {b"zrank", b"zrevrank"}  # Redis 7.2 added an option.
+    common = ours.keys() & theirs.keys()
     assert len(common) > 150
     assert {name: ours[name] for name in common} == {name: theirs[name] for name in common}
 

@@ -26,7 +26,7 @@ def test_the_digest_is_that_of_redis(run: Run) -> None:
 def test_the_digest_of_a_sorted_set_is_that_of_redis(run: Run) -> None:
     run("ZADD z 1 a 0.1 b inf c")
     run("EXPIRE z 1000")
-    assert run("TF.DIGEST") == b"+2d1bc92f2d85ebd1a4b6435442f2d1e1250cad5b\r\n"
+    assert run("TF.DIGEST") == b"+763a89e33cd757e9ffd484f3e94b44d926f71015\r\n"
 
 
 def test_the_digest_of_a_stream_is_that_of_redis(run: Run) -> None:

@@ -213,7 +213,7 @@ def test_hsetex_sets_fields_only_if_all_or_none_exist(run):
         ("HEXPIRE h -1 FIELDS 1 a", "invalid expire time, must be >= 0"),
         ("HEXPIRE h 99999999999 FIELDS 1 a", "invalid expire time in 'hexpire' command"),
         ("HEXPIRE h 10 NX XX FIELDS 1 a", "Mandatory argument FIELDS is missing or not at the right position"),
-        ("HEXPIRE h 10 FIELDS 0 a", "Number of fields must be a positive integer"),
+        ("HEXPIRE h 10 FIELDS 0 a", "Parameter `numFields` should be greater than 0"),
         ("HTTL h FIELDS x a", "Number of fields must be a positive integer"),
         ("HTTL h FIELDS 2 a", "The `numfields` parameter must match the number of arguments"),
         ("HPERSIST h FIELDS 1 a b", "The `numfields` parameter must match the number of arguments"),

@@ -118,7 +118,6 @@ def test_lrem_removes_matches_from_either_end(letters, arguments, reply, expecte
         ("COUNT 0 MAXLEN 2", [0]),
         ("COUNT 0 MAXLEN 99", [0, 3]),
         ("RANK -2 MAXLEN 3", None),
-        ("RANK -9223372036854775808", 3),
     ],
 )
 def test_lpos_returns_the_indexes_of_matches(letters, options, found):

@@ -23,7 +23,10 @@ Run = Callable[[str], bytes]
         ([b"HSET", b"k", *[b"%d" % number for number in range(1024)]], b"listpack"),
         ([b"HSET", b"k", *[b"%d" % number for number in range(1026)]], b"hashtable"),
         ([b"SSET", b"k", b"1", b"-2"], b"intset"),
-        ([b"SSET", b"k", b"1", b"a"], b"hashtable"),
+        ([b"SSET", b"k", b"1", b"a"], b"listpack"),
+        ([b"SSET", b"k", b"a" * 65], b"hashtable"),
+        ([b"RPUSH", b"k", b"a" * 8192], b"quicklist"),
+        ([b"RPUSH", b"k", *[b"a"] * 5000], b"quicklist"),
         ([b"SSET", b"k", *[b"%d" % number for number in range(513)]], b"hashtable"),
     ],
 )

@@ -80,7 +80,7 @@ def test_a_scan_returns_keys_that_match_the_pattern_and_the_type(run: Run, store
     assert scan_all(store, b"TYPE", b"nosuch") == []
 
 
-@pytest.mark.parametrize("cursor", [b"16384", b"18446744073709551615", b"-1"])
+@pytest.mark.parametrize("cursor", [b"16384", b"18446744073709551615", b"-01"])
 def test_a_cursor_after_the_last_bucket_ends_the_scan(cursor: bytes) -> None:
     assert scan(numbered(3), cursor) == (b"0", [])
 

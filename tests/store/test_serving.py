@@ -80,7 +80,8 @@ def test_a_later_command_of_the_same_entry_does_not_overtake_a_waiter(store, blo
     assert served(A1) == [b"l", b"a"]
 
 
-def test_waiters_are_served_after_a_whole_transaction_from_the_key_that_changed_first(store, block, served):
+def test_waiters_are_served_after_a_transaction_in_version_3_from_the_key_that_changed_first(store, block, served):
+    store.version = 3
     block("BLPOP l m n 0", A1)
     store.apply(codec.encode(transaction([], encoded("RPUSH n x;DEL n;RPUSH m a;LPUSH m b;RPUSH l c"))))
     assert served(A1) == [b"m", b"b"]

@@ -340,7 +340,7 @@ def test_xinfo_stream_full_returns_entries_and_groups(ask, options, count):
 
 
 def test_xinfo_consumers_returns_how_long_each_was_idle(ask):
-    assert ask("XINFO CONSUMERS x g") == [["name", "ada", "pending", 2, "idle", 1000]]
+    assert ask("XINFO CONSUMERS x g") == [["name", "ada", "pending", 2, "idle", 1000, "inactive", 1000]]
 
 
 @table(

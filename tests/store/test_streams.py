@@ -243,7 +243,7 @@ def test_new_entries_must_exceed_the_id_set_by_xsetid(ask):
         ("XREAD STREAMS x x", INVALID),
         (
             "XREAD STREAMS x x 0",
-            "-ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.",
+            "-ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.",
         ),
         ("XREAD COUNT x STREAMS x 0", NOT_INTEGER),
         ("XREAD BLOCK x STREAMS x 0", "-ERR timeout is not an integer or out of range"),
@@ -301,10 +301,3 @@ def test_the_highest_id_has_both_numbers_at_their_maximum():
 def test_a_read_only_looks_at_the_stream():
     assert Store.is_read([b"XREAD", b"STREAMS", b"x", b"0"])
     assert not Store.is_read([b"XREADGROUP", b"GROUP", b"g", b"c", b"STREAMS", b"x", b">"])
-
-
-@pytest.mark.parametrize("command", ["XREAD", "XREADGROUP', 'GROUP', 'g', 'c"])
-def test_a_script_cannot_wait_for_entries(store, command):
-    script = f"return redis.pcall('{command}', 'BLOCK', '0', 'STREAMS', 'x', '0')"
-    reply = store.apply(codec.encode([b"EVAL", script.encode(), b"0"]))
-    assert b" command is not allowed with BLOCK option from scripts" in reply

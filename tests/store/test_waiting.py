@@ -114,8 +114,8 @@ def test_a_timeout_is_rounded_up_to_milliseconds(seconds, milliseconds):
     assert parse_timeout(seconds.encode()) == milliseconds
 
 
-@pytest.mark.parametrize("seconds", ["-1", "inf", "-inf", "9223372036854776"])
-def test_a_timeout_that_redis_cannot_represent_is_refused_as_negative(run, seconds):
+@pytest.mark.parametrize("seconds", ["-1", "-inf"])
+def test_a_negative_timeout_is_refused(run, seconds):
     assert run(f"BLPOP list {seconds}") == b"-ERR timeout is negative\r\n"
 
 
@@ -337,10 +337,7 @@ def test_a_command_that_cannot_block_leaves_no_ticket(run, notified):
     assert notified == []
 
 
-def test_scripts_cannot_wait(run):
-    """As in Redis, which refuses the older commands in scripts, and returns nil for the newer ones."""
-    refused = run("""EVAL "return redis.call('BLPOP', 'l', 0)" 0""")
-    assert refused.startswith(b"-ERR This Redis command is not allowed from script")
+def test_scripts_do_not_wait(run):
     assert run("""EVAL "return redis.call('BLMPOP', 0, 1, 'l', 'LEFT')" 0""") == replies.NIL
 
 

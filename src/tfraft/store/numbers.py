@@ -6,8 +6,8 @@ x86-64 with its 64-bit mantissa.
 """
 
 import re
-from decimal import Decimal
-from math import copysign, inf, isinf
+from decimal import Context, Decimal
+from math import copysign, inf, isfinite, isinf
 from typing import Final, NewType
 
 MIN_INTEGER: Final = -(1 << 63)
@@ -134,6 +134,30 @@ def _nearest(numerator: int, denominator: int) -> int:
 
 # Numbers in this form are never out of range, so `float` is enough. Most scores have it.
 _PLAIN: Final = re.compile(rb"-?[0-9]{1,300}(?:\.[0-9]{1,300})?")
+_MAX_WHOLE: Final = 1 << 62
+_EXACT: Final = Context(prec=17)
+
+
+def format_double(number: float) -> bytes:
+    """The text of a double in replies: the shortest that is parsed as the same number, but whole numbers in full."""
+    if number.is_integer() and -_MAX_WHOLE <= number <= _MAX_WHOLE:
+        return b"%d" % number if number else b"%.0f" % number  # Zero has a sign.
+    return shortest_double(number)
+
+
+def shortest_double(number: float) -> bytes:
+    """The shortest digits of a double, with an exponent where Redis has one.
+
+    Redis searches them with Grisu2, which has other last digits for 1 in 1,000 numbers. Both mean the same double."""
+    text = repr(number)
+    has_few_decimals = "." in text[-7:] and "e" not in text and not text.endswith(".0")
+    if has_few_decimals or 0.001 <= abs(number) < 10_000 or not isfinite(number):  # Python has the same form for these.
+        return text.removesuffix(".0").encode()
+    exact = Decimal(text).normalize(_EXACT)
+    power = exact.adjusted()
+    last_power = power + 1 - len(exact.as_tuple().digits)
+    is_plain = -7 < last_power < 8 or abs(power) < 4
+    return format(exact, "f" if is_plain else "e").encode()
 
 
 def parse_double(text: bytes) -> float | None:

@@ -4,11 +4,12 @@ The first half of this module creates replies. `parse` decodes them for interfac
 """
 
 import re
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from itertools import islice
 
 from tfraft.errors import TfRaftError
 from tfraft.record import record
+from tfraft.store.numbers import format_double
 
 OK = b"+OK\r\n"
 NIL = b"_\r\n"
@@ -31,7 +32,7 @@ LARGE_BYTES = 1024 * 1024
 _SHOWN_BYTES = 128  # Maximum length of the name, and of all arguments together, as in Redis.
 _MAX_DEPTH = 32  # Maximum nesting of arrays, so that the recursive parser cannot overflow the stack.
 _INTEGER = re.compile(rb"-?(?:0|[1-9][0-9]{0,18})")
-_DOUBLE = re.compile(rb"-?(?:inf|[0-9]{1,17}(?:\.[0-9]{1,30})?(?:e[+-][0-9]{2,3})?)")
+_DOUBLE = re.compile(rb"-?(?:inf|[0-9]{1,24}(?:\.[0-9]{1,30})?(?:e[+-][0-9]{1,3})?)")
 
 
 def simple(text: bytes) -> bytes:
@@ -44,9 +45,9 @@ def integer(number: int) -> bytes:
     return b":%d\r\n" % number
 
 
-def double(number: float) -> bytes:
-    """A floating-point number, with 17 significant digits as in Redis 7.0."""
-    return b",%.17g\r\n" % number
+def double(number: float, as_text: Callable[[float], bytes] = format_double) -> bytes:
+    """A floating-point number."""
+    return b",%b\r\n" % as_text(number)
 
 
 def boolean(truth: bool) -> bytes:
@@ -131,6 +132,20 @@ def unknown_subcommand(args: list[bytes]) -> bytes:
 def wrong_arity(name: str) -> bytes:
     """The error of Redis for a wrong number of arguments. `name` may have two words."""
     return error(b"ERR wrong number of arguments for '%b' command" % name.lower().replace(" ", "|").encode())
+
+
+def with_lines(reply: bytes, change: Callable[[bytes], bytes]) -> bytes:
+    """The reply with the result of `change` in place of each line that does not belong to a string."""
+    parts, at = [], 0
+    while at < len(reply):
+        end = reply.index(b"\n", at) + 1
+        if reply[at] in b"$=":
+            end += int(reply[at + 1 : end]) + 2
+            parts.append(reply[at:end])
+        else:
+            parts.append(change(reply[at:end]))
+        at = end
+    return b"".join(parts)
 
 
 class ReplyError(TfRaftError):

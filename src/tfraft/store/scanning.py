@@ -12,11 +12,12 @@ from typing import Final
 from zlib import crc32
 
 from tfraft.record import record
-from tfraft.store import replies
+from tfraft.store import redis70, replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.glob import Glob, read_glob
+from tfraft.store.numbers import parse_integer
 from tfraft.store.types.score_table import PARTS, ScoreTable
 
 SMALL: Final = 128
@@ -52,10 +53,12 @@ class ScanOptions:
         return names if self.glob is None else filter(self.glob.matches, names)
 
 
-def parse_cursor(text: bytes) -> int:
+def parse_cursor(database: Database, text: bytes) -> int:
     """The cursor, an unsigned 64-bit integer."""
     found = _CURSOR.fullmatch(text.partition(b"\0")[0] or b"0")
     if found is None or (number := int(found["digits"] or b"0")) >= _CURSORS:
+        raise CommandFailed(b"ERR invalid cursor")
+    if (parse_integer(text.partition(b"\0")[0]) or 0) < 0 and not redis70.applies(database):
         raise CommandFailed(b"ERR invalid cursor")
     return -number % _CURSORS if found["sign"] == b"-" else number
 

@@ -1,4 +1,4 @@
-"""The commands that are executed by the connection itself, with the replies of Redis 7.0."""
+"""The commands that are executed by the connection itself, with the replies of Redis 7.4."""
 
 import resource
 from dataclasses import replace

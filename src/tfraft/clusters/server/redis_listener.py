@@ -1,6 +1,7 @@
 """Adds a port for Redis clients to the server of a node. Both ports open and close together."""
 
 import asyncio
+from functools import partial
 from typing import Final
 
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
@@ -17,6 +18,7 @@ from tfraft.resp.gateway.pubsub_peers import answer_queries, answer_query
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.pubsub import Subscribers, SubscriptionKind
 from tfraft.resp.redis_addresses import Advertised, GetAddress, RedisAddresses
+from tfraft.resp.script_questions import answer_script
 from tfraft.resp.server import RespServer
 from tfraft.store import codec
 
@@ -97,6 +99,7 @@ class RedisListener:
         self._open = redis, gateway
         handler.counters.parts.append(redis)
         _publish_for_scripts(handler.scripts, redis.subscribers, gateway)
+        handler.scripts.runner.ask_server = partial(answer_script, redis.state)
 
     async def drain(self, patience_s: float) -> None:
         """See `Server`. The node must still be running, since it answers the remaining requests."""

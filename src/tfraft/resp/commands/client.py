@@ -37,9 +37,7 @@ def setname(client: ClientState, args: list[bytes]) -> bytes:
     return replies.OK
 
 
-@command(
-    "CLIENT SETINFO (LIB-NAME name | LIB-VER version)", arity=4, flags="noscript loading stale fast", rank=Rank.READ
-)
+@command("CLIENT SETINFO (LIB-NAME name | LIB-VER version)", arity=4, flags="noscript loading stale", rank=Rank.READ)
 def setinfo(client: ClientState, args: list[bytes]) -> bytes:
     """Set the name or the version of the client library."""
     option = args[2].upper()
@@ -73,7 +71,7 @@ def no_evict(client: ClientState, args: list[bytes]) -> bytes:
     return _on_or_off(args[2])
 
 
-@command("CLIENT NO-TOUCH (ON | OFF)", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
+@command("CLIENT NO-TOUCH (ON | OFF)", arity=3, flags="noscript loading stale", rank=Rank.READ)
 def no_touch(client: ClientState, args: list[bytes]) -> bytes:
     """No effect: keys are never evicted."""
     return _on_or_off(args[2])

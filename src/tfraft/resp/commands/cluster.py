@@ -90,13 +90,13 @@ def nodes(client: ClientState, args: list[bytes]) -> DelayedReply:
     return reply_about_servers(_nodes, client)
 
 
-@command("CLUSTER SLOTS", arity=2, flags="stale", rank=Rank.READ)
+@command("CLUSTER SLOTS", arity=2, flags="loading stale", rank=Rank.READ)
 def slots(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the slots and their servers."""
     return reply_about_servers(_slots, client)
 
 
-@command("CLUSTER SHARDS", arity=2, flags="stale", rank=Rank.READ)
+@command("CLUSTER SHARDS", arity=2, flags="loading stale", rank=Rank.READ)
 def shards(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the shard."""
     return reply_about_servers(_shards, client)

@@ -18,6 +18,7 @@ from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.glob import compile_glob
+from tfraft.store.selection import DATABASES
 
 logger = logging.getLogger(__name__)
 
@@ -109,7 +110,7 @@ OWN: Final[dict[str, Callable[[ServerState], object]]] = {
     "client-query-buffer-limit": lambda server: server.limits.max_request_bytes,
     "cluster-enabled": lambda server: "no",
     "daemonize": lambda server: "no",
-    "databases": lambda server: 1,
+    "databases": lambda server: DATABASES,
     "maxclients": lambda server: server.limits.max_clients,
     "maxmemory": lambda server: server.gateway.max_memory_bytes,
     "maxmemory-policy": lambda server: "noeviction",

@@ -30,9 +30,10 @@ from tfraft.store.failures import CommandFailed
 
 Group = Literal["connection", "server", "transactions", "cluster", "generic", "pubsub", "scripting"]
 
-_PUBLIC_FLAGS: Final = frozenset(
-    ("write", "admin", "pubsub", "noscript", "loading", "stale", "skip_slowlog", "fast", "no_auth", "allow_busy")
-)
+_PUBLIC_FLAGS: Final = {
+    *("admin", "pubsub", "noscript", "blocking", "loading", "stale", "skip_slowlog", "fast", "no_auth", "allow_busy"),
+    "write",
+}
 """The flags that COMMAND shows; they have no effect here. Client libraries depend on them, so they are those of Redis,
 in the same order."""
 _PRIVATE_FLAGS: Final = {

@@ -99,13 +99,13 @@ def list_(client: ClientState, args: list[bytes]) -> bytes:
             raise BadSyntax
 
 
-@command("COMMAND GETKEYS", arity=-4, flags="loading stale", rank=Rank.READ)
+@command("COMMAND GETKEYS", arity=-3, flags="loading stale", rank=Rank.READ)
 def getkeys(client: ClientState, args: list[bytes]) -> bytes:
     """Return the keys in a command."""
     return replies.array([replies.bulk(key) for key, _ in _keys_of(args[2:])])
 
 
-@command("COMMAND GETKEYSANDFLAGS", arity=-4, flags="loading stale", rank=Rank.READ)
+@command("COMMAND GETKEYSANDFLAGS", arity=-3, flags="loading stale", rank=Rank.READ)
 def getkeysandflags(client: ClientState, args: list[bytes]) -> bytes:
     """Return the keys in a command, and how it accesses them."""
     keys = _keys_of(args[2:])

@@ -27,7 +27,7 @@ def holders(status: NodeStatus, index: int) -> int:
     return len(status.voters) // 2
 
 
-@command("WAIT numreplicas timeout", arity=3, flags="noscript", rank=Rank.READ, order=Order.LAST)
+@command("WAIT numreplicas timeout", arity=3, flags="blocking", rank=Rank.READ, order=Order.LAST)
 def wait(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     """Wait until this many other servers have stored all previous writes.
 
@@ -51,7 +51,7 @@ def wait(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     return DelayedReply(start, lambda: replies.integer(holders(client.server.gateway.status(), index)))
 
 
-@command("WAITAOF numlocal numreplicas timeout", arity=4, flags="noscript", rank=Rank.READ, order=Order.LAST)
+@command("WAITAOF numlocal numreplicas timeout", arity=4, flags="blocking", rank=Rank.READ, order=Order.LAST)
 def waitaof(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     """Wait until this many servers have all previous writes on disk.
 

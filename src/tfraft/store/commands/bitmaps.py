@@ -9,7 +9,7 @@ from operator import and_, or_, xor
 from typing import Final, Literal, get_args
 
 from tfraft.record import record
-from tfraft.store import replies
+from tfraft.store import redis70, replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import Declarations, KeyPositions, options_since
 from tfraft.store.commands.strings import string_at
@@ -65,18 +65,20 @@ def getbit(database: Database, args: list[bytes]) -> bytes:
 @command("BITCOUNT key [start end [BYTE | BIT]]", since=1, arity=-2, flags="readonly", example="seen")
 def bitcount(database: Database, args: list[bytes]) -> bytes:
     """Return the number of bits that are 1 in a string."""
-    value = string_at(database, args[1])
-    if not value:
-        return replies.integer(0)
     start, last, unit = _places(args[2:])
+    is_old = redis70.applies(database)  # Invalid arguments were ignored if nothing could be counted.
+    if is_old and not string_at(database, args[1]):
+        return replies.integer(0)
     if len(args) not in (2, 4, 5):
         raise BadSyntax
     if start is None or last is None:
         raise NotAnInteger
-    if last < start < 0:
-        return replies.integer(0)  # Both would be moved to the first byte, and include it.
-    if unit is None:
+    is_empty = last < start < 0  # Both would be moved to the first byte, and include it.
+    if unit is None and not (is_old and is_empty):
         raise BadSyntax
+    value = string_at(database, args[1])
+    if unit is None or is_empty or not value:
+        return replies.integer(0)
     bits, _ = _part(value, *_bounds(value, start, last, unit))
     return replies.integer(bits.bit_count())
 
@@ -89,8 +91,7 @@ def bitpos(database: Database, args: list[bytes]) -> bytes:
     bit = to_integer(args[2])
     if bit not in (0, 1):
         raise CommandFailed(b"ERR The bit argument must be 1 or 0.")
-    value = string_at(database, args[1])
-    if value is None:
+    if redis70.applies(database) and string_at(database, args[1]) is None:
         return replies.integer(-bit)
     start, last, unit = _places(args[3:])
     if start is None:
@@ -99,6 +100,9 @@ def bitpos(database: Database, args: list[bytes]) -> bytes:
         raise BadSyntax
     if last is None:
         raise NotAnInteger
+    value = string_at(database, args[1])
+    if value is None:
+        return replies.integer(-bit)
     bounds = _bounds(value, start, last, unit)
     bits, width = _part(value, *bounds)
     if not bit:

@@ -10,10 +10,11 @@ from hashlib import sha1
 from operator import xor
 from typing import Final
 
-from tfraft.store import replies
+from tfraft.store import redis70, replies
 from tfraft.store.command import Declarations
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
+from tfraft.store.numbers import shortest_double
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.list_value import ListValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
@@ -76,7 +77,8 @@ def _with_value(database: Database, key: bytes, value: Value | None, number: int
         case ListValue():
             number = reduce(_mixed, value.items, _mixed(number, _LIST))
         case SortedSetValue():
-            places = (_hash(_bytes_of(_mixed(_mixed(0, member), b"%.17g" % score))) for score, member in value.order)
+            as_text = redis70.double_format(database) if redis70.applies(database) else shortest_double
+            places = (_hash(_bytes_of(_mixed(_mixed(0, member), as_text(score)))) for score, member in value.order)
             number = reduce(xor, places, _mixed(number, _SORTED_SET))
         case _:
             assert isinstance(value, StreamValue), f"a type without a digest: {value.type_name!r}"

@@ -7,11 +7,11 @@ from itertools import islice
 from typing import Final
 
 from tfraft.record import record
-from tfraft.store import replies
+from tfraft.store import redis70, replies
 from tfraft.store.arguments import TIME_OPTIONS, deadline_for, invalid_deadline, to_integer
 from tfraft.store.command import Declarations
 from tfraft.store.commands.expiry import CONDITIONS, allows
-from tfraft.store.commands.hashes import hash_at, hash_for_change, parse_fields
+from tfraft.store.commands.hashes import BAD_NUMBER_OF_FIELDS, hash_at, hash_for_change, parse_fields
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.types.expiring_hash import ExpiringHashValue
@@ -106,7 +106,8 @@ def _expire(database: Database, args: list[bytes], unit: bytes) -> bytes:
     fields = hash_at(database, args[1])
     deadline_ms = _parse_deadline(unit, args[2], database, args)
     option = args[3].upper()
-    names = parse_fields(args[4:] if option in CONDITIONS else args[3:])
+    error = BAD_NUMBER_OF_FIELDS if redis70.applies(database) else b"ERR Parameter `numFields` should be greater than 0"
+    names = parse_fields(args[4:] if option in CONDITIONS else args[3:], error)
     if not any(name in fields for name in names):
         return replies.integers([_NO_FIELD] * len(names))
     expiring = _expiring_for_change(database, args[1], names)

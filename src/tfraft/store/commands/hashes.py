@@ -17,6 +17,8 @@ from tfraft.store.types.values import HashValue
 
 command = Declarations("hash")
 
+BAD_NUMBER_OF_FIELDS = b"ERR Number of fields must be a positive integer"
+
 
 def hash_at(database: Database, key: bytes) -> HashValue:
     """The hash at `key`, read-only; empty if the key does not exist."""
@@ -30,11 +32,11 @@ def hash_for_change(database: Database, key: bytes, names: Collection[bytes]) ->
     return value if isinstance(value, HashValue) else empty_if_missing(value, HashValue)
 
 
-def parse_fields(words: list[bytes]) -> list[bytes]:
+def parse_fields(words: list[bytes], bad_number: bytes = BAD_NUMBER_OF_FIELDS) -> list[bytes]:
     """The fields in `words`, which has the form `FIELDS numfields field …`."""
     if words[0].upper() != b"FIELDS":
         raise CommandFailed(b"ERR Mandatory argument FIELDS is missing or not at the right position")
-    if to_integer(words[1], b"ERR Number of fields must be a positive integer", minimum=1) != len(words) - 2:
+    if to_integer(words[1], bad_number, minimum=1) != len(words) - 2:
         raise CommandFailed(b"ERR The `numfields` parameter must match the number of arguments")
     return words[2:]
 
@@ -257,7 +259,7 @@ def hrandfield(database: Database, args: list[bytes]) -> bytes:
 )
 def hscan(database: Database, args: list[bytes]) -> bytes:
     """Iterate over the fields of a hash. Start with cursor 0, and continue until it is 0 again."""
-    cursor, fields = parse_cursor(args[2]), hash_at(database, args[1])
+    cursor, fields = parse_cursor(database, args[2]), hash_at(database, args[1])
     return scan_members(database, args, cursor, fields, partial(_with_values, fields), takes_novalues=True)
 
 

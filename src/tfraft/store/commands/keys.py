@@ -241,7 +241,7 @@ def scan(database: Database, args: list[bytes]) -> bytes:
 
     The cursor is the number of the bucket at which the next part starts. Keys never move to another bucket, so a key
     that exists during the whole scan is returned exactly once."""
-    cursor = parse_cursor(args[1])
+    cursor = parse_cursor(database, args[1])
     options = parse_scan_options(args[2:], takes_type=True)
     seen: list[bytes] = []
     next_cursor = 0

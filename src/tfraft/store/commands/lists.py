@@ -5,7 +5,7 @@ from itertools import chain, islice
 from typing import Final
 
 from tfraft.record import record
-from tfraft.store import replies
+from tfraft.store import redis70, replies
 from tfraft.store.arguments import MultiPop, empty_if_missing, option_pairs, parse_multi_pop, to_count, to_integer
 from tfraft.store.command import (
     ALL_BUT_LAST,
@@ -16,7 +16,7 @@ from tfraft.store.command import (
     Declarations,
     Wait,
 )
-from tfraft.store.commands.waiting import parse_timeout, wait_for_any, wait_for_counted, words_in
+from tfraft.store.commands.waiting import check_timeout, parse_timeout, wait_for_any, wait_for_counted, words_in
 from tfraft.store.database import Database
 from tfraft.store.deliveries import Items
 from tfraft.store.failures import BadSyntax, CommandFailed, NoSuchKey, WrongType
@@ -364,7 +364,7 @@ def lrem(database: Database, args: list[bytes]) -> bytes:
     """Remove items that equal the given one: the first ones up to the count, the last ones if it is negative, or all if
     it is 0. Returns their number."""
     _, key, number, item = args
-    count = to_integer(number)
+    count = _to_count_from_either_end(database, number)
     present = _list_at(database, key)
     most, removed = abs(count) or MAX_INTEGER, 0
     if next(present.items.indexes_of(item), None) is not None:
@@ -373,6 +373,14 @@ def lrem(database: Database, args: list[bytes]) -> bytes:
         _put_back(database, key, value)
     database.shared.deliveries.forget_members((database.number, key), {item: most - removed})
     return replies.integer(removed)
+
+
+def _to_count_from_either_end(database: Database, text: bytes) -> int:
+    """A number that counts from the end if it is negative. Redis cannot negate the smallest integer."""
+    number = to_integer(text)
+    if number < -MAX_INTEGER and not redis70.applies(database):
+        raise CommandFailed(b"ERR value is out of range, value must between %d and %d" % (-MAX_INTEGER, MAX_INTEGER))
+    return number
 
 
 @record
@@ -393,18 +401,21 @@ class _Search:
 )
 def lpos(database: Database, args: list[bytes]) -> bytes:
     """Return the index of an item in a list or, with COUNT, several."""
-    search = _parse_search(args[3:])
+    search = _parse_search(database, args[3:])
     found = _search(_list_at(database, args[1]), args[2], search)
     if search.count is not None:
         return replies.integers(found)
     return replies.integer(found[0]) if found else replies.NIL
 
 
-def _parse_search(options: list[bytes]) -> _Search:
+def _parse_search(database: Database, options: list[bytes]) -> _Search:
     """If an option is repeated, the last one counts."""
     numbers = {}
     for name, text in option_pairs(options, b"RANK", b"COUNT", b"MAXLEN"):
-        numbers[name] = to_integer(text) if name == b"RANK" else to_integer(text, b"ERR %b can't be negative" % name, 0)
+        if name == b"RANK":
+            numbers[name] = _to_count_from_either_end(database, text)
+        else:
+            numbers[name] = to_integer(text, b"ERR %b can't be negative" % name, 0)
         if numbers.get(b"RANK") == 0:
             raise CommandFailed(
                 b"ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative "
@@ -415,7 +426,7 @@ def _parse_search(options: list[bytes]) -> _Search:
 
 def _search(value: ListValue, item: bytes, search: _Search) -> list[int]:
     from_end = search.rank < 0
-    # Redis cannot negate the smallest integer, and then returns the first match.
+    # Redis 7.0 cannot negate the smallest integer, and then returns the first match.
     skipped = abs(search.rank) - 1 if abs(search.rank) <= MAX_INTEGER else 0
     length = len(value)
     compared = min(search.max_length or length, length)
@@ -450,7 +461,7 @@ def _wait_for_source(args: list[bytes]) -> Wait:
     "BLPOP list [list …] timeout",
     since=2,
     arity=-3,
-    flags="write noscript blocking",
+    flags="write blocking",
     keys=ALL_BUT_LAST,
     access="RW access delete",
     example="urgent tasks 5",
@@ -468,7 +479,7 @@ def blpop(database: Database, args: list[bytes]) -> bytes:
     "BRPOP list [list …] timeout",
     since=2,
     arity=-3,
-    flags="write noscript blocking",
+    flags="write blocking",
     keys=ALL_BUT_LAST,
     access="RW access delete",
     example="urgent tasks 5",
@@ -483,7 +494,7 @@ def brpop(database: Database, args: list[bytes]) -> bytes:
 
 
 def _pop_any(database: Database, args: list[bytes], at_left: bool) -> bytes:
-    parse_timeout(args[-1])
+    check_timeout(database, args[-1])
     for key in args[1:-1]:
         if items := _take(database, key, 1, at_left):
             return b"*2\r\n" + replies.bulk(key) + replies.bulk(items[0])
@@ -494,7 +505,7 @@ def _pop_any(database: Database, args: list[bytes], at_left: bool) -> bytes:
     "BLMOVE source destination (LEFT | RIGHT) (LEFT | RIGHT) timeout",
     since=2,
     arity=6,
-    flags="write denyoom noscript blocking moves",
+    flags="write denyoom blocking moves",
     keys=TWO_KEYS,
     access="RW access delete, RW insert",
     example="tasks active LEFT RIGHT 5",
@@ -504,7 +515,7 @@ def _pop_any(database: Database, args: list[bytes], at_left: bool) -> bytes:
 def blmove(database: Database, args: list[bytes]) -> bytes:
     """The same as LMOVE, but Redis clients wait for an item, as in BLPOP."""
     from_left, to_left = _is_left(args[3]), _is_left(args[4])
-    parse_timeout(args[5])
+    check_timeout(database, args[5])
     return _move(database, args[1], args[2], from_left, to_left)
 
 
@@ -512,7 +523,7 @@ def blmove(database: Database, args: list[bytes]) -> bytes:
     "BRPOPLPUSH source destination timeout",
     since=2,
     arity=4,
-    flags="write denyoom noscript blocking moves",
+    flags="write denyoom blocking moves",
     keys=TWO_KEYS,
     access="RW access delete, RW insert",
     example="tasks active 5",
@@ -521,7 +532,7 @@ def blmove(database: Database, args: list[bytes]) -> bytes:
 )
 def brpoplpush(database: Database, args: list[bytes]) -> bytes:
     """The same as RPOPLPUSH, but Redis clients wait for an item, as in BLPOP."""
-    parse_timeout(args[3])
+    check_timeout(database, args[3])
     return rpoplpush(database, args)
 
 
@@ -540,5 +551,5 @@ def brpoplpush(database: Database, args: list[bytes]) -> bytes:
 def blmpop(database: Database, args: list[bytes]) -> bytes:
     """The same as LMPOP, but Redis clients wait for an item, as in BLPOP."""
     wanted = parse_multi_pop(args[2:], b"LEFT", b"RIGHT")
-    parse_timeout(args[1])
+    check_timeout(database, args[1])
     return _pop_first(database, wanted)

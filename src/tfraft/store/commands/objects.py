@@ -7,7 +7,7 @@ so that every server gives the same answer.
 from itertools import islice
 from typing import Final, assert_never
 
-from tfraft.store import replies
+from tfraft.store import redis70, replies
 from tfraft.store.arguments import option_pairs, to_integer
 from tfraft.store.command import AFTER_SUBCOMMAND, Declarations
 from tfraft.store.database import Database
@@ -15,6 +15,7 @@ from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.numbers import parse_integer
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import ExpiringHashValue
+from tfraft.store.types.list_value import ListValue
 from tfraft.store.types.values import HashValue, SetValue, Value
 
 command = Declarations("key")
@@ -22,6 +23,8 @@ command = Declarations("key")
 _MAX_EMBEDDED_BYTES: Final = 44
 _MAX_LISTED: Final = 512
 _MAX_LISTED_BYTES: Final = 64
+_MAX_LISTED_IN_SET: Final = 128
+_MAX_LIST_BYTES: Final = 8 * 1024
 
 _USUAL_SAMPLES: Final = 5
 _KEY_BYTES: Final = 150
@@ -33,7 +36,21 @@ _MEMBER_BYTES: Final = 120
 def object_encoding(database: Database, args: list[bytes]) -> bytes:
     """Return the encoding that Redis would use for the value."""
     value = database.get(args[2])
-    return replies.NIL if value is None else replies.bulk(_encoding_of(value))
+    if value is None:
+        return replies.NIL
+    encoding = _encoding_of(value)
+    is_listed = encoding != b"intset" and _fits_listpack(value) and not redis70.applies(database)
+    return replies.bulk(b"listpack" if is_listed else encoding)
+
+
+def _fits_listpack(value: Value) -> bool:
+    """Whether the value is a list or a set that is small enough for the compact encoding."""
+    if isinstance(value, SetValue):
+        return len(value) <= _MAX_LISTED_IN_SET and max(map(len, value)) <= _MAX_LISTED_BYTES
+    # Each item takes at least two more bytes.
+    if not isinstance(value, ListValue) or 2 * len(value) > _MAX_LIST_BYTES:
+        return False
+    return sum(size + 2 for size in value.sizes()) <= _MAX_LIST_BYTES
 
 
 def _encoding_of(value: Value) -> bytes:
@@ -96,7 +113,7 @@ def object_help(database: Database, args: list[bytes]) -> bytes:
         b"REFCOUNT <key>",
         b"    Always return 1, since values are not shared.",
         b"HELP",
-        b"    Prints this help.",
+        redis70.help_of_help(database),
     )
 
 
@@ -142,5 +159,5 @@ def memory_help(database: Database, args: list[bytes]) -> bytes:
         b"    Return the approximate memory usage of a key and its value in bytes, from SAMPLES members "
         b"(5; 0 means all).",
         b"HELP",
-        b"    Prints this help.",
+        redis70.help_of_help(database),
     )

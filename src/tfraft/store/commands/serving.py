@@ -20,7 +20,7 @@ from collections.abc import Iterable
 from itertools import takewhile
 from typing import Final
 
-from tfraft.store import codec, registry, replies
+from tfraft.store import codec, redis70, registry, replies
 from tfraft.store.command import ALL_BUT_LAST, Command, Declarations
 from tfraft.store.database import Database
 from tfraft.store.deliveries import Delivery, Items
@@ -141,14 +141,14 @@ def serve(shared: Shared) -> None:
 
 def _serve_queue(shared: Shared, place: Place, awaited: bytes) -> Iterable[bytes]:
     database, key = shared.database(place[0]), place[1]
-    value = database.get(key)
-    has_type = isinstance(value, ChunkedValue) and value.type_name == awaited
-    if not has_type and not awaited.startswith(awaited_in(b"")):  # The readers of a group get an error if it is gone.
-        return
+    is_of_group = awaited.startswith(awaited_in(b""))  # The readers of a group get an error if it is gone.
     for ticket in shared.waiters.tickets_at(place, awaited):
+        value = database.get(key)
+        if not is_of_group and not (isinstance(value, ChunkedValue) and value.type_name == awaited):
+            return
         waiter = shared.waiters.by_ticket[ticket]
         inner = registry.ALL_COMMANDS[waiter.words[0].upper()]
-        words = _for_key(inner, waiter.words, key)
+        words = _for_key(inner, waiter.words, key) if redis70.applies(database) else waiter.words
         delivery = _execute(database, inner, words, waiter.attempt, waiter.at_most_once)
         if delivery is not None:
             shared.waiters.remove(ticket)
@@ -159,7 +159,7 @@ def _serve_queue(shared: Shared, place: Place, awaited: bytes) -> Iterable[bytes
 
 
 def _for_key(blocking: Command, words: list[bytes], key: bytes) -> list[bytes]:
-    """A call of a command with only one of its keys. As in Redis, a client is served from the key that has changed."""
+    """A call of a command with only one of its keys. Redis 7.0 serves a client from the key that has changed."""
     assert blocking.keys is not None, "clients wait for keys"
     if blocking.keys == ALL_BUT_LAST:
         return [words[0], key, words[-1]]

@@ -182,7 +182,7 @@ def srandmember(database: Database, args: list[bytes]) -> bytes:
 )
 def sscan(database: Database, args: list[bytes]) -> bytes:
     """Iterate over the members of a set. Start with cursor 0, and continue until it is 0 again."""
-    return scan_members(database, args, parse_cursor(args[2]), _set_at(database, args[1]))
+    return scan_members(database, args, parse_cursor(database, args[2]), _set_at(database, args[1]))
 
 
 # --- Unions, intersections and differences ---
@@ -261,7 +261,7 @@ def sinter(database: Database, args: list[bytes]) -> bytes:
     arity=-3,
     flags="write denyoom",
     keys=ALL_KEYS,
-    access="RW update, RO access",
+    access="OW update, RO access",
     example="shared every palette",
 )
 def sinterstore(database: Database, args: list[bytes]) -> bytes:

@@ -66,7 +66,7 @@ def _destination_and_sources(args: list[bytes]) -> list[bytes]:
 )
 def zunion(database: Database, args: list[bytes]) -> bytes:
     """Return the union of sorted sets. The scores of a member are added, unless AGGREGATE is given."""
-    return _answer(args, _parse(database, args, 1, b"WEIGHTS", b"AGGREGATE", b"WITHSCORES"), union)
+    return _answer(database, args, _parse(database, args, 1, b"WEIGHTS", b"AGGREGATE", b"WITHSCORES"), union)
 
 
 @command(
@@ -95,7 +95,7 @@ def zunionstore(database: Database, args: list[bytes]) -> bytes:
 )
 def zinter(database: Database, args: list[bytes]) -> bytes:
     """Return the intersection of sorted sets. The scores of a member are added, unless AGGREGATE is given."""
-    return _answer(args, _parse(database, args, 1, b"WEIGHTS", b"AGGREGATE", b"WITHSCORES"), intersection)
+    return _answer(database, args, _parse(database, args, 1, b"WEIGHTS", b"AGGREGATE", b"WITHSCORES"), intersection)
 
 
 @command(
@@ -140,7 +140,7 @@ def zintercard(database: Database, args: list[bytes]) -> bytes:
 )
 def zdiff(database: Database, args: list[bytes]) -> bytes:
     """Return the members of the first sorted set that are in none of the others."""
-    return _answer(args, _parse(database, args, 1, b"WITHSCORES"), difference)
+    return _answer(database, args, _parse(database, args, 1, b"WITHSCORES"), difference)
 
 
 @command(
@@ -157,9 +157,11 @@ def zdiffstore(database: Database, args: list[bytes]) -> bytes:
     return store_scores(database, args[1], difference(_parse(database, args, 2)))
 
 
-def _answer(args: list[bytes], operands: Operands, combine: Callable[[Operands], dict[bytes, float]]) -> bytes:
+def _answer(
+    database: Database, args: list[bytes], operands: Operands, combine: Callable[[Operands], dict[bytes, float]]
+) -> bytes:
     places = sorted((score, member) for member, score in combine(operands).items())
-    return places_reply(args, places, operands.with_scores)
+    return places_reply(database, args, places, operands.with_scores)
 
 
 def intersection(operands: Operands) -> dict[bytes, float]:

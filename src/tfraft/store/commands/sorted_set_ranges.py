@@ -249,7 +249,7 @@ def _parse_options(
 
 
 def _range(database: Database, args: list[bytes], options: _Options) -> bytes:
-    return places_reply(args, _find(database, args[1], args[2], args[3], options), options.with_scores)
+    return places_reply(database, args, _find(database, args[1], args[2], args[3], options), options.with_scores)
 
 
 def _find(database: Database, key: bytes, first: bytes, last: bytes, options: _Options) -> list[Place]:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from math import isnan
 from typing import Final
 
-from tfraft.store import replies
+from tfraft.store import redis70, replies
 from tfraft.store.arguments import MultiPop, empty_if_missing, parse_multi_pop, to_count, to_double
 from tfraft.store.command import (
     ALL_BUT_LAST,
@@ -18,7 +18,7 @@ from tfraft.store.command import (
     Declarations,
     is_twin,
 )
-from tfraft.store.commands.waiting import parse_timeout, wait_for_any, wait_for_counted, words_in
+from tfraft.store.commands.waiting import check_timeout, wait_for_any, wait_for_counted, words_in
 from tfraft.store.database import Database
 from tfraft.store.deliveries import Items
 from tfraft.store.failures import BadSyntax, CommandFailed, WrongType
@@ -70,22 +70,28 @@ def _forget_unconfirmed(database: Database, key: bytes, members: list[bytes]) ->
     database.shared.deliveries.forget_members((database.number, key), members)
 
 
-def places_reply(args: list[bytes], places: Sequence[Place], with_scores: bool) -> bytes:
+def places_reply(database: Database, args: list[bytes], places: Sequence[Place], with_scores: bool) -> bytes:
     """An array of the members, with or without their scores, in the protocol of the client that has sent `args`."""
     if not with_scores:
         return replies.bulks([member for _, member in places])
-    return _flat(places) if is_twin(args) else _pairs(places)
+    return _flat(database, places) if is_twin(args) else _pairs(database, places)
 
 
-def _pairs(places: Sequence[Place]) -> bytes:
+def _pairs(database: Database, places: Sequence[Place]) -> bytes:
     """An array of pairs of member and score."""
-    return replies.array([b"*2\r\n" + replies.bulk(member) + replies.double(score) for score, member in places])
+    as_text = redis70.double_format(database)
+    return replies.array([b"*2\r\n$%d\r\n%b\r\n,%b\r\n" % (len(name), name, as_text(score)) for score, name in places])
 
 
-def _flat(places: Sequence[Place]) -> bytes:
+def _flat(database: Database, places: Sequence[Place]) -> bytes:
     """An array with members and scores in turn."""
-    words = [replies.bulk(member) + replies.double(score) for score, member in places]
+    as_text = redis70.double_format(database)
+    words = [b"$%d\r\n%b\r\n,%b\r\n" % (len(name), name, as_text(score)) for score, name in places]
     return b"*%d\r\n%b" % (2 * len(words), b"".join(words))
+
+
+def _score_reply(database: Database, score: float | None) -> bytes:
+    return replies.NIL if score is None else replies.double(score, redis70.double_format(database))
 
 
 # --- Given members ---
@@ -180,7 +186,7 @@ def _increase(
         return replies.NIL
     if value.put(member, score) != score:
         keep(database, key, value)
-    return replies.double(score)
+    return _score_reply(database, score)
 
 
 def _is_allowed(options: set[bytes], before: float | None, score: float) -> bool:
@@ -210,19 +216,14 @@ def zcard(database: Database, args: list[bytes]) -> bytes:
 @command("ZSCORE zset member", since=2, arity=3, flags="readonly fast", example="scores ann")
 def zscore(database: Database, args: list[bytes]) -> bytes:
     """Return the score of a member, or nil if it does not exist."""
-    return _score_of(sorted_set_at(database, args[1]), args[2])
+    return _score_reply(database, sorted_set_at(database, args[1]).scores.score(args[2]))
 
 
 @command("ZMSCORE zset member [member …]", since=2, arity=-3, flags="readonly fast", example="scores ann joe")
 def zmscore(database: Database, args: list[bytes]) -> bytes:
     """Return the scores of several members, with nil for missing ones."""
     value = sorted_set_at(database, args[1])
-    return replies.array([_score_of(value, member) for member in args[2:]])
-
-
-def _score_of(value: SortedSetValue, member: bytes) -> bytes:
-    score = value.scores.score(member)
-    return replies.NIL if score is None else replies.double(score)
+    return replies.array([_score_reply(database, value.scores.score(member)) for member in args[2:]])
 
 
 @command(
@@ -264,7 +265,7 @@ def _rank(database: Database, args: list[bytes], is_reversed: bool) -> bytes:
         return replies.NIL
     rank = value.order.index_of((score, args[2]))
     reply = replies.integer(len(value) - 1 - rank if is_reversed else rank)
-    return reply if len(args) == 3 else replies.array([reply, replies.double(score)])
+    return reply if len(args) == 3 else replies.array([reply, _score_reply(database, score)])
 
 
 # --- Any members ---
@@ -285,7 +286,7 @@ def zrandmember(database: Database, args: list[bytes]) -> bytes:
     value = sorted_set_at(database, args[1])
     if count is None:
         return replies.bulk(_any_of(database, value)[1]) if value else replies.NIL
-    return places_reply(args, _several_of(database, value, count), with_scores=len(args) > 3)
+    return places_reply(database, args, _several_of(database, value, count), with_scores=len(args) > 3)
 
 
 def _any_of(database: Database, value: SortedSetValue) -> Place:
@@ -314,15 +315,16 @@ def _several_of(database: Database, value: SortedSetValue, count: int) -> list[P
 )
 def zscan(database: Database, args: list[bytes]) -> bytes:
     """Iterate over the members and scores of a sorted set. Start with cursor 0, and continue until it is 0 again."""
-    cursor, value = parse_cursor(args[2]), sorted_set_at(database, args[1])
+    cursor, value = parse_cursor(database, args[2]), sorted_set_at(database, args[1])
     is_listed = value.encoding() == b"listpack"
+    as_text = redis70.double_format(database) if is_listed else b"%.17g".__mod__
 
     def words_of(names: Iterable[bytes]) -> Iterator[bytes]:
         # Sorted, because the order in `scores` differs between servers.
         for score, member in sorted((value.scores[name], name) for name in names):
             yield member
             # Redis stores integers as such in a compact encoding, so it does not use an exponent.
-            yield b"%d" % score if is_listed and score.is_integer() and abs(score) < _MAX_LISTED else b"%.17g" % score
+            yield b"%d" % score if is_listed and score.is_integer() and abs(score) < _MAX_LISTED else as_text(score)
 
     return scan_members(database, args, cursor, value.scores, words_of)
 
@@ -364,8 +366,8 @@ def _pop(database: Database, args: list[bytes], lowest: bool) -> bytes:
     if len(args) > 3:
         raise BadSyntax
     if len(args) == 2:
-        return _flat(_take(database, args[1], 1, lowest))
-    return places_reply(args, _take(database, args[1], to_count(args[2]), lowest), with_scores=True)
+        return _flat(database, _take(database, args[1], 1, lowest))
+    return places_reply(database, args, _take(database, args[1], to_count(args[2]), lowest), with_scores=True)
 
 
 def _take(database: Database, key: bytes, count: int, lowest: bool) -> list[Place]:
@@ -397,7 +399,8 @@ def _pop_first(database: Database, wanted: MultiPop) -> bytes:
     """The key of the first sorted set that exists, and the pairs taken from it; nil if there is none."""
     for key in wanted.keys:
         if database.get(key) is not None:
-            return replies.array([replies.bulk(key), _pairs(_take(database, key, wanted.count, wanted.from_start))])
+            places = _take(database, key, wanted.count, wanted.from_start)
+            return replies.array([replies.bulk(key), _pairs(database, places)])
     return replies.NIL
 
 
@@ -410,7 +413,7 @@ def _popped(args: list[bytes], reply: bytes) -> Items:
     "BZPOPMIN zset [zset …] timeout",
     since=2,
     arity=-3,
-    flags="write noscript blocking fast",
+    flags="write blocking fast",
     keys=ALL_BUT_LAST,
     access="RW access delete",
     example="none scores 5",
@@ -428,7 +431,7 @@ def bzpopmin(database: Database, args: list[bytes]) -> bytes:
     "BZPOPMAX zset [zset …] timeout",
     since=2,
     arity=-3,
-    flags="write noscript blocking fast",
+    flags="write blocking fast",
     keys=ALL_BUT_LAST,
     access="RW access delete",
     example="none scores 5",
@@ -443,11 +446,11 @@ def bzpopmax(database: Database, args: list[bytes]) -> bytes:
 
 
 def _pop_any(database: Database, args: list[bytes], lowest: bool) -> bytes:
-    parse_timeout(args[-1])
+    check_timeout(database, args[-1])
     for key in args[1:-1]:
         if database.get(key) is not None:
             [(score, member)] = _take(database, key, 1, lowest)
-            return replies.array([replies.bulk(key), replies.bulk(member), replies.double(score)])
+            return replies.array([replies.bulk(key), replies.bulk(member), _score_reply(database, score)])
     return replies.NIL
 
 
@@ -466,5 +469,5 @@ def _pop_any(database: Database, args: list[bytes], lowest: bool) -> bytes:
 def bzmpop(database: Database, args: list[bytes]) -> bytes:
     """The same as ZMPOP, but Redis clients wait for a member, as in BLPOP."""
     wanted = parse_multi_pop(args[2:], b"MIN", b"MAX")
-    parse_timeout(args[1])
+    check_timeout(database, args[1])
     return _pop_first(database, wanted)

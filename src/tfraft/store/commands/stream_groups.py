@@ -7,7 +7,7 @@ from itertools import islice
 from typing import Final
 
 from tfraft.record import record
-from tfraft.store import replies
+from tfraft.store import redis70, replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import AFTER_SUBCOMMAND, AS_TWIN, Declarations, is_twin
 from tfraft.store.commands.streams import entry_reply, stream_at, stream_for_change
@@ -47,6 +47,12 @@ def named_group(value: StreamValue, args: list[bytes]) -> ConsumerGroup:
             b"NOGROUP No such consumer group '%b' for key name '%b'" % (c_string(args[3]), c_string(args[2]))
         )
     return value.groups[args[3]]
+
+
+def note_consumer(database: Database, group: ConsumerGroup, consumer: bytes) -> None:
+    """Add a consumer without giving it new entries, or note that it is still there."""
+    note = group.note_delivery if redis70.applies(database) else group.note_attempt  # 7.0 has only one time.
+    note(consumer, database.time_ms)
 
 
 def wrong_subcommand(args: list[bytes]) -> CommandFailed:
@@ -170,7 +176,7 @@ def xgroup_createconsumer(database: Database, args: list[bytes]) -> bytes:
     group = _group_for_change(database, args)
     if args[4] in group.consumers:
         return replies.integer(0)
-    group.consumers[args[4]] = database.time_ms
+    note_consumer(database, group, args[4])
     return replies.integer(1)
 
 
@@ -213,7 +219,7 @@ def xgroup_help(database: Database, args: list[bytes]) -> bytes:
         b"SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]",
         b"    Set the current group ID and entries_read counter.",
         b"HELP",
-        b"    Prints this help.",
+        redis70.help_of_help(database),
     )
 
 
@@ -325,6 +331,8 @@ def xclaim(database: Database, args: list[bytes]) -> bytes:
     value = stream_for_change(database, key)
     group = value.groups[name]
     group.last_id = max(group.last_id, claim.last_id)
+    if not redis70.applies(database):
+        group.note_attempt(consumer, database.time_ms)
     claimed = []
     for entry_id in ids:
         pending = group.find(entry_id)
@@ -384,6 +392,8 @@ def xautoclaim(database: Database, args: list[bytes]) -> bytes:
     claim = _Claim(consumer, min_idle_ms, database.time_ms, only_ids=only_ids)
     value = stream_for_change(database, key)
     group = value.groups[name]
+    if not redis70.applies(database):
+        group.note_attempt(consumer, database.time_ms)
     claimed: list[bytes] = []
     deleted: list[bytes] = []
     cursor = 0
@@ -431,7 +441,7 @@ def _claim(value: StreamValue, group: ConsumerGroup, pending: Pending, claim: _C
         deliveries = claim.deliveries
     elif not claim.only_ids:
         deliveries += 1
-    group.consumers[claim.consumer] = now_ms
+    group.note_delivery(claim.consumer, now_ms)
     group.put((entry_id, claim.consumer, claim.delivered_ms, deliveries))
     entry = value.find(entry_id)
     assert entry is not None, "the caller has checked this"

@@ -3,13 +3,13 @@
 from itertools import islice
 from typing import Final
 
-from tfraft.store import replies
+from tfraft.store import redis70, replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import AFTER_SUBCOMMAND, Declarations
 from tfraft.store.commands.stream_groups import named_group, wrong_subcommand
 from tfraft.store.commands.streams import STEP, entries_reply, entry_reply, existing_stream
 from tfraft.store.database import Database
-from tfraft.store.types.consumer_group import UNKNOWN, ConsumerGroup
+from tfraft.store.types.consumer_group import NEVER, UNKNOWN, ConsumerGroup
 from tfraft.store.types.stream_ids import MAX_ID, id_reply
 from tfraft.store.types.stream_value import StreamValue
 
@@ -44,7 +44,7 @@ def xinfo_stream(database: Database, args: list[bytes]) -> bytes:
         raise wrong_subcommand(args)
     count = _USUAL_COUNT if len(options) == 1 else to_integer(options[2])
     limit = None if not count else count if count > 0 else _USUAL_COUNT
-    groups = [_full_group(value, name, limit) for name in sorted(value.groups)]
+    groups = [_full_group(database, value, name, limit) for name in sorted(value.groups)]
     entries = entries_reply(value.entries_between(0, MAX_ID, limit))
     return _map({**_about(value), b"entries": entries, b"groups": replies.array(groups)})
 
@@ -63,8 +63,8 @@ def _about(value: StreamValue) -> dict[bytes, bytes]:
     }
 
 
-def _progress(value: StreamValue, group: ConsumerGroup) -> dict[bytes, bytes]:
-    lag = value.lag_of(group)
+def _progress(database: Database, value: StreamValue, group: ConsumerGroup) -> dict[bytes, bytes]:
+    lag = redis70.lag_of(value, group) if redis70.applies(database) else value.lag_of(group)
     return {
         b"last-delivered-id": id_reply(group.last_id),
         b"entries-read": replies.NIL if group.entries_read == UNKNOWN else replies.integer(group.entries_read),
@@ -72,24 +72,25 @@ def _progress(value: StreamValue, group: ConsumerGroup) -> dict[bytes, bytes]:
     }
 
 
-def _full_group(value: StreamValue, name: bytes, limit: int | None) -> bytes:
+def _full_group(database: Database, value: StreamValue, name: bytes, limit: int | None) -> bytes:
     group = value.groups[name]
     pending = [
         b"*4\r\n%b%b:%d\r\n:%d\r\n" % (id_reply(entry_id), replies.bulk(consumer), delivered_ms, deliveries)
         for entry_id, consumer, delivered_ms, deliveries in islice(group.pending, limit)
     ]
+    consumers = [_full_consumer(database, group, each, limit) for each in sorted(group.consumers)]
     return _map(
         {
             b"name": replies.bulk(name),
-            **_progress(value, group),
+            **_progress(database, value, group),
             b"pel-count": replies.integer(len(group.pending)),
             b"pending": replies.array(pending),
-            b"consumers": replies.array([_full_consumer(group, each, limit) for each in sorted(group.consumers)]),
+            b"consumers": replies.array(consumers),
         }
     )
 
 
-def _full_consumer(group: ConsumerGroup, name: bytes, limit: int | None) -> bytes:
+def _full_consumer(database: Database, group: ConsumerGroup, name: bytes, limit: int | None) -> bytes:
     pending = [
         b"*3\r\n%b:%d\r\n:%d\r\n" % (id_reply(each[0]), each[2], each[3])
         for each in islice(group.all_pending_of(name), limit)
@@ -98,6 +99,7 @@ def _full_consumer(group: ConsumerGroup, name: bytes, limit: int | None) -> byte
         {
             b"name": replies.bulk(name),
             b"seen-time": replies.integer(group.consumers[name]),
+            **({} if redis70.applies(database) else {b"active-time": replies.integer(group.active_ms(name))}),
             b"pel-count": replies.integer(group.count_pending(name)),
             b"pending": replies.array(pending),
         }
@@ -115,7 +117,7 @@ def xinfo_groups(database: Database, args: list[bytes]) -> bytes:
                     b"name": replies.bulk(name),
                     b"consumers": replies.integer(len(group.consumers)),
                     b"pending": replies.integer(len(group.pending)),
-                    **_progress(value, group),
+                    **_progress(database, value, group),
                 }
             )
             for name, group in sorted(value.groups.items())
@@ -134,18 +136,19 @@ def xinfo_groups(database: Database, args: list[bytes]) -> bytes:
 def xinfo_consumers(database: Database, args: list[bytes]) -> bytes:
     """Return the consumers of a group."""
     group = named_group(existing_stream(database, args[2]), args)
-    return replies.array(
-        [
-            _map(
-                {
-                    b"name": replies.bulk(name),
-                    b"pending": replies.integer(group.count_pending(name)),
-                    b"idle": replies.integer(max(database.time_ms - seen_ms, 0)),
-                }
-            )
-            for name, seen_ms in sorted(group.consumers.items())
-        ]
-    )
+    return replies.array([_consumer(database, group, name) for name in sorted(group.consumers)])
+
+
+def _consumer(database: Database, group: ConsumerGroup, name: bytes) -> bytes:
+    fields = {
+        b"name": replies.bulk(name),
+        b"pending": replies.integer(group.count_pending(name)),
+        b"idle": replies.integer(max(database.time_ms - group.consumers[name], 0)),
+    }
+    if not redis70.applies(database):
+        active_ms = group.active_ms(name)
+        fields[b"inactive"] = replies.integer(NEVER if active_ms == NEVER else max(database.time_ms - active_ms, 0))
+    return _map(fields)
 
 
 @command("XINFO HELP", since=2, arity=2, flags="loading stale", keys=None)
@@ -160,7 +163,7 @@ def xinfo_help(database: Database, args: list[bytes]) -> bytes:
         b"STREAM <key> [FULL [COUNT <count>]",
         b"    Show information about the stream.",
         b"HELP",
-        b"    Prints this help.",
+        redis70.help_of_help(database),
     )
 
 

@@ -9,12 +9,13 @@ from operator import length_hint
 from typing import Any, Final, cast
 
 from tfraft.record import record
-from tfraft.store import replies
+from tfraft.store import redis70, replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import AS_TWIN, Declarations, KeyPositions, Wait, is_twin
 from tfraft.store.commands.serving import SINCE
-from tfraft.store.commands.stream_groups import group_at
+from tfraft.store.commands.stream_groups import group_at, note_consumer
 from tfraft.store.commands.streams import entries_reply, entry_reply, existing_stream, stream_at, stream_for_change
+from tfraft.store.commands.waiting import check_end
 from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.types.stream_ids import MAX_ID, c_string, format_id, id_reply, to_id
@@ -26,6 +27,14 @@ _NEW: Final = MAX_ID
 """The ID that stands for `>`, the entries that no consumer of the group has received. Redis uses it as well."""
 RETURNED: Final = b"tf-raft:returned"
 """The consumer that holds pending entries which may not have reached their client. They are delivered again as new."""
+_UNBALANCED: Final = {
+    False: b"ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.",
+    True: b"ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.",
+}
+_MEANINGLESS: Final = (
+    b"ERR The %b ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by "
+    b"specifying a proper ID, or use the > ID to get new messages. The %b ID would just return an empty result set."
+)
 
 
 @record
@@ -42,7 +51,7 @@ class StreamRead:
     needs_acknowledgement: bool
 
 
-def _parse_read(args: list[bytes], is_in_group: bool) -> StreamRead:
+def _parse_read(args: list[bytes], is_in_group: bool, as_redis70: bool = False) -> StreamRead:
     count = timeout_ms = group = None
     consumer, needs_acknowledgement = b"", True
     words = iter(args[1:])
@@ -54,9 +63,7 @@ def _parse_read(args: list[bytes], is_in_group: bool) -> StreamRead:
                 timeout_ms = _parse_timeout(next(words))
             case b"STREAMS", left if left:
                 if left % 2:
-                    raise CommandFailed(
-                        b"ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
-                    )
+                    raise CommandFailed(redis70.UNBALANCED if as_redis70 else _UNBALANCED[is_in_group])
                 if is_in_group and group is None:
                     raise CommandFailed(b"ERR Missing GROUP option for XREADGROUP")
                 keys = [*islice(words, left // 2)]
@@ -112,7 +119,7 @@ def _hand_back(database: Database, args: list[bytes], reply: bytes) -> None:
             continue
         for pending in [group.find(to_id(entry_id)) for entry_id, _ in entries]:
             if pending is not None and pending[1] == wanted.consumer and pending[3] == 1:
-                group.consumers[RETURNED] = database.time_ms
+                group.note_delivery(RETURNED, database.time_ms)
                 group.put((pending[0], RETURNED, pending[2], 0))
                 database.put_back(key, value)
 
@@ -129,8 +136,8 @@ def _hand_back(database: Database, args: list[bytes], reply: bytes) -> None:
     repeat_as=_with_last_ids,
 )
 def xread(database: Database, args: list[bytes]) -> bytes:
-    """Return the entries of streams after the given IDs; `$` is the last ID."""
-    return _read(database, _parse_read(args, is_in_group=False), in_resp2=is_twin(args))
+    """Return the entries of streams after the given IDs; `$` is the last ID, and `+` returns the last entry."""
+    return _read(database, args, is_in_group=False)
 
 
 @command(
@@ -147,11 +154,13 @@ def xread(database: Database, args: list[bytes]) -> bytes:
 def xreadgroup(database: Database, args: list[bytes]) -> bytes:
     """Deliver entries to a consumer of a group. With the ID `>`, these are new ones; otherwise, the pending ones of the
     consumer after the ID."""
-    return _read(database, _parse_read(args, is_in_group=True), in_resp2=is_twin(args))
+    return _read(database, args, is_in_group=True)
 
 
-def _read(database: Database, wanted: StreamRead, in_resp2: bool) -> bytes:
+def _read(database: Database, args: list[bytes], is_in_group: bool) -> bytes:
     """The entries after the given IDs, or nil if there are none."""
+    wanted, in_resp2 = _parse_read(args, is_in_group, redis70.applies(database)), is_twin(args)
+    check_end(database, wanted.timeout_ms or 0)
     starts = [_start(database, key, word, wanted.group) for key, word in zip(wanted.keys, wanted.ids, strict=True)]
     found: list[tuple[bytes, bytes]] = []
     for key, start in zip(wanted.keys, starts, strict=True):
@@ -176,12 +185,13 @@ def _start(database: Database, key: bytes, word: bytes, group: bytes | None) -> 
     if group is not None:
         group_at(database, key, group, b" in XREADGROUP with GROUP option")
     match c_string(word):
-        case b"$" if group is not None:
-            raise CommandFailed(
-                b"ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this "
-                b"consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return "
-                b"an empty result set."
-            )
+        case b"+" if redis70.applies(database):
+            return to_id(word)
+        case (b"$" | b"+") as symbol if group is not None:
+            raise CommandFailed(_MEANINGLESS % (symbol, symbol))
+        case b"+":
+            last = value.entries_backwards(0, MAX_ID, 1) if value is not None else None
+            return last[0][0] - 1 if last else 0
         case b"$":
             return 0 if value is None else value.last_id
         case b">" if group is None:
@@ -207,13 +217,17 @@ def _new_entries(database: Database, key: bytes, group_name: bytes, wanted: Stre
     if has_returned and (returned := _returned_entries(database, key, group_name, wanted)) is not None:
         return returned
     entries = present.entries_between(present.groups[group_name].last_id + 1, MAX_ID, wanted.count)
-    if not entries:
+    if not entries and redis70.applies(database):
         return None
     value = stream_for_change(database, key)
     group = value.groups[group_name]
-    group.consumers[wanted.consumer] = database.time_ms
-    value.note_read(group, entries)
+    note_consumer(database, group, wanted.consumer)
+    if not entries:
+        return None
+    note_read = redis70.note_read if redis70.applies(database) else StreamValue.note_read
+    note_read(value, group, entries)
     if wanted.needs_acknowledgement:
+        group.note_delivery(wanted.consumer, database.time_ms)
         group.put_new([(entry_id, wanted.consumer, database.time_ms, 1) for entry_id, _ in entries])
     return entries_reply(entries)
 
@@ -229,7 +243,7 @@ def _returned_entries(database: Database, key: bytes, group_name: bytes, wanted:
         group.acknowledge(entry_id)
         if (entry := value.find(entry_id)) is not None:
             entries.append(entry)
-            group.consumers[wanted.consumer] = database.time_ms
+            group.note_delivery(wanted.consumer, database.time_ms)
             if wanted.needs_acknowledgement:
                 group.put((entry_id, wanted.consumer, database.time_ms, 1))
     database.free(group.remove_consumer(RETURNED))
@@ -242,7 +256,7 @@ def _history(
     """Deliver pending entries of the consumer again. Deleted ones have null instead of fields."""
     value = stream_for_change(database, key)
     group = value.groups[group_name]
-    group.consumers[wanted.consumer] = database.time_ms
+    note_consumer(database, group, wanted.consumer)
     found: list[bytes] = []
     for entry_id in islice(group.pending_of(wanted.consumer, start + 1), wanted.count):
         entry = value.find(entry_id)

@@ -5,7 +5,7 @@ from functools import lru_cache
 from typing import Final
 
 from tfraft.record import record
-from tfraft.store import replies
+from tfraft.store import redis70, replies
 from tfraft.store.arguments import option_pairs, to_integer
 from tfraft.store.command import AS_NULL_ARRAY, Declarations
 from tfraft.store.database import Database
@@ -390,8 +390,10 @@ def xsetid(database: Database, args: list[bytes]) -> bytes:
             max_deleted_id = to_id(text)
             if last_id < max_deleted_id:
                 raise CommandFailed(b"ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id")
-    entries = existing_stream(database, args[1]).entries
-    length = len(entries)
+    present = existing_stream(database, args[1])
+    if last_id < present.max_deleted_id and not redis70.applies(database):
+        raise CommandFailed(b"ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
+    entries, length = present.entries, len(present.entries)
     if length and last_id < entries[length - 1][0]:
         raise CommandFailed(b"ERR The ID specified in XSETID is smaller than the target stream top item")
     if added is not None and added < length:

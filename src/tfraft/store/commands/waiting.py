@@ -16,14 +16,14 @@ from functools import lru_cache
 from itertools import takewhile
 from typing import Final
 
-from tfraft.store import codec, registry, replies
+from tfraft.store import codec, redis70, registry, replies
 from tfraft.store.arguments import to_long_double
 from tfraft.store.command import TWO_KEYS, Command, Declarations, Wait, counted_keys
 from tfraft.store.commands.serving import LATER, dismiss, take_back
 from tfraft.store.database import Database
 from tfraft.store.deliveries import Items
 from tfraft.store.failures import CommandFailed
-from tfraft.store.numbers import MAX_INTEGER, is_infinite
+from tfraft.store.numbers import MAX_INTEGER
 from tfraft.store.shared import Shared, Taken
 
 command = Declarations("key")
@@ -41,13 +41,23 @@ _UNITS_PER_SECOND: Final = 1 << 16_445  # See `LongDouble`.
 
 @lru_cache(maxsize=256)  # Parsing takes longer than everything else, and clients use few different timeouts.
 def parse_timeout(text: bytes) -> int:
-    """The timeout in milliseconds, given in seconds, rounded up; 0 means forever."""
+    """The timeout in milliseconds, given in seconds, rounded up; 0 means forever. See `check_timeout` for its range."""
     seconds = to_long_double(text, b"ERR timeout is not a float or out of range")
-    milliseconds = -(-seconds * 1000 // _UNITS_PER_SECOND)
-    # Redis gets a negative number if its integer overflows.
-    if not 0 <= milliseconds <= MAX_INTEGER or is_infinite(seconds):
+    return -(-seconds * 1000 // _UNITS_PER_SECOND)
+
+
+def check_timeout(database: Database, text: bytes) -> None:
+    """Fail unless `text` is a timeout in seconds."""
+    timeout_ms = parse_timeout(text)
+    check_end(database, timeout_ms)
+    if not 0 <= timeout_ms <= MAX_INTEGER:  # In Redis 7.0, a higher number overflows.
         raise CommandFailed(b"ERR timeout is negative")
-    return milliseconds
+
+
+def check_end(database: Database, timeout_ms: int) -> None:
+    """Fail if the end of a timeout does not fit into 64 bits."""
+    if timeout_ms > MAX_INTEGER - database.time_ms and not redis70.applies(database):
+        raise CommandFailed(b"ERR timeout is out of range")
 
 
 def wait_for_any(type_name: bytes) -> Callable[[list[bytes]], Wait]:

@@ -1,1 +1,1 @@
-"""Lua scripts with the semantics of Redis 7.0."""
+"""Lua scripts with the semantics of Redis 7.4."""

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from functools import cache
 from typing import Any, Final
 
-from tfraft.store import replies
+from tfraft.store import redis70, replies
 from tfraft.store.command import AS_NULL_ARRAY, Command
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
@@ -16,7 +16,7 @@ _NO_ARGUMENTS: Final = b"-ERR Please specify at least one argument for this redi
 _WRONG_TYPE: Final = b"-ERR Lua redis lib command arguments must be strings or integers\r\n"
 _UNKNOWN: Final = b"-ERR Unknown Redis command called from script\r\n"
 WRONG_COUNT: Final = b"-ERR Wrong number of args calling Redis command from script\r\n"
-_FORBIDDEN: Final = b"-ERR This Redis command is not allowed from script\r\n"
+FORBIDDEN: Final = b"-ERR This Redis command is not allowed from script\r\n"
 ONLY_READS: Final = b"-ERR Write commands are not allowed from read-only scripts.\r\n"
 
 _OF_CONNECTIONS: Final = frozenset(
@@ -77,7 +77,7 @@ class ScriptCalls:
 
     def _check(self, *arguments: Any) -> bytes | None:
         """The error for a command that does not exist; None if it does."""
-        words = _words(list(arguments))
+        words = _words(list(arguments), self._database)
         if isinstance(words, bytes):
             return words[5:-2]
         is_known = self._find(words) not in (_UNKNOWN, WRONG_COUNT)
@@ -119,7 +119,7 @@ class ScriptCalls:
 
     def _execute(self, arguments: list[Any]) -> bytes:
         """Execute a command. The reply is in RESP3, or in RESP2 if the two differ in more than types."""
-        words = _words(arguments)
+        words = _words(arguments, self._database)
         if isinstance(words, bytes):
             return words
         usual = self._direct.get(words[0])
@@ -132,13 +132,18 @@ class ScriptCalls:
             return found(self, words)
         if found.writes and not self._may_write:
             return ONLY_READS
-        if found.group == "stream" and found.wait is not None and found.wait(words) is not None:
+        if redis70.applies(self._database) and found.group == "stream" and found.wait and found.wait(words):
             return replies.error(b"ERR %b command is not allowed with BLOCK option from scripts" % words[0])
         # Scripts see no difference between the two nulls of RESP2.
         if found.in_resp2 and found.in_resp2 != AS_NULL_ARRAY and not self._is_resp3:
             words[0] = found.in_resp2
             found = resolve(words)
             assert isinstance(found, Command), "the command for RESP2 takes the same arguments"
+            reply = self._run(found, words)
+            if replies.NULL_ARRAY not in reply or redis70.applies(self._database):
+                return reply
+            # replies.lua would take a null array for an empty one.
+            return replies.with_lines(reply, lambda line: replies.NIL if line == replies.NULL_ARRAY else line)
         return self._run(found, words)
 
     def _run(self, command: Command, words: list[bytes]) -> bytes:
@@ -152,7 +157,7 @@ class ScriptCalls:
             return run if least <= len(words) - 1 <= most else WRONG_COUNT
         version = self._database.shared.version
         if name in _forbidden(version):
-            return _FORBIDDEN
+            return FORBIDDEN
         resolved = resolve(words, version)
         if isinstance(resolved, bytes):
             return _UNKNOWN if resolved.startswith(b"-ERR unknown") else WRONG_COUNT
@@ -196,7 +201,8 @@ _OWN: Final[dict[bytes, tuple[Own, int, int]]] = {
 def _forbidden(version: int) -> frozenset[bytes]:
     """The first words of the commands that scripts may not call in this cluster version."""
     known = {name: command for name, command in COMMANDS.items() if command.since <= version}
-    return _OF_CONNECTIONS | {name.split()[0] for name, command in known.items() if "noscript" in command.flags}
+    names = _OF_CONNECTIONS | {name.split()[0] for name, command in known.items() if "noscript" in command.flags}
+    return names | redis70.NOT_IN_SCRIPTS if version <= redis70.LAST_VERSION else names
 
 
 @cache
@@ -214,12 +220,13 @@ def _usual_calls(version: int) -> dict[bytes, Command]:
     }
 
 
-def _words(arguments: list[Any]) -> list[bytes] | bytes:
+def _words(arguments: list[Any], database: Database) -> list[bytes] | bytes:
     """The arguments as bytes, or the error reply."""
     for place, argument in enumerate(arguments):
         if type(argument) is not bytes:
             if type(argument) not in (int, float):
                 return _WRONG_TYPE
-            # NaN has a sign in C, and is usually negative.
-            arguments[place] = b"-nan" if argument != argument else b"%.17g" % argument
+            # NaN has a sign in C, and is usually negative. Since Redis 7.2, zero has none.
+            number = float(argument) if redis70.applies(database) else argument + 0.0
+            arguments[place] = b"-nan" if number != number else redis70.double_format(database)(number)
     return arguments or _NO_ARGUMENTS

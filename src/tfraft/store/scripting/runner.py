@@ -10,7 +10,7 @@ from tfraft.store.command import Command
 from tfraft.store.database import Database
 from tfraft.store.draft import MEMBER_BYTES, held_bytes
 from tfraft.store.failures import CommandFailed
-from tfraft.store.scripting.calls import ONLY_READS, WRONG_COUNT, Own, ScriptCalls
+from tfraft.store.scripting.calls import FORBIDDEN, ONLY_READS, WRONG_COUNT, Own, ScriptCalls
 from tfraft.store.scripting.effects import Effects
 from tfraft.store.scripting.runtime import LuaFunction, OutOfMemory, Runtime, reply_of
 from tfraft.store.scripting.shebang import Flags, parse_shebang
@@ -18,6 +18,7 @@ from tfraft.store.scripting.stored import parse_call, sha_of
 
 _KEPT_SHARE: Final = 8
 """Compiled scripts are forgotten when they take more than one eighth of the memory."""
+_OF_THE_SERVER: Final = frozenset((b"CLUSTER", b"COMMAND", b"INFO", b"LASTSAVE", b"PUBSUB", b"WAIT", b"WAITAOF"))
 
 
 @record
@@ -51,6 +52,8 @@ class ScriptRunner(ScriptCalls):
         self.clock = clock
         self.count_receivers: Callable[[list[bytes]], int] = lambda words: 0
         """Returns the reply to a PUBLISH or SPUBLISH, without sending the message."""
+        self.ask_server: Callable[[list[bytes]], bytes] = lambda words: FORBIDDEN
+        """Returns the reply to a command about this server, such as INFO."""
         self.sha = self.text = b""
         """The script that runs, or ran last."""
         self._has_runtime = False
@@ -100,7 +103,10 @@ class ScriptRunner(ScriptCalls):
             raise CommandFailed(self._shortage)
         if not call.only_reads and not call.script.is_loaded:
             self._keep(*(() if call.sha in database.shared.scripts else (call.script.text, b"USED")))
-        return reply_of(call.sha, self.runtime.run(function, call.key_count, args[3:]))
+        reply = reply_of(call.sha, self.runtime.run(function, call.key_count, args[3:]))
+        if reply.startswith(b",") or b"\n," in reply:  # replies.lua gives doubles the 17 digits of Redis 7.0.
+            return replies.with_lines(reply, lambda line: replies.double(float(line[1:])) if line[:1] == b"," else line)
+        return reply
 
     def _keep(self, *words: bytes) -> None:
         self._effects.write(self._database.shared.first, registry.run, [b"TF.KEEP", self.sha, *words])
@@ -168,6 +174,8 @@ class ScriptRunner(ScriptCalls):
         return reply
 
     def _find(self, words: list[bytes]) -> Command | Own | bytes:
+        if words[0].upper() in _OF_THE_SERVER:
+            return lambda _, words: self.ask_server(words)
         if words[0].upper() not in (b"PUBLISH", b"SPUBLISH"):
             return super()._find(words)
         return (lambda _, words: self._publish(words)) if len(words) == 3 else WRONG_COUNT

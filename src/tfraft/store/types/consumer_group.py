@@ -9,6 +9,8 @@ from tfraft.store.types.stream_ids import MAX_ID
 
 UNKNOWN: Final = -1
 """The number of entries that a group has read, if it cannot be determined."""
+NEVER: Final = -1
+"""The time of the last delivery to a consumer that has had none."""
 
 Pending = tuple[int, bytes, int, int]
 """An entry that was delivered but not acknowledged: its ID, the consumer, the time of the last delivery in
@@ -21,7 +23,7 @@ _FEW: Final = 16
 class ConsumerGroup:
     """A consumer group. A copy is cheap, even with a million pending entries (see `chunks`)."""
 
-    __slots__ = ("_by_consumer", "consumers", "entries_read", "last_id", "pending")
+    __slots__ = ("_by_consumer", "consumers", "entries_read", "last_active", "last_id", "pending")
 
     def __init__(self, last_id: int, entries_read: int = UNKNOWN) -> None:
         self.last_id = last_id
@@ -29,7 +31,9 @@ class ConsumerGroup:
         self.entries_read = entries_read
         """The number of entries up to `last_id` that the stream has ever had, or UNKNOWN."""
         self.consumers: dict[bytes, int] = {}
-        """When each consumer was last active, in milliseconds."""
+        """When each consumer last tried to read or claim entries, in milliseconds."""
+        self.last_active: dict[bytes, int] = {}
+        """When a consumer last got entries, or NEVER. Has only the consumers that have tried again since."""
         self.pending: Chunks[Pending] = Chunks()
         """All pending entries by ID. Do not change them directly."""
         self._by_consumer: Chunks[tuple[bytes, int]] = Chunks()
@@ -37,9 +41,23 @@ class ConsumerGroup:
     def copy(self) -> "ConsumerGroup":
         """A copy that can be changed independently."""
         copy = ConsumerGroup(self.last_id, self.entries_read)
-        copy.consumers = self.consumers.copy()
+        copy.consumers, copy.last_active = self.consumers.copy(), self.last_active.copy()
         copy.pending, copy._by_consumer = self.pending.copy(), self._by_consumer.copy()
         return copy
+
+    def active_ms(self, consumer: bytes) -> int:
+        """When a consumer last got entries, or NEVER."""
+        return self.last_active.get(consumer, self.consumers[consumer])
+
+    def note_attempt(self, consumer: bytes, now_ms: int) -> None:
+        """Note that a consumer, which may be new, tries to read or claim entries."""
+        self.last_active.setdefault(consumer, self.consumers.get(consumer, NEVER))
+        self.consumers[consumer] = now_ms
+
+    def note_delivery(self, consumer: bytes, now_ms: int) -> None:
+        """Note that a consumer, which may be new, gets entries."""
+        self.last_active.pop(consumer, None)
+        self.consumers[consumer] = now_ms
 
     def find(self, entry_id: int) -> Pending | None:
         """The pending entry with this ID, if there is one."""
@@ -123,6 +141,7 @@ class ConsumerGroup:
     def remove_consumer(self, consumer: bytes) -> Iterator[None]:
         """Remove a consumer with its pending entries. Returns steps that free their memory."""
         del self.consumers[consumer]
+        self.last_active.pop(consumer, None)
         first, end = self._indexes_of(consumer)
         removed = self._by_consumer.delete(first, end)
         if _FEW * (end - first) < len(self.pending):

@@ -20,7 +20,7 @@ Entry = tuple[int, bytes]
 _MOST_CALLED: Final = 100
 """Maximum number of clients of a group that are called at once."""
 _ID_BYTES: Final = 16
-_STREAM, _ENTRIES, _GROUP, _CONSUMERS, _PENDING = range(5)
+_STREAM, _ENTRIES, _GROUP, _CONSUMERS, _PENDING, _ACTIVE = range(6)
 _encode: Final = msgspec.msgpack.Encoder().encode
 _decode: Final = msgspec.msgpack.Decoder(tuple[int, bytes, msgspec.Raw]).decode
 _decode_members: Final = msgspec.msgpack.Decoder(list[tuple[object, ...]]).decode
@@ -97,29 +97,29 @@ class StreamValue(ChunkedValue):
             return UNKNOWN
         return self.entries_added - len(self.entries) + (entry_id == self.first_id)
 
-    def may_lack_entries_after(self, entry_id: int) -> bool:
-        """Whether XDEL may have deleted entries from this ID on."""
-        return bool(self.entries) and max(self.first_id, entry_id) <= self.max_deleted_id
+    def _entries_read_at(self, entry_id: int) -> int:
+        """Like `entries_read_up_to`, but UNKNOWN if a later entry was deleted."""
+        return UNKNOWN if self.entries and 0 < entry_id < self.max_deleted_id else self.entries_read_up_to(entry_id)
+
+    def _can_count_on(self, group: ConsumerGroup) -> bool:
+        """Whether the group has a count of read entries, and no entry was deleted after its position."""
+        is_complete = not self.max_deleted_id or self.max_deleted_id < group.last_id
+        return group.entries_read != UNKNOWN and is_complete
 
     def lag_of(self, group: ConsumerGroup) -> int | None:
         """The number of entries that were not yet delivered to `group`; None if it cannot be determined."""
-        if not self.entries_added:
-            return 0
-        entries_read = group.entries_read
-        if entries_read == UNKNOWN or self.may_lack_entries_after(group.last_id):
-            entries_read = self.entries_read_up_to(group.last_id)
+        if not self.entries or not self.entries_added or max(group.last_id, self.max_deleted_id) < self.first_id:
+            return min(len(self.entries), self.entries_added)
+        entries_read = group.entries_read if self._can_count_on(group) else self._entries_read_at(group.last_id)
         return None if entries_read == UNKNOWN else self.entries_added - entries_read
 
     def note_read(self, group: ConsumerGroup, entries: list[Entry]) -> None:
         """Note that the group has read the next entries after its `last_id`."""
-        if group.entries_read != UNKNOWN and not self.may_lack_entries_after(entries[0][0]):
-            group.entries_read += len(entries)
-        else:
-            for entry_id, _ in entries:
-                if group.entries_read != UNKNOWN and not self.may_lack_entries_after(entry_id):
-                    group.entries_read += 1
-                else:
-                    group.entries_read = self.entries_read_up_to(entry_id)
+        for place, (entry_id, _) in enumerate(entries):
+            if self._can_count_on(group) and group.last_id >= self.first_id:
+                group.entries_read += len(entries) - place
+                break
+            group.entries_read, group.last_id = self._entries_read_at(entry_id), entry_id
         group.last_id = entries[-1][0]
 
     # --- The methods of `ChunkedValue` ---
@@ -158,6 +158,8 @@ class StreamValue(ChunkedValue):
             yield _encode((_GROUP, name, [(_packed(group.last_id), group.entries_read)]))
             for consumers in divide(group.consumers.items(), _consumer_bytes):
                 yield _encode((_CONSUMERS, name, consumers))
+            for consumers in divide(group.last_active.items(), _consumer_bytes):  # None before cluster version 4.
+                yield _encode((_ACTIVE, name, consumers))
             for pending in divide(group.pending, _pending_bytes):
                 yield _encode((_PENDING, name, [(_packed(each[0]), *each[1:]) for each in pending]))
 
@@ -173,6 +175,8 @@ class StreamValue(ChunkedValue):
             self.groups[name] = ConsumerGroup(_unpacked(last_id), entries_read)
         elif kind == _CONSUMERS and name in self.groups:
             self.groups[name].consumers.update(_decode_consumers(rows))
+        elif kind == _ACTIVE and name in self.groups:
+            self.groups[name].last_active.update(_decode_consumers(rows))
         elif kind == _PENDING and name in self.groups:
             self.groups[name].extend([(_unpacked(row[0]), *row[1:]) for row in _decode_pending(rows)])
         else:

@@ -7,6 +7,7 @@ local raw_getmetatable = debug.getmetatable
 local globals, must_stop = lib.globals, python.must_stop
 
 collectgarbage("restart")
+lib.finish({ os = { clock = os.clock } })
 
 -- Asking for the time takes as long as some hundred instructions. But with large strings and tables, a single
 -- instruction can take milliseconds.
@@ -56,3 +57,21 @@ end
 
 -- In Redis, JSON's null is the null pointer. Errors would show the address of ours.
 debug.setmetatable(lib.null, { __metatable = false, __tostring = globals.tostring })
+
+-- Changes in Redis 7.2 and 7.4 ----------------------------------------------------------------------------------------
+
+local redis = raw_getmetatable(globals.redis).__index
+redis.REDIS_VERSION, redis.REDIS_VERSION_NUM = "7.4.0", 0x00070400
+
+local function with_error(name, old, new)
+  local original = redis[name]
+  redis[name] = function(...)
+    local succeeded, problem = pcall(original, ...)
+    if not succeeded then
+      raw_error(type(problem) == "table" and problem.err == old and { err = new } or problem, 0)
+    end
+  end
+end
+
+with_error("log", "ERR Invalid debug level.", "ERR Invalid log level.")
+with_error("set_repl", "ERR redis.set_repl() requires two arguments.", "ERR redis.set_repl() requires one argument.")
