@@ -20,7 +20,9 @@ if TYPE_CHECKING:
     from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
     from tfraft.client.asynchronous import AsyncClient
     from tfraft.client.blocking import Client
+    from tfraft.client.changes import ChangeKind, KeyChange
     from tfraft.client.routing import ClusterClient
+    from tfraft.client.watchers import AsyncWatcher, Watcher
     from tfraft.clusters.cluster import Cluster, ClusterInfo, Member, NodeState
     from tfraft.clusters.local.memory import MemoryCluster
     from tfraft.clusters.local.open import open_cluster
@@ -72,6 +74,8 @@ __all__ = [
     "Answer",
     "AnswerStatus",
     "AsyncClient",
+    "AsyncWatcher",
+    "ChangeKind",
     "Client",
     "ClientQuery",
     "ClientRequest",
@@ -91,6 +95,7 @@ __all__ = [
     "ForeignData",
     "GrpcCluster",
     "GrpcServer",
+    "KeyChange",
     "LocalStateManager",
     "LogEntry",
     "Member",
@@ -123,6 +128,7 @@ __all__ = [
     "TfRaftError",
     "Unavailable",
     "WatchedKeyChanged",
+    "Watcher",
     "__version__",
     "aconnect",
     "connect",
@@ -138,7 +144,9 @@ _MODULES = {
     "tfraft.adapters.state.memory": ["MemoryDisk", "MemoryStateManager"],
     "tfraft.client.asynchronous": ["AsyncClient"],
     "tfraft.client.blocking": ["Client"],
+    "tfraft.client.changes": ["ChangeKind", "KeyChange"],
     "tfraft.client.routing": ["ClusterClient"],
+    "tfraft.client.watchers": ["AsyncWatcher", "Watcher"],
     "tfraft.clusters.cluster": ["Cluster", "ClusterInfo", "Member", "NodeState"],
     "tfraft.clusters.remote.connect": ["aconnect", "connect"],
     "tfraft.clusters.local.processes": ["GrpcCluster", "TcpCluster"],

@@ -233,21 +233,6 @@ def test_all_keys_are_invalidated_when_the_tracking_table_is_full(monkeypatch):
     run(main)
 
 
-def test_the_store_reports_no_changes_when_no_client_tracks():
-    async def main():
-        async with lab() as one:
-            reader, other = await tracking(one), await tracking(one, "BCAST")
-            database = one.gateway.store._shared.first
-            plain = type(Store()._shared.first)
-            assert type(database) is not plain
-            await reader.replies_to(request("CLIENT", "TRACKING", "OFF"))
-            assert type(database) is not plain
-            await other.replies_to(request("RESET"))
-            assert type(database) is plain
-
-    run(main)
-
-
 def test_client_list_shows_tracking():
     async def main():
         async with lab() as one:

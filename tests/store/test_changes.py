@@ -1,9 +1,8 @@
-"""Reports about changed keys, for client-side caching."""
+"""`Store.observe`, which reports changed keys."""
 
 import pytest
 
 from tfraft.store import Store
-from tfraft.store.database import Database
 
 
 @pytest.fixture
@@ -59,6 +58,3 @@ def test_a_database_without_an_observer_reports_no_changes(store, run, changed):
     run("SET k 1")
     run("SWAPDB 0 1")
     assert changed == []
-    assert {type(database) for database in store._shared.databases.values()} == {Database}
-    store.restore(Store().snapshot())
-    assert type(store._shared.first) is Database

@@ -19,6 +19,8 @@ from tfraft.client.routing import ClusterClient
 from tfraft.client.scans import AwaitedScans
 from tfraft.client.settings import CallSettings
 from tfraft.client.transaction import AsyncTransaction
+from tfraft.client.watch_position import WatchPosition, pattern_for
+from tfraft.client.watchers import AsyncWatcher
 from tfraft.core.requests import Consistency
 from tfraft.errors import CommandError, WatchedKeyChanged
 
@@ -59,6 +61,23 @@ class AsyncClient(AwaitedScans):
 
     execute_command = execute
     """The name in redis-py."""
+
+    def watch(
+        self,
+        pattern: Text | None = None,
+        *,
+        key: Text | None = None,
+        prefix: Text | None = None,
+        since: Text | int | None = None,
+        initial: bool = False,
+    ) -> AsyncWatcher:
+        """The changes of the keys that match `pattern` (as in KEYS), of one `key`, or of all keys with a `prefix`.
+
+        They start now, or after `since`, the cursor or the revision of a change. With `initial` and without `since`,
+        they start with a reset, which has the current contents."""
+        decodes = self.settings.decode_responses
+        position = WatchPosition(pattern_for(pattern, key, prefix), since, initial=initial, decodes=decodes)
+        return AsyncWatcher(self.cluster, self.settings, position)
 
     # --- The same client with other settings ---
 

@@ -18,6 +18,7 @@ from tfraft.client.return_types import as_it_is
 from tfraft.client.scans import BlockingScans
 from tfraft.client.settings import CallSettings
 from tfraft.client.transaction import BlockingTransaction
+from tfraft.client.watchers import Watcher
 from tfraft.core.requests import Consistency
 from tfraft.errors import WatchedKeyChanged
 
@@ -56,6 +57,23 @@ class Client(BlockingScans):
 
     def __contains__(self, key: Text) -> bool:
         return bool(self.exists(key))
+
+    def watch(
+        self,
+        pattern: Text | None = None,
+        *,
+        key: Text | None = None,
+        prefix: Text | None = None,
+        since: Text | int | None = None,
+        initial: bool = False,
+    ) -> Watcher:
+        """The changes of the keys that match `pattern` (as in KEYS), of one `key`, or of all keys with a `prefix`.
+
+        They start now, or after `since`, the cursor or the revision of a change. With `initial` and without `since`,
+        they start with a reset, which has the current contents."""
+        cluster, background = self._connection.current()
+        client = AsyncClient(cluster, self._settings)
+        return Watcher(client.watch(pattern, key=key, prefix=prefix, since=since, initial=initial), background)
 
     # --- The same client with other settings ---
 

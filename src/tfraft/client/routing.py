@@ -86,6 +86,11 @@ class ClusterClient:
         return self._process_id == os.getpid()
 
     @property
+    def is_closed(self) -> bool:
+        """Whether `close` was called."""
+        return self._closed
+
+    @property
     def addresses(self) -> list[str]:
         """The addresses of the servers."""
         return list(self._members.values())

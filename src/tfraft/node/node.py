@@ -65,6 +65,7 @@ from tfraft.node.settings import NodeSettings
 from tfraft.node.shutdown import HAND_OVER_TIMEOUTS, GracefulShutdown
 from tfraft.node.slow_log import SlowLog
 from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, log_entries, status_of
+from tfraft.node.watches import POLL, Watches
 from tfraft.node.work_clock import WorkClock
 from tfraft.ports import OnAnswer, OnReply, OnSnapshot, PeerFactory, Server, SnapshotStore, StateMachine, StateManager
 from tfraft.store.scripting.finding import FIRST_VERSION, contains_script
@@ -113,7 +114,6 @@ class RaftNode:
         self.drafts = DraftStage(self.raft, machine, self._clock.now_ms, work_clock)
         self._state = state
         self._loop = loop
-        self._config = config
         self._peers = Peers(peers, self.raft.state.address_of, snapshots, loop.time)
         self._timer = DeadlineTimer(loop, config.heartbeat_interval_s, self._tick)
         self._server: Server | None = None
@@ -143,6 +143,7 @@ class RaftNode:
             self.counters.parts.append(self._compaction)
         self.limits = Limits(self.raft.state, machine.machine, self._compaction, self._peers, loop.time)
         self.scripts = Scripts(machine.machine, settings, self.limits, work_clock, self.slow_log)
+        self.watches = Watches(machine.machine, settings, self.raft, self.version, loop)
 
     @classmethod
     async def create(
@@ -242,6 +243,8 @@ class RaftNode:
                     on_answer(Answer(AnswerStatus.OK, self.version.own.encode()))
                 case ClientQuery(ROOM_QUESTION.query) if self.limits.gauge is not None:
                     on_answer(Answer(AnswerStatus.OK, self.limits.measure_room().encode()))
+                case ClientQuery(query) if query.startswith(POLL) and self.watches.has_store:
+                    self.watches.poll(request, on_answer)
                 case ClientQuery(_, consistency, max_staleness_s):
                     self.raft.query(Read.of(request, on_answer), self._loop.time(), consistency, max_staleness_s)
                 case ClientBatch():
@@ -319,6 +322,7 @@ class RaftNode:
         try:
             effects = self._carry_out(self.raft.take_effects())
             raft = self.raft.state
+            self.watches.after_turn()
             if self._machine.time_ms > self._clock.learned_ms:
                 self._clock.learn(self._machine.time_ms)
             self.counters.count(raft, effects)
@@ -439,12 +443,13 @@ class RaftNode:
         self.drafts.advance(is_stopping=True)
         for settled in self.raft.halt():
             settled.token(settled.answer)
+        self.watches.end_all()
         self._shutdown.end()
 
     async def drain(self, *, hand_over: bool = False) -> None:
         """Answer the requests in progress, for at most 1 s, and reject new ones. Replication continues until `stop`."""
         if hand_over and self._running:
-            await self._shutdown.run(HAND_OVER_TIMEOUTS * self._config.election_timeout_s)
+            await self._shutdown.run(HAND_OVER_TIMEOUTS * self.raft.state.config.election_timeout_s)
         if self._running:
             await self._shutdown.drain(self._server)
 

@@ -1,4 +1,4 @@
-"""Settings for snapshots, client sessions, scripts, repair and upgrades."""
+"""Settings for snapshots, client sessions, scripts, watches, repair and upgrades."""
 
 from tfraft.errors import SettingError
 from tfraft.record import record
@@ -31,9 +31,17 @@ class NodeSettings:
     """A script is stopped if its variables, or the values that it writes, need more memory."""
     script_effect_bytes: int = 64 * 1024 * 1024
     """A script is stopped if the arguments of its writes and messages are larger in total."""
+    watch_history_bytes: int = 16 * 1024 * 1024
+    """Memory for the recent changes that watches need to continue. Large strings get as much again."""
 
     def __post_init__(self) -> None:
-        for name in ("snapshot_log_bytes", "snapshot_log_entries", "max_sessions", "script_effect_bytes"):
+        for name in (
+            "snapshot_log_bytes",
+            "snapshot_log_entries",
+            "max_sessions",
+            "script_effect_bytes",
+            "watch_history_bytes",
+        ):
             if getattr(self, name) < 1:
                 raise SettingError(f"{name} must be at least 1, not {getattr(self, name)}")
         if self.script_memory_bytes < MIN_SCRIPT_MEMORY_BYTES:

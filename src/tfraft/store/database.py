@@ -33,6 +33,7 @@ from tfraft.store.buckets import (
     places_in,
     row_of,
 )
+from tfraft.store.changes import FLUSHED, LARGE_BYTES, NOTE, NewContent
 from tfraft.store.deadlines import Deadlines, Item
 from tfraft.store.shared import Shared
 from tfraft.store.types.chunked_value import ChunkedValue
@@ -61,7 +62,7 @@ class Database:
 
     Commands access keys only through these methods. To change a hash or a set in place, a command must get it from
     `for_change`, not from `get`, and call `put_back` after adding members. Deadlines are in milliseconds since 1970;
-    when log time reaches one, its key is removed."""
+    when log time reaches one, its key is removed. `event` names a change in keyspace notifications (see `changes`)."""
 
     # A bucket that is also in `_frozen` at the same position must not be modified: either a snapshot needs it, or it is
     # the shared empty bucket. One comparison covers both cases.
@@ -132,6 +133,11 @@ class Database:
     def __len__(self) -> int:
         return sum(self._sizes)
 
+    @property
+    def revision(self) -> int:
+        """A number that increases with each change of this database, and is the same on all servers."""
+        return self.changes + (self.swaps << _SWAP_BITS)
+
     def get(self, key: bytes) -> Value | None:
         """The value of `key`, or None. It is not copied, and must not be modified."""
         return self._buckets[crc32(key) & _MASK].values.get(key)
@@ -156,7 +162,7 @@ class Database:
                 value = self._own(place).values[key] = value.copy()
         return value
 
-    def put(self, key: bytes, value: Value, deadline_ms: int | None = None) -> None:
+    def put(self, key: bytes, value: Value, deadline_ms: int | None = None, event: bytes = b"set") -> None:
         """Set `key` to `value`, with an optional deadline that replaces any earlier one.
 
         If the deadline is not later than log time, the key is removed."""
@@ -166,37 +172,59 @@ class Database:
             bucket = self._own(place)
         before = bucket.values.get(key)
         if before is None:
-            self._count_new_key(place)
+            self._count_new_key(place, key)
         elif not isinstance(before, bytes):
             self._free_value(place, key, before)
             if isinstance(before, StreamValue):
                 self._end_waits(key, before)
         bucket.values[key] = value
         self._versions[place] = self.changes = self.changes + 1
+        if type(value) is bytes and len(value) < LARGE_BYTES:  # Like `_record`, without the call.
+            shared = self.shared
+            shared.feed.record((shared.first.changes, shared.feed.group, self.number, key, value, event))
+        else:
+            self._record(key, value, event)
         if deadline_ms is not None or key in bucket.deadlines:
-            self._set_deadline(place, key, deadline_ms)
+            if deadline_ms is not None and event == b"set":
+                self.note(key, b"expire")
+            self._set_deadline(place, key, deadline_ms, b"expired")
 
-    def create(self, key: bytes, value: ChunkedValue) -> None:
+    def create(self, key: bytes, value: ChunkedValue, event: bytes = b"") -> None:
         """Set `key` to a new list, sorted set or stream, which replaces any earlier value and its deadline.
 
         Use `put_back` after later changes."""
         self.shared.is_extended = True
-        self.put(key, value)
+        self.put(key, value, None, event)
         if self.shared.waiters.queues or self.shared.waiting.queues:
             self.call_waiting(key)
 
-    def put_back(self, key: bytes, value: Value) -> None:
+    def put_back(self, key: bytes, value: Value, event: bytes = b"") -> None:
         """Set `key` to `value` and keep its deadline, if any."""
         place = crc32(key) & _MASK
         bucket = self._buckets[place]
         if bucket is self._frozen[place]:  # As in `put`.
             bucket = self._own(place)
         if key not in bucket.values:
-            self._count_new_key(place)
+            self._count_new_key(place, key)
         bucket.values[key] = value
         self._versions[place] = self.changes = self.changes + 1
+        self._record(key, value, event)
         if self.shared.waiters.queues or self.shared.waiting.queues:
             self.call_waiting(key)
+
+    def note(self, key: bytes, event: bytes) -> None:
+        """Add an event to the change feed, in addition to those that the methods for changes add."""
+        shared = self.shared
+        shared.feed.record((shared.first.changes, shared.feed.group, self.number, key, NOTE, event))
+
+    def _record(self, key: bytes, value: Value | None, event: bytes) -> None:
+        shared = self.shared
+        feed = shared.feed
+        if isinstance(value, bytes):
+            content: NewContent = value if len(value) < LARGE_BYTES else feed.hold(value)
+        else:
+            content = None if value is None else type(value)
+        feed.record((shared.first.changes, feed.group, self.number, key, content, event))
 
     def call_waiting(self, key: bytes, *, is_new: bool = True) -> None:
         """Call the clients that wait for members of `key`, if it has any.
@@ -220,39 +248,45 @@ class Database:
         for name in former.groups:
             self.shared.waiting.end((self, key, awaited_in(name)))
 
-    def put_existing(self, key: bytes, value: Value, deadline_ms: int | None) -> None:
+    def put_existing(self, key: bytes, value: Value, deadline_ms: int | None, event: bytes = b"") -> None:
         """Like `put`, for a value of any type that comes from another key."""
         self.shared.deliveries.forget_key((self.number, key))
-        self.put(key, value, deadline_ms)
+        if self.shared.feed.notes_new_keys and self.get(key) is not None:  # Redis removes the old one first.
+            self.note(key, b"new")
+        self.put(key, value, deadline_ms, event)
         if isinstance(value, ExpiringHashValue):
             self._note_field_deadlines(key, value)
         self.call_waiting(key)
 
-    def put_expiring(self, key: bytes, fields: ExpiringHashValue) -> None:
+    def put_expiring(self, key: bytes, fields: ExpiringHashValue, event: bytes = b"") -> None:
         """Like `put_back`, for a hash whose fields may have new deadlines, or may all be removed."""
         if fields:
             self.shared.is_extended = True
-            self.put_back(key, fields)
+            self.put_back(key, fields, event)
             self._note_field_deadlines(key, fields)
-        else:
-            self.remove(key)
+        elif self.remove(key, event):
+            self.note(key, b"del")
 
-    def remove(self, key: bytes) -> bool:
+    def remove(self, key: bytes, event: bytes = b"del") -> bool:
         """Delete `key` and return whether it existed. Unconfirmed items of it are not put back (see `deliveries`)."""
         if self.shared.deliveries.holders:
             self.shared.deliveries.forget_key((self.number, key))
-        return self.remove_emptied(key)
+        return self._remove(key, event)
 
-    def remove_emptied(self, key: bytes) -> bool:
+    def remove_emptied(self, key: bytes, event: bytes = b"") -> None:
         """Like `remove`, for a list or a sorted set that has lost its last members. Others may still be put back."""
-        value = self.take(key)
+        if self._remove(key, event) and event:
+            self.note(key, b"del")
+
+    def _remove(self, key: bytes, event: bytes) -> bool:
+        value = self.take(key, event)
         if value is None:
             return False
         if not isinstance(value, bytes):
             self._free_value(crc32(key) & _MASK, key, value)
         return True
 
-    def take(self, key: bytes) -> Value | None:
+    def take(self, key: bytes, event: bytes = b"") -> Value | None:
         """Remove `key` and return its value, which can be stored under another key; None if there is none."""
         place = crc32(key) & _MASK
         if key not in self._buckets[place].values:
@@ -263,6 +297,7 @@ class Database:
         if not bucket.values:
             self._filled[place] = 0
         self._versions[place] = self.changes = self.changes + 1
+        self._record(key, None, event)
         if key in bucket.deadlines:
             self._forget_deadline(bucket, key)
         if self._field_deadlines is not None:
@@ -271,7 +306,7 @@ class Database:
             self._end_waits(key, value)
         return value
 
-    def remove_members(self, key: bytes, names: Collection[bytes]) -> int:
+    def remove_members(self, key: bytes, names: Collection[bytes], event: bytes = b"") -> int:
         """Remove the members `names` from a hash or a set, and return how many existed.
 
         If no members are left, the key is removed."""
@@ -283,17 +318,21 @@ class Database:
             members.pop(name, None)
         removed = size_before - len(members)
         if not members:
-            self.remove(key)
+            self.remove(key, event)
+            self.note(key, b"del")
         elif removed:
             self._note_change(crc32(key) & _MASK)
+            self._record(key, members, event)
         return removed
 
     def clear(self) -> None:
         """Remove all keys."""
         self.shared.deliveries.forget_database(self.number)
         if not len(self):
-            return  # Nothing to record: each change must give at least one bucket a new version.
+            self.note(b"", FLUSHED)
+            return  # Not a change: each one must give at least one bucket a new version.
         self.changes += 1
+        self._record(b"", None, FLUSHED)
         for place in places_in(self._filled):
             self._versions[place] = self.changes
         old = self._buckets
@@ -313,7 +352,7 @@ class Database:
         """When `key` expires; None if it has no deadline or does not exist."""
         return self._buckets[crc32(key) & _MASK].deadlines.get(key)
 
-    def set_deadline(self, key: bytes, deadline_ms: int | None) -> None:
+    def set_deadline(self, key: bytes, deadline_ms: int | None, event: bytes = b"") -> None:
         """Set the deadline of an existing key, or remove it with None.
 
         If the deadline is not later than log time, the key is removed."""
@@ -321,7 +360,9 @@ class Database:
         self._note_change(place)
         if self.shared.deliveries.holders:
             self.shared.deliveries.set_expiry((self.number, key), deadline_ms)
-        self._set_deadline(place, key, deadline_ms)
+        if deadline_ms is None or deadline_ms > self.time_ms:
+            self.note(key, event or (b"persist" if deadline_ms is None else b"expire"))
+        self._set_deadline(place, key, deadline_ms, b"del")
 
     def field_deadline_of(self, key: bytes) -> int | None:
         """When the first field of the hash `key` expires; None if none has a deadline."""
@@ -468,9 +509,11 @@ class Database:
         if len(value) > FREED_AT_ONCE and self._frozen[place].values.get(key) is not value:
             self.free(value.dissolve() if isinstance(value, ChunkedValue) else free_members(value))
 
-    def _count_new_key(self, place: int) -> None:
+    def _count_new_key(self, place: int, key: bytes) -> None:
         self._sizes[place >> _GROUP_BITS] += 1
         self._filled[place] = 1
+        if self.shared.feed.notes_new_keys:
+            self.note(key, b"new")
 
     def _own(self, place: int) -> Bucket:
         """The bucket at `place`, copied first if it must not be modified."""
@@ -483,10 +526,10 @@ class Database:
     def _note_change(self, place: int) -> None:
         self._versions[place] = self.changes = self.changes + 1
 
-    def _set_deadline(self, place: int, key: bytes, deadline_ms: int | None) -> None:
+    def _set_deadline(self, place: int, key: bytes, deadline_ms: int | None, removal: bytes) -> None:
         bucket = self._own(place)
         if deadline_ms is not None and deadline_ms <= self.time_ms:
-            self.remove(key)
+            self.remove(key, removal)
             return
         if key in bucket.deadlines:
             self._forget_deadline(bucket, key)
@@ -510,7 +553,7 @@ class Database:
     def _expire(self, place: int) -> None:
         expired = [key for key, deadline_ms in self._buckets[place].deadlines.items() if deadline_ms <= self.time_ms]
         for key in expired:
-            self.remove(key)
+            self.remove(key, b"expired")
         self.expired += len(expired)
 
     def _note_field_deadlines(self, key: bytes, fields: ExpiringHashValue) -> None:
@@ -528,7 +571,7 @@ class Database:
             fields = self.for_change(first[1], names)
             assert isinstance(fields, ExpiringHashValue)
             fields.remove_first(names)
-            self.put_expiring(first[1], fields)
+            self.put_expiring(first[1], fields, b"hexpired")
         if first is None:
             self._field_deadlines = None
         return False

@@ -4,7 +4,7 @@ A draft is a second set of databases that share their buckets with the real ones
 so the copy-on-write that protects snapshots (see `database`) protects the real data, too. Creating a draft takes some
 microseconds whatever the size of the store, and to undo its changes, it is simply dropped.
 
-A draft is valid only until the real state changes, and its log time stands still. It has no observers.
+A draft is valid only until the real state changes, and its log time stands still. Its change feed has no records.
 """
 
 from collections.abc import Collection
@@ -68,16 +68,16 @@ class DraftDatabase(Database):
             self._own(crc32(key) % BUCKETS).values[key] = overlay_of(value)
         return super().for_change(key)
 
-    def put(self, key: bytes, value: Value, deadline_ms: int | None = None) -> None:
+    def put(self, key: bytes, value: Value, deadline_ms: int | None = None, event: bytes = b"set") -> None:
         self._count(key, self.get(key), value)
-        super().put(key, value, deadline_ms)
+        super().put(key, value, deadline_ms, event)
 
-    def put_back(self, key: bytes, value: Value) -> None:
+    def put_back(self, key: bytes, value: Value, event: bytes = b"") -> None:
         self._count(key, self.get(key), value)
-        super().put_back(key, value)
+        super().put_back(key, value, event)
 
-    def take(self, key: bytes) -> Value | None:
-        value = super().take(key)
+    def take(self, key: bytes, event: bytes = b"") -> Value | None:
+        value = super().take(key, event)
         if value is not None:
             self._count(key, value, None)
         return value

@@ -36,7 +36,7 @@ def _put_back(database: Database, items: Items) -> bool:
         assert items.scores is not None
         for member in items.members:
             value.put(member, items.scores[member])
-    database.put_back(items.key, value)
+    database.put_back(items.key, value, b"zadd" if items.scores else b"lpush" if items.from_start else b"rpush")
     if present is None and items.expires_ms is not None:
         database.set_deadline(items.key, items.expires_ms)
     return True
@@ -57,7 +57,7 @@ def _take_out(database: Database, key: bytes, at_start: bool, member: bytes) -> 
     if not isinstance(value, ListValue) or not value.items.remove(member, 1, from_end=not at_start):
         return False
     if value:
-        database.put_back(key, value)
+        database.put_back(key, value, b"lrem")
     else:
-        database.remove_emptied(key)
+        database.remove_emptied(key, b"lrem")
     return True

@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from tfraft.record import record
+from tfraft.store.changes import ChangeFeed
 from tfraft.store.deliveries import Deliveries
 from tfraft.store.wait_queues import WaitQueues
 from tfraft.store.waiters import Waiters
@@ -12,10 +13,6 @@ from tfraft.version import CLUSTER_VERSION
 
 if TYPE_CHECKING:
     from tfraft.store.database import Database
-
-
-def ignore(key: bytes | None) -> None:
-    """An observer that does nothing."""
 
 
 @record
@@ -44,9 +41,9 @@ class Shared:
         "caches",
         "databases",
         "deliveries",
+        "feed",
         "first",
         "is_extended",
-        "on_change",
         "run_script",
         "scripts",
         "taken",
@@ -79,8 +76,8 @@ class Shared:
         version."""
         self.waiting = WaitQueues()
         """Tells this server when it is the turn of its waiting clients. Not part of the state."""
-        self.on_change: Callable[[bytes | None], None] = ignore
-        """Called by databases that are observed (see `changes`)."""
+        self.feed = ChangeFeed()
+        """What has changed on this server. Not part of the state."""
 
     def database(self, number: int) -> "Database":
         """The database with this number, which is created if necessary."""
@@ -104,7 +101,7 @@ class Shared:
         self.deliveries.swap(one, other)
         self.waiting.reset()  # Clients wait for keys by the number of their database.
         self.waiters.signal_all()
-        self.on_change(None)
+        self.feed.replaced(self.first.revision, self.first.changes)
 
     def in_order(self) -> "list[tuple[int, Database]]":
         """All databases that have ever contained anything, by number. The first one is always included."""

@@ -18,7 +18,7 @@ import msgspec
 
 from tfraft.errors import CommandError, PackageMissing
 from tfraft.store import codec, replies
-from tfraft.store.changes import OnChange, observe
+from tfraft.store.changes import ChangeFeed, OnChange
 from tfraft.store.command import Command
 from tfraft.store.commands.serving import SINCE, end_late_deliveries, serve
 from tfraft.store.commands.waiting import put_back_late
@@ -30,7 +30,6 @@ from tfraft.store.numbers import MAX_INTEGER
 from tfraft.store.registry import COMMANDS, is_read, newest_version, resolve, version_needed
 from tfraft.store.scripting.finding import FIRST_VERSION, has_script
 from tfraft.store.selection import selected
-from tfraft.store.shared import ignore
 from tfraft.store.snapshot import (
     OLD_VERSION,
     VERSION,
@@ -121,6 +120,7 @@ class Store:
         database = shared.first
         database.draws = 0
         database.executed += 1
+        shared.feed.group += 1
         try:  # Like `found.run`, whose call would add 6 % to a SET.
             reply = found.handler(database, args)
         except CommandFailed as failure:
@@ -190,8 +190,20 @@ class Store:
         return is_read(args)
 
     def observe(self, on_change: OnChange | None) -> None:
-        """Call `on_change` with each key that changes (see `changes.observe`), also after `restore`."""
-        observe(self._shared, on_change)
+        """Call `on_change` with each key that changes in any database, or with None if any key may have changed.
+
+        It is called while a command is executed, and must not use the store. With None, there are no more calls."""
+        self.feed.observe(on_change)
+
+    @property
+    def feed(self) -> ChangeFeed:
+        """The changes of keys. The same object for the life of the store."""
+        return self._shared.feed
+
+    @property
+    def first_database(self) -> Database:
+        """The database 0, only for reading. `restore` replaces it."""
+        return self._shared.first
 
     def samples(self) -> list[tuple[str, dict[str, str], float]]:
         """The metrics of the store: name, labels, value."""
@@ -231,6 +243,7 @@ class Store:
     def advance_some(self, time_ms: int) -> bool:
         """Like `advance`, but removes only a few thousand keys and fields. Returns whether there may be more."""
         shared = self._shared
+        shared.feed.group += 1
         for database in shared.databases.values():
             if database.advance(time_ms):
                 return True
@@ -326,12 +339,10 @@ class Store:
         set_versions(first.shared, versions)
         first.shared.is_extended = reader.version > OLD_VERSION
         reader.end()
-        first.shared.waiting, first.shared.version = self.waiting, self.version
-        on_change = self._shared.on_change
-        observe(first.shared, None if on_change is ignore else on_change)
+        first.shared.waiting, first.shared.feed, first.shared.version = self.waiting, self.feed, self.version
         old, self._shared = self._shared, first.shared
         self.waiting.reset()
-        on_change(None)
+        self.feed.replaced(first.revision, first.changes)
         for each in old.databases.values():
             yield from each.dissolve()
 

@@ -54,6 +54,7 @@ OTHER_THAN_DEFAULT = {
     "script_time_limit_s": ("2.5", 2.5),
     "script_memory_bytes": ("9000000", 9_000_000),
     "script_effect_bytes": ("1006", 1006),
+    "watch_history_bytes": ("1007", 1007),
     "lease_reads": ("true", True),
     "clock_drift_bound": ("1.5", 1.5),
     "log_format": ("json", LogFormat.JSON),

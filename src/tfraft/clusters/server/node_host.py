@@ -133,6 +133,7 @@ async def start_node(
         lambda: LeaderInfo(raft.leader_id or "", host.moved_members.with_current_addresses(raft.configuration), redis)
     )
     admin.attach(node)
+    node.watches.cluster_id = host.cluster_id.encode()
     node.counters.parts += [MemoryUse(), ClusterLabel(host.cluster_id)]
     if redis_listener is not None:
         on_redis_port(redis_listener.redis_port)

@@ -232,6 +232,9 @@ class ServeSettings:
     script_effect_bytes: Annotated[
         Count, _count("BYTES", "Stop a Lua script whose write commands and messages are larger in total.")
     ] = _NODE.script_effect_bytes
+    watch_history_bytes: Annotated[
+        Count, _count("BYTES", "Memory for recent changes. A watch that is further behind gets a reset.")
+    ] = _NODE.watch_history_bytes
     lease_reads: Annotated[bool, _switch("Allow lease reads (§6.4.1); must be the same on all servers.")] = (
         _RAFT.lease_reads
     )
@@ -356,6 +359,7 @@ class ServeSettings:
             script_time_limit_s=self.script_time_limit_s,
             script_memory_bytes=self.script_memory_bytes,
             script_effect_bytes=self.script_effect_bytes,
+            watch_history_bytes=self.watch_history_bytes,
         )
 
 

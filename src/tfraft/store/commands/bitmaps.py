@@ -49,7 +49,7 @@ def setbit(database: Database, args: list[bytes]) -> bytes:
     before = bool(changed[place] & mask)
     changed[place] = changed[place] | mask if args[3] == b"1" else changed[place] & ~mask
     if changed != value:
-        database.put_back(args[1], bytes(changed))
+        database.put_back(args[1], bytes(changed), b"setbit")
     return replies.integer(before)
 
 
@@ -273,7 +273,7 @@ def bitfield(database: Database, args: list[bytes]) -> bytes:
     data = bytearray(value.ljust(end, b"\0"))
     results = [_execute(operation, data) for operation in operations]
     if data != value:
-        database.put_back(args[1], bytes(data))
+        database.put_back(args[1], bytes(data), b"setbit")
     return replies.array([replies.NIL if number is None else replies.integer(number) for number in results])
 
 

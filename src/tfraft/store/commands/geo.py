@@ -275,7 +275,8 @@ class _Search:
         if self.destination is None:
             return replies.array([self._shown(each, unit_m) for each in found])
         scores = {each.member: each.distance_m / unit_m if self.stores_distances else each.score for each in found}
-        return store_scores(database, self.destination, scores)
+        event = b"geosearchstore" if self.accepts & _FROM_AND_BY else b"georadiusstore"
+        return store_scores(database, self.destination, scores, event)
 
     def _parse_option(self, option: bytes, values: list[bytes]) -> int:
         """The number of values that belong to the option."""

@@ -113,8 +113,12 @@ def _expire(database: Database, args: list[bytes], unit: bytes) -> bytes:
     expiring = _expiring_for_change(database, args[1], names)
     results = [_set_deadline(expiring, name, option, deadline_ms, database.time_ms) for name in names]
     if max(results) > _REFUSED:
-        database.put_expiring(args[1], expiring)
+        database.put_expiring(args[1], expiring, _event_of(deadline_ms, database))
     return replies.integers(results)
+
+
+def _event_of(deadline_ms: int, database: Database) -> bytes:
+    return b"hexpire" if deadline_ms > database.time_ms else b"hdel"
 
 
 def _set_deadline(fields: ExpiringHashValue, name: bytes, option: bytes, deadline_ms: int, now_ms: int) -> int:
@@ -210,7 +214,7 @@ def hpersist(database: Database, args: list[bytes]) -> bytes:
     fields = _expiring_for_change(database, args[1], names)
     results = [_persist(fields, name) for name in names]
     if _SET in results:
-        database.put_expiring(args[1], fields)
+        database.put_expiring(args[1], fields, b"hpersist")
     return replies.integers(results)
 
 
@@ -304,11 +308,11 @@ def hgetex(database: Database, args: list[bytes]) -> bytes:
         expiring = _expiring_for_change(database, args[1], names)
         for name in names:
             _set_deadline(expiring, name, b"", deadline_ms, database.time_ms)
-        database.put_expiring(args[1], expiring)
+        database.put_expiring(args[1], expiring, _event_of(deadline_ms, database))
     elif b"PERSIST" in request.options and isinstance(fields, ExpiringHashValue):
         expiring = _expiring_for_change(database, args[1], names)
         if sum([expiring.deadlines.remove(name) for name in names]):
-            database.put_back(args[1], expiring)
+            database.put_back(args[1], expiring, b"hpersist")
     return reply
 
 
@@ -336,12 +340,13 @@ def hsetex(database: Database, args: list[bytes]) -> bytes:
         for name, value in zip(names, values, strict=True):
             expiring.replace(name, value)
             _set_deadline(expiring, name, b"", deadline_ms, database.time_ms)
-        database.put_expiring(args[1], expiring)
+        database.put_expiring(args[1], expiring, b"hset")
+        database.note(args[1], _event_of(deadline_ms, database))
         return replies.integer(1)
     for name, value in zip(names, values, strict=True):
         if b"KEEPTTL" in request.options:
             fields.replace(name, value)
         else:
             fields[name] = value
-    database.put_back(args[1], fields)
+    database.put_back(args[1], fields, b"hset")
     return replies.integer(1)

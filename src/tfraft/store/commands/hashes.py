@@ -76,7 +76,7 @@ def hset(database: Database, args: list[bytes]) -> bytes:
     size_before = len(fields)
     for place in range(2, len(args), 2):
         fields[args[place]] = args[place + 1]
-    database.put_back(args[1], fields)
+    database.put_back(args[1], fields, b"hset")
     return replies.integer(len(fields) - size_before)
 
 
@@ -104,7 +104,7 @@ def hsetnx(database: Database, args: list[bytes]) -> bytes:
     if args[2] in fields:
         return replies.integer(0)
     fields[args[2]] = args[3]
-    database.put_back(args[1], fields)
+    database.put_back(args[1], fields, b"hset")
     return replies.integer(1)
 
 
@@ -137,7 +137,7 @@ def hstrlen(database: Database, args: list[bytes]) -> bytes:
 def hdel(database: Database, args: list[bytes]) -> bytes:
     """Remove fields of a hash. Returns the number of removed fields."""
     hash_at(database, args[1])  # Checks the type.
-    return replies.integer(database.remove_members(args[1], args[2:]))
+    return replies.integer(database.remove_members(args[1], args[2:], b"hdel"))
 
 
 @command(
@@ -155,7 +155,7 @@ def hgetdel(database: Database, args: list[bytes]) -> bytes:
     values = {name: fields[name] for name in names if name in fields}
     reply = replies.strings([values.pop(name, None) for name in names])
     if reply is not replies.TOO_LARGE:
-        database.remove_members(args[1], names)
+        database.remove_members(args[1], names, b"hdel")
     return reply
 
 
@@ -173,7 +173,7 @@ def hincrby(database: Database, args: list[bytes]) -> bytes:
     fields = hash_for_change(database, args[1], args[2:3])
     number = integer_sum(to_integer(fields.get(args[2], b"0"), b"ERR hash value is not an integer"), increment)
     fields.replace(args[2], b"%d" % number)
-    database.put_back(args[1], fields)
+    database.put_back(args[1], fields, b"hincrby")
     return replies.integer(number)
 
 
@@ -194,7 +194,7 @@ def hincrbyfloat(database: Database, args: list[bytes]) -> bytes:
     number = to_long_double(fields.get(args[2], b"0"), b"ERR hash value is not a float")
     text = format_float(float_sum(number, increment))
     fields.replace(args[2], text)
-    database.put_back(args[1], fields)
+    database.put_back(args[1], fields, b"hincrbyfloat")
     return replies.bulk(text)
 
 

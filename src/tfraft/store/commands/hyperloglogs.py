@@ -31,7 +31,7 @@ def pfadd(database: Database, args: list[bytes]) -> bytes:
         raise CommandFailed(_DAMAGED)
     if after is before:
         return replies.integer(0)
-    database.put_back(args[1], after)
+    database.put_back(args[1], after, b"pfadd")
     return replies.integer(1)
 
 
@@ -54,7 +54,7 @@ def pfcount(database: Database, args: list[bytes]) -> bytes:
 )
 def pfmerge(database: Database, args: list[bytes]) -> bytes:
     """Add the elements of HyperLogLogs to the first one."""
-    database.put_back(args[1], value_of(union(_registers_at(database, args[1:])), is_dense=False))
+    database.put_back(args[1], value_of(union(_registers_at(database, args[1:])), is_dense=False), b"pfadd")
     return replies.OK
 
 

@@ -108,6 +108,9 @@ def move_key(database: Database, old: bytes, target: Database, new: bytes) -> No
     deadline_ms = database.deadline_of(old)
     database.take(old)
     target.put_existing(new, value, deadline_ms)
+    verb = b"rename" if target is database else b"move"
+    database.note(old, verb + b"_from")
+    target.note(new, verb + b"_to")
     database.shared.deliveries.move((database.number, old), (target.number, new))
 
 
@@ -140,7 +143,7 @@ def copy(database: Database, args: list[bytes]) -> bytes:
     if target is not database:
         database.shared.is_extended = True
     copied = value if isinstance(value, bytes) else value.copy()
-    target.put_existing(destination, copied, database.deadline_of(source))
+    target.put_existing(destination, copied, database.deadline_of(source), b"copy_to")
     return replies.integer(1)
 
 
@@ -183,10 +186,10 @@ def restore(database: Database, args: list[bytes]) -> bytes:
     if time_ms and b"ABSTTL" not in options:
         time_ms = min(time_ms + database.time_ms, MAX_INTEGER)
     if isinstance(value, bytes | dict):
-        database.put(key, value, time_ms or None)
+        database.put(key, value, time_ms or None, b"restore")
     else:
         database.shared.deliveries.forget_key((database.number, key))
-        database.create(key, value)
+        database.create(key, value, b"restore")
         if time_ms:
             database.set_deadline(key, time_ms)
     return replies.OK

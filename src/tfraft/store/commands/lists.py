@@ -43,12 +43,12 @@ def _list_for_change(database: Database, key: bytes) -> ListValue:
     return value if isinstance(value, ListValue) else empty_if_missing(value, ListValue)
 
 
-def _put_back(database: Database, key: bytes, value: ListValue) -> None:
+def _put_back(database: Database, key: bytes, value: ListValue, event: bytes) -> None:
     """Store a list after changes in place; remove the key if the list is empty."""
     if value:
-        database.put_back(key, value)
+        database.put_back(key, value, event)
     else:
-        database.remove_emptied(key)
+        database.remove_emptied(key, event)
 
 
 def _is_left(side: bytes) -> bool:
@@ -104,10 +104,11 @@ def _push(database: Database, key: bytes, items: list[bytes], at_left: bool) -> 
     add = value.items.append_left if at_left else value.items.append
     for item in items:
         add(item)
+    event = b"lpush" if at_left else b"rpush"
     if present is None:
-        database.create(key, value)
+        database.create(key, value, event)
     else:
-        database.put_back(key, value)
+        database.put_back(key, value, event)
     return replies.integer(len(value.items))
 
 
@@ -167,10 +168,11 @@ def _take(database: Database, key: bytes, count: int, at_left: bool) -> list[byt
         taken = [*chain.from_iterable(items.delete(0, min(count, len(items))))]
     else:
         taken = [*chain.from_iterable(items.delete(max(len(items) - count, 0), len(items)))][::-1]
+    event = b"lpop" if at_left else b"rpop"
     if len(items):
-        database.put_back(key, present)
+        database.put_back(key, present, event)
     else:
-        database.remove_emptied(key)
+        database.remove_emptied(key, event)
     return taken
 
 
@@ -233,8 +235,11 @@ def _move(database: Database, source: bytes, destination: bytes, from_left: bool
     value = _list_for_change(database, source)
     item = value.items.pop_left() if from_left else value.items.pop()
     if source != destination:
-        _put_back(database, source, value)
+        _put_back(database, source, value, b"")
     _push(database, destination, [item], to_left)
+    database.note(source, b"lpop" if from_left else b"rpop")  # Redis reports the push first.
+    if not value:
+        database.note(source, b"del")
     return replies.bulk(item)
 
 
@@ -267,7 +272,7 @@ def lset(database: Database, args: list[bytes]) -> bytes:
         raise CommandFailed(b"ERR index out of range")
     value = _list_for_change(database, key)
     value.items[index] = item
-    database.put_back(key, value)
+    database.put_back(key, value, b"lset")
     return replies.OK
 
 
@@ -296,12 +301,12 @@ def ltrim(database: Database, args: list[bytes]) -> bytes:
     _trim_unconfirmed(database, key, start, stop, len(present))
     start, end = _limits(start, stop, len(present))
     if start == end:
-        database.remove_emptied(key)
+        database.remove_emptied(key, b"ltrim")
     else:  # Even if nothing is removed, the key gets a new version, as in Redis.
         value = _list_for_change(database, key)
         _delete(database, value, end, len(value))
         _delete(database, value, 0, start)
-        database.put_back(key, value)
+        database.put_back(key, value, b"ltrim")
     return replies.OK
 
 
@@ -355,7 +360,7 @@ def linsert(database: Database, args: list[bytes]) -> bytes:
         return replies.integer(-1 if present else 0)
     value = _list_for_change(database, key)
     value.items.insert(index + after, item)
-    database.put_back(key, value)
+    database.put_back(key, value, b"linsert")
     return replies.integer(len(value))
 
 
@@ -370,7 +375,7 @@ def lrem(database: Database, args: list[bytes]) -> bytes:
     if next(present.items.indexes_of(item), None) is not None:
         value = _list_for_change(database, key)
         removed = value.items.remove(item, abs(count) or len(value), from_end=count < 0)
-        _put_back(database, key, value)
+        _put_back(database, key, value, b"lrem")
     database.shared.deliveries.forget_members((database.number, key), {item: most - removed})
     return replies.integer(removed)
 

@@ -149,6 +149,7 @@ def _serve_queue(shared: Shared, place: Place, awaited: bytes) -> Iterable[bytes
         waiter = shared.waiters.by_ticket[ticket]
         inner = registry.ALL_COMMANDS[waiter.words[0].upper()]
         words = _for_key(inner, waiter.words, key) if redis70.applies(database) else waiter.words
+        shared.feed.group += 1
         delivery = _execute(database, inner, words, waiter.attempt, waiter.at_most_once)
         if delivery is not None:
             shared.waiters.remove(ticket)

@@ -75,7 +75,7 @@ def sadd(database: Database, args: list[bytes]) -> bytes:
     members.update(dict.fromkeys(args[2:]))
     added = len(members) - size_before
     if added:
-        database.put_back(args[1], members)
+        database.put_back(args[1], members, b"sadd")
     return replies.integer(added)
 
 
@@ -90,7 +90,7 @@ def sadd(database: Database, args: list[bytes]) -> bytes:
 def srem(database: Database, args: list[bytes]) -> bytes:
     """Remove members from a set. Returns the number of removed members."""
     _set_at(database, args[1])  # Checks the type.
-    return replies.integer(database.remove_members(args[1], args[2:]))
+    return replies.integer(database.remove_members(args[1], args[2:], b"srem"))
 
 
 @command(
@@ -111,10 +111,10 @@ def smove(database: Database, args: list[bytes]) -> bytes:
     others = _set_for_change(database, destination, [member])
     if member not in members or source == destination:
         return replies.integer(member in members)
-    database.remove_members(source, [member])
+    database.remove_members(source, [member], b"srem")
     if member not in others:  # Otherwise the destination has not changed, and must keep its version.
         others[member] = None
-        database.put_back(destination, others)
+        database.put_back(destination, others, b"sadd")
     return replies.integer(1)
 
 
@@ -157,7 +157,7 @@ def spop(database: Database, args: list[bytes]) -> bytes:
         return replies.NIL
     names = [one_of(database, members)] if count is None else several_of(database, members, count)
     if names:
-        database.remove_members(args[1], names)
+        database.remove_members(args[1], names, b"spop")
     return replies.bulk(names[0]) if count is None else _set_reply(names)
 
 
@@ -231,7 +231,7 @@ def sunion(database: Database, args: list[bytes]) -> bytes:
 )
 def sunionstore(database: Database, args: list[bytes]) -> bytes:
     """Store the union of sets. Returns its number of members."""
-    return _store(database, args[1], union(_sets_at(database, args[2:])))
+    return _store(database, args[1], union(_sets_at(database, args[2:])), b"sunionstore")
 
 
 @command(
@@ -266,7 +266,7 @@ def sinter(database: Database, args: list[bytes]) -> bytes:
 )
 def sinterstore(database: Database, args: list[bytes]) -> bytes:
     """Store the intersection of sets. Returns its number of members."""
-    return _store(database, args[1], intersection(_sets_at(database, args[2:])))
+    return _store(database, args[1], intersection(_sets_at(database, args[2:])), b"sinterstore")
 
 
 @command(
@@ -299,7 +299,7 @@ def sdiff(database: Database, args: list[bytes]) -> bytes:
 )
 def sdiffstore(database: Database, args: list[bytes]) -> bytes:
     """Store the members of the first set that are in none of the others. Returns their number."""
-    return _store(database, args[1], difference(_sets_at(database, args[2:])))
+    return _store(database, args[1], difference(_sets_at(database, args[2:])), b"sdiffstore")
 
 
 @command(
@@ -320,11 +320,11 @@ def _sets_at(database: Database, keys: list[bytes]) -> list[SetValue]:
     return [_set_at(database, key) for key in keys]
 
 
-def _store(database: Database, key: bytes, names: Iterable[bytes]) -> bytes:
+def _store(database: Database, key: bytes, names: Iterable[bytes], event: bytes) -> bytes:
     """Replace any value and deadline of `key` with a set, and return its size. If it is empty, the key is removed."""
     members = SetValue(dict.fromkeys(names))
     if members:
-        database.put(key, members)
+        database.put(key, members, None, event)
     else:
         database.remove(key)
     return replies.integer(len(members))

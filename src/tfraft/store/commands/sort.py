@@ -180,7 +180,7 @@ def _number(weight: bytes | None) -> float:
 
 
 def _store(database: Database, key: bytes, items: list[bytes]) -> bytes:
-    database.remove(key)
+    database.remove(key, b"" if items else b"del")
     if items:
-        database.create(key, ListValue(items))
+        database.create(key, ListValue(items), b"sortstore")
     return replies.integer(len(items))

@@ -80,7 +80,7 @@ def zunion(database: Database, args: list[bytes]) -> bytes:
 )
 def zunionstore(database: Database, args: list[bytes]) -> bytes:
     """Store the union of sorted sets. Returns its number of members."""
-    return store_scores(database, args[1], union(_parse(database, args, 2, b"WEIGHTS", b"AGGREGATE")))
+    return store_scores(database, args[1], union(_parse(database, args, 2, b"WEIGHTS", b"AGGREGATE")), b"zunionstore")
 
 
 @command(
@@ -109,7 +109,9 @@ def zinter(database: Database, args: list[bytes]) -> bytes:
 )
 def zinterstore(database: Database, args: list[bytes]) -> bytes:
     """Store the intersection of sorted sets. Returns its number of members."""
-    return store_scores(database, args[1], intersection(_parse(database, args, 2, b"WEIGHTS", b"AGGREGATE")))
+    return store_scores(
+        database, args[1], intersection(_parse(database, args, 2, b"WEIGHTS", b"AGGREGATE")), b"zinterstore"
+    )
 
 
 @command(
@@ -154,7 +156,7 @@ def zdiff(database: Database, args: list[bytes]) -> bytes:
 )
 def zdiffstore(database: Database, args: list[bytes]) -> bytes:
     """Store the members of the first sorted set that are in none of the others. Returns their number."""
-    return store_scores(database, args[1], difference(_parse(database, args, 2)))
+    return store_scores(database, args[1], difference(_parse(database, args, 2)), b"zdiffstore")
 
 
 def _answer(

@@ -108,7 +108,7 @@ def zrevrangebylex(database: Database, args: list[bytes]) -> bytes:
 def zrangestore(database: Database, args: list[bytes]) -> bytes:
     """Store a range of a sorted set. Returns its number of members."""
     places = _find(database, args[2], args[3], args[4], _parse_options(args[5:], is_fixed=False, stores=True))
-    return store_scores(database, args[1], {member: score for score, member in places})
+    return store_scores(database, args[1], {member: score for score, member in places}, b"zrangestore")
 
 
 @command("ZCOUNT zset min max", since=2, arity=4, flags="readonly fast", example="scores 20 (35")
@@ -133,7 +133,7 @@ def zlexcount(database: Database, args: list[bytes]) -> bytes:
 )
 def zremrangebyrank(database: Database, args: list[bytes]) -> bytes:
     """Remove a range of ranks. Returns the number of removed members."""
-    return _remove(database, args[1], _by_rank(args[2], args[3]))
+    return _remove(database, args[1], _by_rank(args[2], args[3]), b"zremrangebyrank")
 
 
 @command(
@@ -146,28 +146,28 @@ def zremrangebyrank(database: Database, args: list[bytes]) -> bytes:
 )
 def zremrangebyscore(database: Database, args: list[bytes]) -> bytes:
     """Remove the members with scores in a range. Returns their number."""
-    return _remove(database, args[1], _by_score(args[2], args[3]))
+    return _remove(database, args[1], _by_score(args[2], args[3]), b"zremrangebyscore")
 
 
 @command("ZREMRANGEBYLEX zset min max", since=2, arity=4, flags="write", access="RW delete", example="scores [x +")
 def zremrangebylex(database: Database, args: list[bytes]) -> bytes:
     """Remove the members in a lexicographic range, if all scores are equal. Returns their number."""
-    return _remove(database, args[1], _by_member(args[2], args[3]))
+    return _remove(database, args[1], _by_member(args[2], args[3]), b"zremrangebylex")
 
 
 def _count(database: Database, key: bytes, ranks_in: Ranks) -> bytes:
     return replies.integer(len(ranks_in(sorted_set_at(database, key))))
 
 
-def _remove(database: Database, key: bytes, ranks_in: Ranks) -> bytes:
+def _remove(database: Database, key: bytes, ranks_in: Ranks, event: bytes) -> bytes:
     value = sorted_set_for_change(database, key)
     ranks = ranks_in(value)
     _remove_unconfirmed(database, key, value, ranks_in)
     if len(ranks) == len(value):
-        database.remove_emptied(key)  # Frees the memory in steps.
+        database.remove_emptied(key, event)  # Frees the memory in steps.
     elif ranks:
         steps = value.discard(ranks.start, ranks.stop)
-        keep(database, key, value)
+        keep(database, key, value, event)
         if len(ranks) > _FREED_AT_ONCE:
             database.free(steps)
     return replies.integer(len(ranks))

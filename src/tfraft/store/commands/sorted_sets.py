@@ -45,21 +45,21 @@ def sorted_set_for_change(database: Database, key: bytes) -> SortedSetValue:
     return value if isinstance(value, SortedSetValue) else empty_if_missing(value, SortedSetValue)
 
 
-def keep(database: Database, key: bytes, value: SortedSetValue) -> None:
+def keep(database: Database, key: bytes, value: SortedSetValue, event: bytes) -> None:
     """Store a sorted set that was changed in place; an empty one is removed."""
     if not value:
-        database.remove_emptied(key)
+        database.remove_emptied(key, event)
     elif database.get(key) is None:
-        database.create(key, value)
+        database.create(key, value, event)
     else:
-        database.put_back(key, value)
+        database.put_back(key, value, event)
 
 
-def store_scores(database: Database, key: bytes, scores: dict[bytes, float]) -> bytes:
+def store_scores(database: Database, key: bytes, scores: dict[bytes, float], event: bytes) -> bytes:
     """Replace any value of `key` with a sorted set of these members, and return their number."""
     if scores:
         database.shared.deliveries.forget_key((database.number, key))
-        database.create(key, SortedSetValue(scores))
+        database.create(key, SortedSetValue(scores), event)
     else:
         database.remove(key)
     return replies.integer(len(scores))
@@ -119,11 +119,11 @@ def _put(database: Database, key: bytes, member: bytes, score: float) -> bytes:
     if database.shared.deliveries.holders:
         _forget_unconfirmed(database, key, [member])
     if value is None:
-        database.create(key, SortedSetValue({member: score}))
+        database.create(key, SortedSetValue({member: score}), b"zadd")
         return replies.integer(1)
     before = value.put(member, score)
     if before != score:
-        database.put_back(key, value)
+        database.put_back(key, value, b"zadd")
     return replies.integer(before is None)
 
 
@@ -159,7 +159,7 @@ def _add(database: Database, args: list[bytes], options: set[bytes]) -> bytes:
             added += before is None
             changed += before != score
     if changed:
-        keep(database, args[1], value)
+        keep(database, args[1], value, b"zadd")
     return replies.integer(changed if b"CH" in options else added)
 
 
@@ -185,7 +185,7 @@ def _increase(
     if not _is_allowed(options, before, score):
         return replies.NIL
     if value.put(member, score) != score:
-        keep(database, key, value)
+        keep(database, key, value, b"zincr")
     return _score_reply(database, score)
 
 
@@ -203,7 +203,7 @@ def zrem(database: Database, args: list[bytes]) -> bytes:
     _forget_unconfirmed(database, args[1], args[2:])
     removed = sum(map(value.remove, args[2:]))
     if removed:
-        keep(database, args[1], value)
+        keep(database, args[1], value, b"zrem")
     return replies.integer(removed)
 
 
@@ -376,7 +376,7 @@ def _take(database: Database, key: bytes, count: int, lowest: bool) -> list[Plac
     count = min(count, len(value))
     places = value.delete(0, count) if lowest else value.delete(len(value) - count, len(value))[::-1]
     if places:
-        keep(database, key, value)
+        keep(database, key, value, b"zpopmin" if lowest else b"zpopmax")
     return places
 
 

@@ -88,6 +88,7 @@ def xgroup_create(database: Database, args: list[bytes]) -> bytes:
     if present is None:
         database.create(key, value)
     stream_for_change(database, key).groups[name] = ConsumerGroup(last_id, entries_read)
+    database.note(key, b"xgroup-create")
     return replies.OK
 
 
@@ -139,6 +140,7 @@ def xgroup_setid(database: Database, args: list[bytes]) -> bytes:
         raise wrong_subcommand(args)
     group.last_id = _managed_stream(database, args[2]).last_id if args[4] == b"$" else to_id_or_limit(args[4])
     group.entries_read = entries_read
+    database.note(args[2], b"xgroup-setid")
     return replies.OK
 
 
@@ -159,6 +161,7 @@ def xgroup_destroy(database: Database, args: list[bytes]) -> bytes:
     database.free(stream_for_change(database, key).groups.pop(name).dissolve())
     database.shared.waiting.end((database, key, awaited_in(name)))
     database.shared.waiters.signal((database.number, key))
+    database.note(key, b"xgroup-destroy")
     return replies.integer(1)
 
 
@@ -177,6 +180,7 @@ def xgroup_createconsumer(database: Database, args: list[bytes]) -> bytes:
     if args[4] in group.consumers:
         return replies.integer(0)
     note_consumer(database, group, args[4])
+    database.note(args[2], b"xgroup-createconsumer")
     return replies.integer(1)
 
 
@@ -196,6 +200,7 @@ def xgroup_delconsumer(database: Database, args: list[bytes]) -> bytes:
         return replies.integer(0)
     count = group.count_pending(args[4])
     database.free(group.remove_consumer(args[4]))
+    database.note(args[2], b"xgroup-delconsumer")
     return replies.integer(count)
 
 

@@ -53,6 +53,7 @@ def stream_for_change(database: Database, key: bytes) -> StreamValue:
     Changes to groups need no call: as in Redis, they do not affect clients that watch the key."""
     value = database.for_change(key)
     assert isinstance(value, StreamValue), "the caller checks the type"
+    database.note(key, b"")  # Changes of consumer groups have no other record, and clients may have cached them.
     return value
 
 
@@ -214,12 +215,15 @@ def xadd(database: Database, args: list[bytes]) -> bytes:
     if entry_id <= last_id:
         raise CommandFailed(b"ERR The ID specified in XADD is equal or smaller than the target stream top item")
     value.append(entry_id, _fields_reply(words))
-    if wanted.trimming is not None and (count := _count_trimmed(value, wanted.trimming)):
-        _delete_first(database, value, count)
+    trimmed = 0 if wanted.trimming is None else _count_trimmed(value, wanted.trimming)
+    if trimmed:
+        _delete_first(database, value, trimmed)
     if present is None:
-        database.create(key, value)
+        database.create(key, value, b"xadd")
     else:
-        database.put_back(key, value)
+        database.put_back(key, value, b"xadd")
+    if trimmed:
+        database.note(key, b"xtrim")
     return id_reply(entry_id)
 
 
@@ -334,7 +338,7 @@ def xdel(database: Database, args: list[bytes]) -> bytes:
             value.max_deleted_id = max(value.max_deleted_id, entry_id)
             deleted += 1
     if deleted:
-        database.put_back(args[1], value)
+        database.put_back(args[1], value, b"xdel")
     return replies.integer(deleted)
 
 
@@ -365,7 +369,7 @@ def xtrim(database: Database, args: list[bytes]) -> bytes:
     if count:
         value = stream_for_change(database, args[1])
         _delete_first(database, value, count)
-        database.put_back(args[1], value)
+        database.put_back(args[1], value, b"xtrim")
     return replies.integer(count)
 
 
@@ -402,4 +406,5 @@ def xsetid(database: Database, args: list[bytes]) -> bytes:
     value.last_id = last_id
     value.entries_added = value.entries_added if added is None else added
     value.max_deleted_id = max_deleted_id or value.max_deleted_id
+    database.note(args[1], b"xsetid")
     return replies.OK

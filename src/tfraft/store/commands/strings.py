@@ -111,7 +111,7 @@ def set_(database: Database, args: list[bytes]) -> bytes:
         before = b""
     is_allowed = _allows(options, before)
     if is_allowed and b"KEEPTTL" in options:
-        database.put_back(args[1], args[2])
+        database.put_back(args[1], args[2], b"set")
     elif is_allowed:
         database.put(args[1], args[2], deadline_ms)
     if b"GET" in options:
@@ -280,7 +280,7 @@ def msetex(database: Database, args: list[bytes]) -> bytes:
         return replies.integer(0)
     for key, value in zip(args[2:end:2], args[3:end:2], strict=True):
         if b"KEEPTTL" in options:
-            database.put_back(key, value)
+            database.put_back(key, value, b"set")
         else:
             database.put(key, value, deadline_ms)
     return replies.integer(1)
@@ -323,7 +323,7 @@ def decrby(database: Database, args: list[bytes]) -> bytes:
 def _add(database: Database, key: bytes, increment: int) -> bytes:
     before = string_at(database, key)
     number = increment if before is None else integer_sum(to_integer(before), increment)
-    database.put_back(key, b"%d" % number)
+    database.put_back(key, b"%d" % number, b"incrby")
     return replies.integer(number)
 
 
@@ -339,7 +339,7 @@ def incrbyfloat(database: Database, args: list[bytes]) -> bytes:
     """Add to a floating-point number. Returns the new value."""
     before = string_at(database, args[1])
     text = format_float(float_sum(to_long_double(b"0" if before is None else before), to_long_double(args[2])))
-    database.put_back(args[1], text)
+    database.put_back(args[1], text, b"incrbyfloat")
     return replies.bulk(text)
 
 
@@ -365,9 +365,9 @@ def increx(database: Database, args: list[bytes]) -> bytes:
         return reply
     keeps = b"ENX" in options and database.deadline_of(args[1]) is not None
     if b"PERSIST" in options or (deadline_ms is not None and not keeps):
-        database.put(args[1], text, deadline_ms)
+        database.put(args[1], text, deadline_ms, b"incrby")
     else:
-        database.put_back(args[1], text)
+        database.put_back(args[1], text, b"incrby")
     return reply
 
 
@@ -404,7 +404,7 @@ def append(database: Database, args: list[bytes]) -> bytes:
     """Append to a string. Returns its new length."""
     value = string_at(database, args[1]) or b""
     _check_length(len(value) + len(args[2]))
-    database.put_back(args[1], value + args[2])
+    database.put_back(args[1], value + args[2], b"append")
     return replies.integer(len(value) + len(args[2]))
 
 
@@ -428,7 +428,7 @@ def setrange(database: Database, args: list[bytes]) -> bytes:
     if part:
         _check_length(offset + len(part))
         value = value[:offset].ljust(offset, b"\0") + part + value[offset + len(part) :]
-        database.put_back(args[1], value)
+        database.put_back(args[1], value, b"setrange")
     return replies.integer(len(value))
 
 

@@ -103,10 +103,11 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
     Nearly all writes of a busy cluster pass through here, on every server. Common commands avoid all other calls."""
     answers = []
     left, version, ready = MAX_EACH_BYTES, database.shared.version, database.shared.waiters.ready
-    words_in, find = codec.words_in, COMMANDS.get  # Saves 2 % of a pipelined SET.
+    words_in, find, feed = codec.words_in, COMMANDS.get, database.shared.feed  # Saves 2 % of a pipelined SET.
     database.executed += len(args) - 2  # The TF.EACH itself was counted as one.
     for encoded in args[1:]:
         database.draws = 0
+        feed.group += 1
         try:
             words = words_in(encoded)
         except msgspec.MsgspecError:

@@ -5,7 +5,7 @@ sets are dicts, so that their members have the same order on every server, whate
 members is empty, except a stream: removing the last member removes the key.
 """
 
-from typing import Final, assert_never
+from typing import ClassVar, Final, assert_never
 
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.list_value import ListValue
@@ -21,6 +21,8 @@ class HashValue(dict[bytes, bytes]):
 
     __slots__ = ()
 
+    type_name: ClassVar[bytes] = b"hash"
+
     replace = dict.__setitem__
     """Set the value of a field, which keeps its deadline (see `expiring_hash`)."""
 
@@ -33,6 +35,8 @@ class SetValue(dict[bytes, None]):
     """A SET, stored as the keys of a dict, because the order of a Python set depends on the hash seed."""
 
     __slots__ = ()
+
+    type_name: ClassVar[bytes] = b"set"
 
     def copy(self) -> "SetValue":
         """A copy with the same members."""
@@ -55,11 +59,7 @@ def type_name(value: Value | None) -> bytes:
             return b"none"
         case bytes():
             return b"string"
-        case HashValue():
-            return b"hash"
-        case SetValue():
-            return b"set"
-        case ChunkedValue():
+        case HashValue() | SetValue() | ChunkedValue():
             return value.type_name
         case _:
             assert_never(value)

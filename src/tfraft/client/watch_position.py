@@ -1,0 +1,91 @@
+"""The protocol of a watch, without I/O: which poll to send next, and what its reply means (see `node/watches.py`)."""
+
+import re
+from typing import Any, Final
+
+import msgspec
+
+from tfraft.client.changes import ChangeKind, KeyChange
+from tfraft.client.conversion import Text, Word, value_of, words_of
+from tfraft.errors import CommandError, Refused, SettingError
+
+_NOW: Final = -1
+_NO_PAGE: Final = -1
+_CURSOR: Final = re.compile(r"(?:(\w*):)?([0-9]{1,18})", re.ASCII)
+_SPECIAL: Final = re.compile(rb"[*?[\\]")
+_TOO_OLD: Final = "watch needs a newer version on all servers (cluster version 4): upgrade them"
+
+
+def pattern_for(pattern: Text | None, key: Text | None, prefix: Text | None) -> bytes:
+    """The pattern for the arguments of `watch`. Raises SettingError unless exactly one of them is given."""
+    given = words_of(each for each in (pattern, key, prefix) if each is not None)
+    if len(given) != 1:
+        raise SettingError("watch takes exactly one of a pattern, key= and prefix=")
+    if pattern is not None:
+        return given[0]
+    return _SPECIAL.sub(rb"\\\g<0>", given[0]) + (b"" if prefix is None else b"*")
+
+
+class WatchPosition:
+    """How far a client has followed the keys that match `pattern`. The other arguments are those of `watch`."""
+
+    def __init__(self, pattern: bytes, since: Text | int | None, *, initial: bool, decodes: bool = False) -> None:
+        self._pattern = pattern
+        self._decodes = decodes
+        self._cluster_id, self._revision = "", _NOW
+        self._page = 0 if initial and since is None else _NO_PAGE
+        self._contents: dict[Any, Any] = {}
+        if since is not None:
+            found = _CURSOR.fullmatch(since.decode(errors="replace") if isinstance(since, bytes) else str(since))
+            if found is None:
+                raise SettingError(f"since must be the cursor or the revision of a change, not {since!r}")
+            self._cluster_id, self._revision = found[1] or "", int(found[2])
+
+    @property
+    def has_begun(self) -> bool:
+        """Whether it is certain from which revision on changes are reported."""
+        return self._revision != _NOW
+
+    @property
+    def cursor(self) -> str | None:
+        """The cursor after all changes that `read` has returned; None at the start and during a reset."""
+        return f"{self._cluster_id}:{self._revision}" if self.has_begun and self._page == _NO_PAGE else None
+
+    def poll(self, wait_s: float) -> bytes:
+        """The next query. If there are no changes, the server answers it after `wait_s` seconds."""
+        wait_ms = round(wait_s * 1000) if self.has_begun else 0
+        words: list[Word] = ["TF.CHANGES", self._pattern, self._cluster_id, self._revision, wait_ms, self._page]
+        return msgspec.msgpack.encode(words_of(words))
+
+    def read(self, reply: bytes) -> list[KeyChange]:
+        """The changes in the reply to the last poll. Raises `Refused` or `CommandError` if it is an error."""
+        value = value_of(reply)
+        if isinstance(value, CommandError):
+            raise Refused(_TOO_OLD) if str(value).startswith("ERR unknown command") else value
+        cluster_id, revision, groups, page = value
+        self._cluster_id = cluster_id.decode()
+        changes = [self._change(row, row is group[-1]) for group in groups or () for row in group]
+        self._revision, was_reset = revision, self._page != _NO_PAGE
+        self._page = page
+        if groups is None:
+            self._page, self._contents = 0, {}
+        elif was_reset:
+            return self._continue_reset(changes)
+        return changes
+
+    def _continue_reset(self, changes: list[KeyChange]) -> list[KeyChange]:
+        for change in changes:
+            change.apply_to(self._contents)
+        if self.cursor is None:
+            return []
+        contents, self._contents = self._contents, {}
+        return [KeyChange(self._revision, ChangeKind.RESET, self._text(b""), "none", None, self.cursor, True, contents)]
+
+    def _change(self, row: list[Any], is_last: bool) -> KeyChange:
+        revision, kind, key, type_name, value = row
+        fields = ChangeKind(kind.decode()), self._text(key), type_name.decode(), self._text(value)
+        return KeyChange(revision, *fields, f"{self._cluster_id}:{revision}", is_last)
+
+    def _text(self, value: bytes | None) -> bytes | str | None:
+        """An error for one binary value would end the watch for good, since it could never get past this change."""
+        return value.decode(errors="surrogateescape") if self._decodes and value is not None else value

@@ -1,0 +1,181 @@
+"""The iterators that `watch` returns. They poll only while their user waits, so a slow one needs no buffer."""
+
+import asyncio
+import time
+from collections import deque
+from collections.abc import AsyncIterator, Iterator
+from contextlib import suppress
+from math import inf
+from typing import Final, Self
+
+from tfraft.client.background import BackgroundLoop
+from tfraft.client.changes import KeyChange
+from tfraft.client.routing import ClusterClient
+from tfraft.client.settings import CallSettings
+from tfraft.client.watch_position import WatchPosition
+from tfraft.core.requests import Consistency
+from tfraft.errors import Overloaded, TfRaftError, Unavailable
+
+POLL_WAIT_S: Final = 5.0
+"""How long a server keeps a poll without changes. An idle watch costs one read in this time."""
+_PAUSE_S: Final = 0.2
+"""The pause after a poll has failed."""
+
+
+class AsyncWatcher:
+    """The changes of some keys, for `async for`. With `async with`, the watch starts before the block does.
+
+    It waits for a cluster that is unavailable. Iteration ends when the watcher or its client is closed, or at the
+    deadline of `with_deadline`. Raises `Refused` if the user may not read, or a server is too old."""
+
+    def __init__(self, cluster: ClusterClient, settings: CallSettings, position: WatchPosition) -> None:
+        self._cluster, self._settings, self._position = cluster, settings, position
+        self._changes: deque[KeyChange] = deque()
+        self._poll: asyncio.Task[TfRaftError | None] | None = None
+        self._is_closed = False
+        self.cursor = position.cursor
+        """The value of `since` that continues after the last change that was returned; None before the start. It also
+        advances while only other keys change."""
+
+    @property
+    def is_closed(self) -> bool:
+        """Whether this watcher or its client is closed."""
+        return self._is_closed or self._cluster.is_closed
+
+    async def start(self) -> None:
+        """Fix the moment from which changes are reported. Raises `Unavailable` if the cluster does not answer."""
+        if not self._position.has_begun and (error := await self._ask(self._settings.left_s)) is not None:
+            raise error
+
+    async def get(self, timeout_s: float | None = None) -> KeyChange | None:
+        """The next change; None if there is none within `timeout_s`, or the watch has ended. May be cancelled."""
+        ends_at = min(time.monotonic() + (inf if timeout_s is None else timeout_s), self._settings.deadline or inf)
+        while not self._changes:
+            if self.is_closed:
+                return None
+            # The poll outlives a timeout, so that short ones do not leave many polls waiting at the server.
+            poll = self._poll = self._poll or asyncio.create_task(self._poll_once(), name="poll for changes")
+            await asyncio.wait([poll], timeout=None if ends_at == inf else ends_at - time.monotonic())
+            if not poll.done():
+                return None
+            if self._poll is poll:
+                self._poll = None
+            if not poll.cancelled() and (error := poll.result()) is not None:
+                raise error
+        return self._take()
+
+    def _take(self) -> KeyChange | None:
+        """The next change, if it has arrived already."""
+        if not self._changes:
+            return None
+        change = self._changes.popleft()
+        self.cursor = change.cursor
+        return change
+
+    async def _poll_once(self) -> TfRaftError | None:
+        # One attempt gets half of the timeout.
+        error = await self._ask(2 * POLL_WAIT_S + self._settings.timeout_s)
+        if isinstance(error, Unavailable | Overloaded) and self._cluster.is_of_this_process:
+            await asyncio.sleep(0 if self._cluster.is_closed else _PAUSE_S)
+            return None
+        return error
+
+    async def _ask(self, timeout_s: float) -> TfRaftError | None:
+        consistency = self._settings.consistency
+        if consistency is Consistency.STALE:  # A server that is behind the cursor would cause a reset.
+            consistency = Consistency.FOLLOWER
+        try:
+            reply = await self._cluster.query(self._position.poll(POLL_WAIT_S), timeout_s, consistency)
+            self._changes += self._position.read(reply)
+        except TfRaftError as error:
+            return error
+        if not self._changes:
+            self.cursor = self._position.cursor or self.cursor
+        return None
+
+    async def groups(self) -> AsyncIterator[list[KeyChange]]:
+        """The same changes, in one list for each command, transaction or script."""
+        group = []
+        async for change in self:
+            group.append(change)
+            if change.is_last:
+                yield group
+                group = []
+
+    async def close(self) -> None:
+        """End the watch, also for a task that is waiting for a change."""
+        self._is_closed = True
+        self._changes.clear()
+        if self._poll is not None:
+            self._poll.cancel()
+            await asyncio.wait([self._poll])
+
+    aclose = close
+    """The name for `contextlib.aclosing`."""
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> KeyChange:
+        change = await self.get()
+        if change is None:
+            raise StopAsyncIteration
+        return change
+
+    async def __aenter__(self) -> Self:
+        await self.start()
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        await self.close()
+
+
+class Watcher:
+    """The changes of some keys, for `for`. Like an `AsyncWatcher`, but the watch has started when this is created."""
+
+    def __init__(self, watcher: AsyncWatcher, background: BackgroundLoop) -> None:
+        self._watcher, self._background = watcher, background
+        background.run(watcher.start)
+
+    @property
+    def cursor(self) -> str | None:
+        """The value of `since` that continues after the last change that was returned."""
+        return self._watcher.cursor
+
+    def get(self, timeout_s: float | None = None) -> KeyChange | None:
+        """The next change; None if there is none within `timeout_s`, or the watch has ended."""
+        try:
+            return self._watcher._take() or self._background.run(lambda: self._watcher.get(timeout_s))
+        except Unavailable:
+            if self._watcher.is_closed:
+                return None
+            raise
+
+    def groups(self) -> Iterator[list[KeyChange]]:
+        """The same changes, in one list for each command, transaction or script."""
+        group = []
+        for change in self:
+            group.append(change)
+            if change.is_last:
+                yield group
+                group = []
+
+    def close(self) -> None:
+        """End the watch, also for another thread that is waiting for a change."""
+        with suppress(Unavailable):
+            self._background.run(self._watcher.close)
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> KeyChange:
+        change = self.get()
+        if change is None:
+            raise StopIteration
+        return change
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
