@@ -8,9 +8,8 @@ from typing import Any
 
 import msgspec
 
-from tfraft.course.check import check as checked
 from tfraft.course.check import explanation
-from tfraft.course.steps import step_named
+from tfraft.course.syllabus import check_step, seeds_of, step_named
 
 Send = Callable[..., None]
 """Sends a message to the page: its kind, and values that JavaScript has, too."""
@@ -36,7 +35,8 @@ def check(name: str, code: str, traced_run: int, send: Send) -> None:
         if runs == traced_run:
             _trace_lines(str(path), send)
 
-    report = checked(step_named(name), path, before_run=before_run, on_result=lambda *result: send("result", *result))
+    step = step_named(name)
+    report = check_step(step, path, seeds_of(step), before_run, lambda *result: send("result", *result))
     told: dict[str, Any] = {"passed": report.failure is None}
     if report.failure is not None:
         told["title"] = report.failure.title

@@ -7,7 +7,9 @@ world       a cluster that performs one action at a time
 runs        runs of this cluster: scenes made for the step, random actions by seed, and the reduction of a failing run
 election, log, persistence, snapshots, membership
             the five steps, each with its rules, the scenes that show typical mistakes, and its hints
-steps       all steps in their order
+steps       these steps in their order
+final/      the sixth step, in which students write the whole node
+syllabus    all six steps, and the check for each
 observers   record a run as sentences and as a trace
 check       checks a file with all of these, and explains the first mistake
 check_process

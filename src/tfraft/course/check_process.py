@@ -18,9 +18,9 @@ from typing import Final
 
 import msgspec
 
-from tfraft.course.check import FailedRun, Report, check
-from tfraft.course.steps import CourseStep, step_named
+from tfraft.course.check import FailedRun, Report
 from tfraft.course.student import ENDS, Mistake
+from tfraft.course.syllabus import AnyStep, check_step, step_named
 
 RUN_TIMEOUT_S: Final = 8.0
 """The timeout for one run, which needs some milliseconds, but the machine may be busy."""
@@ -28,7 +28,7 @@ TIMEOUT_S: Final = 60.0
 """The timeout for all runs together. They need about a second, but the student's code may sleep in each call."""
 
 
-def check_apart(step: CourseStep, path: Path, seeds: int, run_timeout_s: float = RUN_TIMEOUT_S) -> Report:
+def check_apart(step: AnyStep, path: Path, seeds: int, run_timeout_s: float = RUN_TIMEOUT_S) -> Report:
     """Check a student's file in a separate process."""
     with tempfile.TemporaryDirectory(prefix="tf-raft-learn-") as name:
         # -P: the file of a student may be called random.py.
@@ -46,7 +46,7 @@ def check_apart(step: CourseStep, path: Path, seeds: int, run_timeout_s: float =
         return _ended(step, path, seeds, place, done.returncode)
 
 
-def _ended(step: CourseStep, path: Path, seeds: int, stopped: str, code: int) -> Report:
+def _ended(step: AnyStep, path: Path, seeds: int, stopped: str, code: int) -> Report:
     """The report if the process has not written one, because the student's code has hung or ended the process."""
     # The form in which faulthandler writes file names.
     file = re.escape(str(path.absolute()).encode("ascii", "backslashreplace").decode())
@@ -71,7 +71,7 @@ def main(step: str, path: str, seeds: str, directory: str, run_timeout_s: str) -
             left_s = min(float(run_timeout_s), max(deadline - time.monotonic(), 0.001))
             faulthandler.dump_traceback_later(left_s, exit=True, file=stopped)
 
-        report = check(step_named(step), Path(path), int(seeds), limit_run)
+        report = check_step(step_named(step), Path(path), int(seeds), limit_run)
         faulthandler.cancel_dump_traceback_later()
     (Path(directory) / "report").write_bytes(msgspec.json.encode(report))
 

@@ -1,4 +1,4 @@
-"""The steps of the course, in their order."""
+"""The steps in which students write single functions of Raft, in their order."""
 
 from pathlib import Path
 from typing import Final
@@ -11,21 +11,16 @@ from tfraft.course.persistence import Persistence
 from tfraft.course.runs import CourseScene
 from tfraft.course.snapshots import Snapshots
 from tfraft.course.world import CourseWorld
-from tfraft.errors import SettingError
 from tfraft.record import record
 
 _FILES: Final = Path(__file__).with_name("files")
 
 
-@record
-class CourseStep:
-    """A step: what students learn in it, and how their file is checked."""
+class StepFiles:
+    """The files of a step."""
 
+    __slots__ = ()
     name: str
-    summary: str
-    world: type[CourseWorld]
-    scenes: tuple[CourseScene, ...]
-    hints: tuple[str, ...]
 
     @property
     def start(self) -> str:
@@ -44,6 +39,17 @@ class CourseStep:
 
     def _file(self, kind: str) -> Path:
         return _FILES / f"{self.name}_{kind}.py"
+
+
+@record
+class CourseStep(StepFiles):
+    """A step: what students learn in it, and how their file is checked."""
+
+    name: str
+    summary: str
+    world: type[CourseWorld]
+    scenes: tuple[CourseScene, ...]
+    hints: tuple[str, ...]
 
 
 STEPS: Final = {
@@ -86,10 +92,3 @@ STEPS: Final = {
         ),
     )
 }
-
-
-def step_named(name: str) -> CourseStep:
-    """The step of this name. Raises SettingError if there is none."""
-    if name.lower() not in STEPS:
-        raise SettingError(f"there is no step {name!r}; the steps are {', '.join(STEPS)}")
-    return STEPS[name.lower()]

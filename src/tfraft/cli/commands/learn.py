@@ -22,7 +22,7 @@ from tfraft.clusters.cluster import Cluster
 from tfraft.course.check import Report, explanation, wrapped
 from tfraft.course.check_process import check_apart
 from tfraft.course.node import FILES
-from tfraft.course.steps import STEPS, CourseStep, step_named
+from tfraft.course.syllabus import SYLLABUS, AnyStep, seeds_of, step_named
 from tfraft.errors import SettingError
 
 EPILOG = """
@@ -51,7 +51,7 @@ _option = partial(command_option, "learn")
 What = Annotated[str, typer.Argument(metavar="[list|new|check|hint|answer|run]", help="What to do.")]
 StepName = Annotated[str | None, typer.Argument(metavar="STEP", help="The step of the course.")]
 File = Annotated[str | None, typer.Argument(metavar="FILE", help="Your file.  [default: the step's name with .py]")]
-Seeds = Annotated[int, _option("--seeds", "N", "Number of random clusters to simulate.")]
+Seeds = Annotated[int | None, _option("--seeds", "N", "Number of random clusters.  [default: 200; 40 for node]")]
 TraceTo = Annotated[
     str | None, _option("--trace", "FILE", "Write a trace of a failed run to this file, for tf-raft replay.")
 ]
@@ -63,12 +63,13 @@ def command(
     what: What = "list",
     step: StepName = None,
     file: File = None,
-    seeds: Seeds = 200,
+    seeds: Seeds = None,
     trace: TraceTo = None,
     as_json: AsJson = False,
 ) -> int:
     """Each step is a file with a few functions. A simulated cluster runs them, finds mistakes and explains them."""
-    above_0("--seeds", seeds)
+    if seeds is not None:
+        above_0("--seeds", seeds)
     if trace is not None and what != "check":
         raise SettingError("--trace is only for check   (tf-raft learn check STEP --trace FILE)")
     if what == "list" and step is None:
@@ -90,16 +91,20 @@ def command(
         case "answer":
             return answer(chosen, as_json=as_json)
         case _:
-            return check(chosen, path, seeds, None if trace is None else Path(trace), as_json=as_json)
+            return check(
+                chosen, path, seeds or seeds_of(chosen), None if trace is None else Path(trace), as_json=as_json
+            )
 
 
 def show_all(*, as_json: bool) -> int:
     """List the steps, and which are finished."""
     finished = {name for name, known in _progress().items() if known.get("finished")}
-    steps = [{"step": step.name, "summary": step.summary, "finished": step.name in finished} for step in STEPS.values()]
+    steps = [
+        {"step": step.name, "summary": step.summary, "finished": step.name in finished} for step in SYLLABUS.values()
+    ]
     lines = ["Write your own Raft, step by step:", ""]
-    lines += [f"  {'✓' if step.name in finished else ' '} {step.name:12} {step.summary}" for step in STEPS.values()]
-    following = next((name for name in STEPS if name not in finished), None)
+    lines += [f"  {'✓' if step.name in finished else ' '} {step.name:12} {step.summary}" for step in SYLLABUS.values()]
+    following = next((name for name in SYLLABUS if name not in finished), None)
     lines += [
         "",
         f"Next: tf-raft learn new {following}"
@@ -110,7 +115,7 @@ def show_all(*, as_json: bool) -> int:
     return ExitCode.OK
 
 
-def create(step: CourseStep, path: Path, *, as_json: bool) -> int:
+def create(step: AnyStep, path: Path, *, as_json: bool) -> int:
     """Create the student's file. Raises SettingError if it exists."""
     try:
         with path.open("x", encoding="utf-8") as file:
@@ -124,7 +129,7 @@ def create(step: CourseStep, path: Path, *, as_json: bool) -> int:
     return ExitCode.OK
 
 
-def hint(step: CourseStep, *, as_json: bool) -> int:
+def hint(step: AnyStep, *, as_json: bool) -> int:
     """Show the hints so far, and one more."""
     shown = min(_progress().get(step.name, {}).get("hints", 0) + 1, len(step.hints))
     _remember(step, "hints", shown)
@@ -137,13 +142,13 @@ def hint(step: CourseStep, *, as_json: bool) -> int:
     return ExitCode.OK
 
 
-def answer(step: CourseStep, *, as_json: bool) -> int:
+def answer(step: AnyStep, *, as_json: bool) -> int:
     """Show a solution."""
     print_result({"step": step.name, "answer": step.answer}, step.answer.splitlines(), as_json=as_json)
     return ExitCode.OK
 
 
-def check(step: CourseStep, path: Path, seeds: int, trace: Path | None, *, as_json: bool) -> int:
+def check(step: AnyStep, path: Path, seeds: int, trace: Path | None, *, as_json: bool) -> int:
     """Check the student's file, and explain the first mistake."""
     if not path.is_file():
         raise SettingError(f"{path} does not exist   ({_command('new', step, path)})")
@@ -163,7 +168,7 @@ def check(step: CourseStep, path: Path, seeds: int, trace: Path | None, *, as_js
     return ExitCode.OK if report.failure is None else ExitCode.VIOLATION
 
 
-def _grade(step: CourseStep, report: Report) -> dict[str, Any]:
+def _grade(step: AnyStep, report: Report) -> dict[str, Any]:
     value: dict[str, Any] = {"step": step.name, "grade": report.grade, "passed": report.passed, "failed": report.failed}
     value |= {"seeds_passed": report.seeds, "seeds": report.wanted_seeds, "mistake": None}
     if report.failure is not None:
@@ -178,8 +183,8 @@ def _grade(step: CourseStep, report: Report) -> dict[str, Any]:
     return value
 
 
-def _praise(step: CourseStep) -> str:
-    names = list(STEPS)
+def _praise(step: AnyStep) -> str:
+    names = list(SYLLABUS)
     following = names[names.index(step.name) + 1 :]
     return (
         f"Step finished. Next: tf-raft learn new {following[0]}"
@@ -197,7 +202,7 @@ def _printed(text: str) -> list[str]:
     return ["", "Your code printed:", *cut, *(f"  {line:.150}" for line in lines[-_MAX_PRINTED_LINES:])]
 
 
-def _command(what: str, step: CourseStep, path: Path) -> str:
+def _command(what: str, step: AnyStep, path: Path) -> str:
     file = "" if path == Path(f"{step.name}.py") else f" {path}"
     return f"tf-raft learn {what} {step.name}{file}"
 
@@ -224,7 +229,7 @@ def _progress() -> dict[str, dict[str, Any]]:
         return {}
 
 
-def _remember(step: CourseStep, name: str, value: Any) -> None:
+def _remember(step: AnyStep, name: str, value: Any) -> None:
     progress = _progress()
     progress.setdefault(step.name, {})[name] = value
     try:
@@ -259,7 +264,7 @@ def run(folder: Path, *, as_json: bool) -> ExitCode:
     """Run a cluster with the student's files in `folder`, until the user ends it."""
     files = {step: folder / f"{step}.py" for step in FILES}
     missing = [path.name for path in files.values() if not path.is_file()]
-    files = {step: path if path.is_file() else STEPS[step].answer_file for step, path in files.items()}
+    files = {step: path if path.is_file() else SYLLABUS[step].answer_file for step, path in files.items()}
 
     async def work(signals: Signals) -> ExitCode:
         # Imported only here: these take long to load, and the other actions do not need them.

@@ -1,0 +1,163 @@
+"""The student's file as the program of a server. Servers share nothing: each one loads the file for itself."""
+
+import random
+from collections.abc import Callable
+from copy import deepcopy
+from dataclasses import fields, is_dataclass
+from enum import Enum
+from pathlib import Path
+from types import ModuleType
+from typing import Any, Final, Literal, Protocol
+
+from tfraft.course.server import FOLLOWER
+from tfraft.course.student import Broken, Student
+from tfraft.course.student_api import WrongUse
+from tfraft.record import record
+
+FUNCTIONS: Final = ("on_start", "on_timer", "on_message", "on_request")
+CLIENTS: Final = tuple(f"c{number}" for number in range(1, 21))
+_ATOMS: Final = frozenset((type(None), bool, int, float, str, bytes))
+
+NodeEffect = tuple[Literal["send", "answer", "timer", "save"], Any, Any]
+"""A server and a message; a client and (number, result); a timer and its duration, or None; None and a value."""
+
+
+@record
+class NodeTurn:
+    """What one call has done, in its order, and the role and term that the server claims afterwards."""
+
+    effects: list[NodeEffect]
+    role: str
+    term: int
+
+
+class NodeProgram(Protocol):
+    """The code of all servers of a run."""
+
+    def begin(self, servers: tuple[str, ...], seed: int) -> None:
+        """Start a new run."""
+
+    def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
+        """Call one of FUNCTIONS; `on_start` begins with an empty memory. Raises Broken if the code cannot continue."""
+
+
+class BareNode:
+    """`me` in the final step. All other attributes are the student's."""
+
+    def __init__(self, server_id: str, servers: tuple[str, ...], module: ModuleType) -> None:
+        self.server_id = server_id
+        self.servers = servers
+        self.now = 0
+        self.role = FOLLOWER
+        self.current_term = 0
+        self.__servers = servers
+        self.__module = module
+        self.__saved: Any = None
+        self.__effects: list[NodeEffect] = []
+
+    def send(self, target: str, message: Any) -> None:
+        """Send a copy of any value to a server, or an answer to a client."""
+        if target in self.__servers:
+            self.__effects.append(("send", target, copied(message, self.__module)))
+            return
+        if target not in CLIENTS:
+            raise WrongUse(f"me.send() takes the name of a server or a client, not {target!r:.60}")
+        match message:
+            case {"number": int(number), "result": None | int() | str() as result}:
+                self.__effects.append(("answer", target, (number, result)))
+            case _:
+                expected = '{"number": number, "result": a string, a number or None}'
+                raise WrongUse(f"a client expects {expected}, not {message!r:.80}")
+
+    def set_timer(self, name: Any, ms: float) -> None:
+        """Call `on_timer` once after this time. This replaces a timer of the same name."""
+        if type(ms) not in (int, float) or not (ms == 0 or 1 <= ms < 1e12):
+            raise WrongUse(f"me.set_timer() takes a name and milliseconds, such as 150, not {ms!r:.60}")
+        self.__effects.append(("timer", _timer_name(name), ms))
+
+    def cancel_timer(self, name: Any) -> None:
+        """Stop a timer, if it is set."""
+        self.__effects.append(("timer", _timer_name(name), None))
+
+    def save(self, value: Any) -> None:
+        """Write a copy of any value to the disk, which replaces the previous one."""
+        if value is None:
+            raise WrongUse("me.save() takes values to keep, such as a dict")
+        if value != self.__saved:
+            self.__saved = copied(value, self.__module)
+            self.__effects.append(("save", None, self.__saved))
+
+    def _end_turn(self) -> NodeTurn:
+        effects, self.__effects = self.__effects, []
+        role = self.role.name if isinstance(self.role, Enum) else self.role
+        if type(role) is not str or type(self.current_term) is not int:
+            given = f"{self.role!r:.40} and {self.current_term!r:.40}"
+            raise WrongUse(f"me.role must be a string and me.current_term a whole number, not {given}")
+        return NodeTurn(effects, role.lower(), self.current_term)
+
+
+def _timer_name(name: Any) -> Any:
+    hash(name)  # Raises in the student's line, instead of later in the cluster.
+    return name
+
+
+class FileProgram:
+    """The program in a student's file. `before_run` is called each time it begins a new run."""
+
+    def __init__(self, path: Path, before_run: Callable[[], None] = lambda: None) -> None:
+        self._student = Student(path, FUNCTIONS)
+        self._before_run = before_run
+        self._servers: tuple[str, ...] = ()
+        self._seeds = random.Random(0)
+        self._running: dict[str, tuple[ModuleType, BareNode]] = {}
+
+    def begin(self, servers: tuple[str, ...], seed: int) -> None:
+        """See `NodeProgram`."""
+        self._before_run()
+        self._servers = servers
+        self._seeds.seed(seed)
+
+    def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
+        """See `NodeProgram`. Lines are not traced as in the other steps, because there are many more calls."""
+        if function == "on_start":
+            self._student.begin()
+            random.seed(self._seeds.getrandbits(64))
+            self._running[server_id] = self._student._module, BareNode(server_id, self._servers, self._student._module)
+        module, me = self._running[server_id]
+        try:
+            me.now = now_ms
+            getattr(module, function)(me, *(arguments if function == "on_timer" else copied(arguments, module)))
+            return me._end_turn()
+        except KeyboardInterrupt:
+            raise
+        except BaseException as error:  # Also SystemExit: the checks continue when the student's code exits.
+            raise Broken(self._student._mistake_of(f"{function}() on {server_id}", error)) from None
+
+
+def copied(value: Any, module: ModuleType) -> Any:
+    """A deep copy, in which objects of the student's classes have the classes of the same name in `module`."""
+    kind = type(value)
+    if kind in _ATOMS:
+        return value
+    if kind is dict:
+        return {key: item if type(item) in _ATOMS else copied(item, module) for key, item in value.items()}
+    if kind in (list, tuple, set, frozenset):
+        return kind([item if type(item) in _ATOMS else copied(item, module) for item in value])
+    if kind is BareNode:
+        raise WrongUse("me itself cannot be sent or saved, only the values in it")
+    if kind.__module__ != module.__name__:
+        return deepcopy(value)
+    own: Any = getattr(module, kind.__name__, kind)
+    if isinstance(value, Enum):
+        return own[value.name]
+    if isinstance(value, tuple):
+        return tuple.__new__(own, copied(list(value), module))
+    copy = own.__new__(own)
+    if isinstance(value, list):
+        list.extend(copy, copied(list(value), module))
+    elif isinstance(value, dict):
+        dict.update(copy, copied(dict(value), module))
+    slots = [field.name for field in fields(value)] if is_dataclass(value) else getattr(kind, "__slots__", ())
+    for name in getattr(value, "__dict__", slots):
+        object.__setattr__(copy, name, copied(getattr(value, name), module))
+    return copy

@@ -1,0 +1,56 @@
+"""All steps of the course in their order, including the final one, and the check for each."""
+
+from collections.abc import Callable
+from pathlib import Path
+from typing import Final
+
+from tfraft.course.check import SEEDS, OnResult, Report, check
+from tfraft.course.final.program import FileProgram
+from tfraft.course.final.scenes import HINTS, NODE_SEEDS, SCENES, NodeScene
+from tfraft.course.final.verdict import check_node
+from tfraft.course.steps import STEPS, CourseStep, StepFiles
+from tfraft.errors import SettingError
+from tfraft.record import record
+
+
+@record
+class FinalStep(StepFiles):
+    """The step in which students write the whole node."""
+
+    name: str
+    summary: str
+    scenes: tuple[NodeScene, ...]
+    hints: tuple[str, ...]
+
+
+AnyStep = CourseStep | FinalStep
+
+NODE: Final = FinalStep(
+    "node", "the whole server, on messages, timers and a disk, as clients see it (§6.3)", SCENES, HINTS
+)
+SYLLABUS: Final[dict[str, AnyStep]] = {**STEPS, NODE.name: NODE}
+
+
+def step_named(name: str) -> AnyStep:
+    """The step of this name. Raises SettingError if there is none."""
+    if name.lower() not in SYLLABUS:
+        raise SettingError(f"there is no step {name!r}; the steps are {', '.join(SYLLABUS)}")
+    return SYLLABUS[name.lower()]
+
+
+def seeds_of(step: AnyStep) -> int:
+    """The number of random clusters with which a step is checked by default."""
+    return NODE_SEEDS if isinstance(step, FinalStep) else SEEDS
+
+
+def check_step(
+    step: AnyStep,
+    path: Path,
+    seeds: int,
+    before_run: Callable[[], None] = lambda: None,
+    on_result: OnResult = lambda title, passed: None,
+) -> Report:
+    """Check a student's file in this process. `before_run` is called before each run, which takes some milliseconds."""
+    if isinstance(step, FinalStep):
+        return check_node(FileProgram(path, before_run), seeds, on_result)
+    return check(step, path, seeds, before_run, on_result)

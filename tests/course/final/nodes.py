@@ -1,0 +1,180 @@
+"""Whole nodes as students could have written them: correct ones of different designs, and typical mistakes."""
+
+from pathlib import Path
+
+from tfraft.course.syllabus import NODE
+
+ANSWER = NODE.answer
+WITH_CLASSES = Path(__file__).with_name("node_with_classes.py").read_text()
+
+
+def edited(code, *changes):
+    for before, after in zip(changes[::2], changes[1::2], strict=True):
+        assert code.count(before) == 1, f"{before!r} is in the code {code.count(before)} times"
+        code = code.replace(before, after)
+    return code
+
+
+NO_OP = (
+    "            me.next_index = ",
+    "            me.log.append((me.current_term, None))\n            save(me)\n            me.next_index = ",
+    "        client, number, command = ",
+    "        if not me.log[me.last_applied][1]:\n            continue\n        client, number, command = ",
+)
+ONE_ENTRY = ("me.log[previous + 1 :]", "me.log[previous + 1 : previous + 2]")
+ONLY_ON_TIMER = (
+    *("        save(me)\n        send_heartbeats(me)", "        save(me)"),
+    *('reply["index"]\n        send_entries(me, follower)', 'reply["index"]'),
+)
+SLOW = ("HEARTBEAT_MS = 50\nELECTION_MS = 150", "HEARTBEAT_MS = 120\nELECTION_MS = 490")
+
+CORRECT = {
+    "the solution": ANSWER,
+    "a no-op in each term": edited(ANSWER, *NO_OP),
+    "long timeouts": edited(ANSWER, *SLOW),
+    "short timeouts": edited(ANSWER, SLOW[0], "HEARTBEAT_MS = 20\nELECTION_MS = 60"),
+    "one entry with each heartbeat": edited(ANSWER, *ONE_ENTRY, *ONLY_ON_TIMER, *NO_OP),
+    "slow in every way": edited(ANSWER, *SLOW, *ONLY_ON_TIMER, "index=min(index, len(me.log))", "index=index"),
+    "the leader sends before it saves": edited(
+        ANSWER, "        save(me)\n        send_heartbeats(me)", "        send_heartbeats(me)\n        save(me)"
+    ),
+    "followers forward requests": edited(
+        ANSWER,
+        "        send_heartbeats(me)\n\n\ndef save",
+        "        send_heartbeats(me)\n    elif me.voted_for not in (None, me.server_id):\n"
+        '        send(me, me.voted_for, "Forward", request=(client, number, command))\n\n\ndef save',
+        "HANDLERS = {",
+        'HANDLERS = {\n    "Forward": lambda me, _, sent: me.role == "leader" and on_request(me, *sent["request"]),',
+    ),
+    "the state in global variables": ANSWER.replace("me.values", "VALUES").replace("    VALUES = {}\n", "")
+    + "VALUES = {}\n",
+    "classes, ticks, pre-vote and read index": WITH_CLASSES,
+}
+
+FIGURE_8 = (" and me.log[index][0] == me.current_term", "")
+APPEND = """\
+        if index == len(me.log) or me.log[index][0] != entry[0]:
+            me.log[index:] = [entry]
+"""
+VOTE = """\
+        me.voted_for = candidate
+        save(me)
+        restart_election_timer(me)
+"""
+CONFIRM = '    send(me, leader, "Appended", success=True, index=index)\n'
+SAVE_ENTRIES = "    save(me)\n    commit(me, min"
+READ = '    if me.role == "leader":\n        me.log.append'
+LOCAL_READ = """\
+    if command[0] == "GET" and {}:
+        me.send(client, {{"number": number, "result": me.values.get(command[1])}})
+    elif me.role == "leader":
+        me.log.append"""
+UP_TO_DATE = 'request["log_end"] >= log_end(me)'
+
+PROGRESS_MISTAKES = {
+    "election timeouts are not random": ("random.uniform(ELECTION_MS, 2 * ELECTION_MS)", "ELECTION_MS"),
+    "heartbeats do not restart the timer": ('"follower"\n    restart_election_timer(me)\n', '"follower"\n'),
+    "heartbeats cancel the timer": (
+        '"follower"\n    restart_election_timer(me)\n',
+        '"follower"\n    me.cancel_timer("election")\n',
+    ),
+    "only one heartbeat": ('    me.set_timer("heartbeat", HEARTBEAT_MS)\n', ""),
+    "heartbeats are too rare": ('"heartbeat", HEARTBEAT_MS', '"heartbeat", 2 * ELECTION_MS'),
+    "a leader times out": ('    elif me.role != "leader":\n        start', "    else:\n        start"),
+    "a candidate has no timer": ("    restart_election_timer(me)\n    for server", "    for server"),
+    "a deposed leader has no timer": ('        if me.role == "leader":\n            restart_election_timer(me)\n', ""),
+    "a refused candidate restarts the timer": (
+        "    if granted:\n",
+        "    restart_election_timer(me)\n    if granted:\n",
+    ),
+    "an old leader restarts the timer": (
+        '    index = request["previous"]\n',
+        '    index = request["previous"]\n    restart_election_timer(me)\n',
+    ),
+    "no timer after a restart": ("{}\n    restart_election_timer(me)", "{}\n    saved or restart_election_timer(me)"),
+    "a vote lasts for ever": ('"follower", None\n', '"follower", me.voted_for\n'),
+    "next_index never goes back": (
+        'me.next_index[follower] = reply["index"]\n        send_entries(me, follower)',
+        "pass",
+    ),
+    "the previous term is the current one": ("previous_term=term", "previous_term=me.current_term if previous else 0"),
+    "the previous term is that of the last entry": ("previous_term=term", "previous_term=me.log[-1][0]"),
+    "a vote needs a later term and a longer log": (
+        UP_TO_DATE,
+        'all(theirs >= ours for theirs, ours in zip(request["log_end"], log_end(me)))',
+    ),
+    "a commit needs all servers": ("is_majority(me, copies)", "copies == len(me.servers)"),
+    "a repeated request gets no answer": (
+        '        if me.role == "leader":\n            number, result',
+        '        else:\n            continue\n        if me.role == "leader":\n            number, result',
+    ),
+    "every reply causes a request": (
+        "            commit(me, index)\n",
+        "            commit(me, index)\n        send_heartbeats(me)\n",
+    ),
+}
+SAFETY_MISTAKES = {
+    "entries begin one too early": ("me.log[previous + 1 :]", "me.log[max(previous, 1) :]"),
+    "the previous term is not checked": (' or me.log[index][0] != request["previous_term"]', ""),
+    "heartbeats are not checked": (
+        'me.log[index][0] != request["previous_term"]',
+        '(request["entries"] and me.log[index][0] != request["previous_term"])',
+    ),
+    "conflicts are not deleted": (" or me.log[index][0] != entry[0]", ""),
+    "entries are always deleted": (APPEND, "        me.log[index:] = [entry]\n"),
+    "the log is cut after the request": (SAVE_ENTRIES, f"    del me.log[index + 1 :]\n{SAVE_ENTRIES}"),
+    "a follower confirms its whole log": ("success=True, index=index", "success=True, index=len(me.log) - 1"),
+    "a reply confirms the leader's whole log": ('max(me.match_index[follower], reply["index"])', "len(me.log) - 1"),
+    "replies of old terms count": (' or reply["term"] != me.current_term:\n        return', ":\n        return"),
+    "match_index is kept from an earlier term": (
+        "dict.fromkeys(me.others, 0)",
+        'getattr(me, "match_index", dict.fromkeys(me.others, 0))',
+    ),
+    "votes of old terms count": (' and reply["term"] == me.current_term and', " and"),
+    "a vote counts twice": ("me.votes.add(voter)", "me.votes.add(len(me.votes))"),
+    "votes are kept from an earlier term": (
+        "me.server_id, {me.server_id}",
+        'me.server_id, getattr(me, "votes", {me.server_id})',
+    ),
+    "half of the servers are a majority": ("2 * count > len", "2 * count >= len"),
+    "two votes in a term": (" and me.voted_for in (None, candidate)", ""),
+    "a heartbeat resets the vote": (
+        '    me.role = "follower"\n    restart',
+        '    me.role, me.voted_for = "follower", None\n    restart',
+    ),
+    "logs are not compared": (f" and {UP_TO_DATE}", ""),
+    "only lengths are compared": (UP_TO_DATE, 'request["log_end"][1] >= log_end(me)[1]'),
+    "only terms are compared": (UP_TO_DATE, 'request["log_end"][0] >= log_end(me)[0]'),
+    "an old leader is followed": (
+        'if request["term"] < me.current_term:',
+        "if False:",
+        'reply["term"] != me.current_term:',
+        'reply["term"] < me.current_term:',
+    ),
+    "a vote is not saved": (VOTE, VOTE.replace("        save(me)\n", "")),
+    "a vote is saved after it is sent": (
+        VOTE,
+        VOTE.replace("        save(me)\n", ""),
+        "granted=granted)\n",
+        "granted=granted)\n    save(me)\n",
+    ),
+    "the vote is not restored": ("    me.others = [", "    me.voted_for = None\n    me.others = ["),
+    "the term is not restored": ("    me.others = [", "    me.current_term = me.log[-1][0]\n    me.others = ["),
+    "a follower does not save entries": (SAVE_ENTRIES, "    commit(me, min"),
+    "a follower saves after its reply": (SAVE_ENTRIES, "    commit(me, min", CONFIRM, f"{CONFIRM}    save(me)\n"),
+    "the leader does not save entries": (
+        "        save(me)\n        send_heartbeats(me)",
+        "        send_heartbeats(me)",
+    ),
+    "entries of old terms are committed by counting": FIGURE_8,
+    "the same with a no-op and small messages": (*FIGURE_8, *NO_OP, *ONE_ENTRY),
+    "the leader commits at once": (
+        "        save(me)\n        send_heartbeats(me)",
+        "        save(me)\n        commit(me, len(me.log) - 1)\n        send_heartbeats(me)",
+    ),
+    "a follower commits all it has": ('min(request["commit"], index)', "index"),
+    "the leader reads without the log": (READ, LOCAL_READ.format('me.role == "leader"')),
+    "followers read without the log": (READ, LOCAL_READ.format('me.role == "follower"')),
+    "a repeated request is executed again": ("if number > me.sessions.get(client, (0, None))[0]:", "if True:"),
+    "an older request is executed again": ("if number > me.sessions", "if number != me.sessions"),
+}
