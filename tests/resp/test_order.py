@@ -187,3 +187,17 @@ async def test_a_single_pending_reply_is_written_immediately() -> None:
         one.gateway.release()
         assert not state.replies.slots
         await client.expect(b"+OK\r\n")
+
+
+@on_both_loops
+async def test_a_read_waits_for_an_earlier_watch() -> None:
+    """Otherwise EXEC would miss a change after the read and before the WATCH (simulator seed 7 with --overlap)."""
+    async with lab() as one:
+        client = await one.client()
+        one.gateway.holds = True
+        client.send(requests("WATCH a\nGET a"))
+        await one.asked(1)
+        assert len(one.gateway.asked) == 1
+        one.gateway.holds = False
+        one.gateway.release()
+        await client.expect(b"+OK\r\n$-1\r\n")

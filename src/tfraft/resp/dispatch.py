@@ -40,6 +40,8 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
         client.record_command(command.name, args)
         client.server.blocked_clients.start(client, command, args)
         return True
+    if client.replies.open_watches and client.replies.open_reads:
+        return False
     writes = command.writes and (command.is_read is None or command.is_write(args))
     if writes and command.is_read is not None and send_as_read(client, command, args):
         return True

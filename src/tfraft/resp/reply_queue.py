@@ -4,7 +4,8 @@ Each request appends a slot to the queue; a run of pipelined writes shares one (
 sent from the head of the queue, as far as its slots are filled.
 
 The queue also counts unanswered requests, to keep reads and writes in order. A write could overtake open reads, so it
-is not sent until they are answered. A read that arrives while writes are open goes through the log after them.
+is not sent until they are answered. A read that arrives while writes are open goes through the log after them. Reads
+may overtake each other, except for WATCH: a change between a later read and it would go unnoticed.
 """
 
 from collections import deque
@@ -32,9 +33,19 @@ class ReplyQueue:
 
     `on_change` is called when the head may be ready to send, when the last open read is answered, and when much is
     unsent. `pending` is the number of replies for which there are slots, `unsent_bytes` the size of the replies that
-    are ready and not yet sent. `open_reads` and `open_writes` are the numbers of unanswered requests."""
+    are ready and not yet sent. `open_reads` and `open_writes` are the numbers of unanswered requests, and
+    `open_watches` that of the WATCH commands among them."""
 
-    __slots__ = ("on_change", "open_reads", "open_writes", "pending", "slots", "statistics", "unsent_bytes")
+    __slots__ = (
+        "on_change",
+        "open_reads",
+        "open_watches",
+        "open_writes",
+        "pending",
+        "slots",
+        "statistics",
+        "unsent_bytes",
+    )
 
     def __init__(self, statistics: Statistics, on_change: Callable[[], None]) -> None:
         self.slots: deque[ReplySlot] = deque()
@@ -42,6 +53,7 @@ class ReplyQueue:
         self.statistics = statistics
         self.on_change = on_change
         self.open_reads = 0
+        self.open_watches = 0
         self.open_writes = 0
         self.unsent_bytes = 0
 

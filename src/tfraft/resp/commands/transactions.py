@@ -125,10 +125,12 @@ def watch(client: ClientState, args: list[bytes]) -> ClusterReply:
         raise CommandFailed(b"ERR WATCH inside MULTI is not allowed")
     keys = args[1:]
     query = ClientQuery(codec.encode(in_database(client.database, [b"TF.VERSIONS", *keys])))
+    client.replies.open_watches += 1
     return ClusterReply(query, partial(_watched, client, client.database, keys))
 
 
 def _watched(client: ClientState, database: int, keys: list[bytes], reply: bytes) -> bytes:
+    client.replies.open_watches -= 1
     versions = replies.parse(reply)
     if not isinstance(versions, list):
         client.watch_failed = True  # EXEC could not check the keys.
