@@ -3,12 +3,13 @@
 import asyncio
 import sys
 
-from bench import failover, memory, snapshot, startup, throughput, transfer, wal, watching
+from bench import failover, memory, round_trips, snapshot, startup, throughput, transfer, wal, watching
 
 MEASUREMENTS = {
     "throughput": lambda: asyncio.run(throughput.main(2.0)),
     "failover": lambda: asyncio.run(failover.main(20)),
     "transfer": lambda: asyncio.run(transfer.main(20)),
+    "round_trips": lambda: asyncio.run(round_trips.main(4.0)),
     "startup": lambda: startup.main(5),
     "wal": lambda: wal.main(256, None),
     "snapshot": lambda: snapshot.main(1_000_000),

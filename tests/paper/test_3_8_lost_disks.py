@@ -134,7 +134,7 @@ def test_a_new_incarnation_confirms_no_read(consistency: Consistency) -> None:
     report_lost_disk(raft)
     assert settle(raft).reads == []
     receive(raft, acknowledge(raft, "c"))
-    assert state.open_round is None
+    assert not state.open_rounds
 
 
 def test_a_leader_that_only_receives_replies_from_a_new_incarnation_steps_down() -> None:

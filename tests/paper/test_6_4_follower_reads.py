@@ -146,7 +146,7 @@ def test_a_deposed_leader_discards_the_read_index_requests_of_followers() -> Non
     receive(raft, ReadIndex(1, "c", 7))
     receive(raft, ReadIndex(1, "b", 8))
     assert receive(raft, refusal("b", 2)).settled == []
-    assert (raft.state.reads_waiting, raft.state.open_round) == ([], None)
+    assert (raft.state.reads_waiting, raft.state.open_rounds) == ([], [])
 
 
 def test_a_leader_with_too_many_reads_ignores_a_read_index() -> None:

@@ -1,5 +1,7 @@
 """§6.4: processing linearizable read-only queries without the log."""
 
+import pytest
+
 from tests.support.raftlab import Lab, Read
 from tests.support.servers import (
     accepted,
@@ -52,7 +54,7 @@ def test_a_leader_answers_no_read_before_an_entry_of_its_own_term_is_committed()
     raft = leader(term=2)
     raft.query("read", raft.state.now)
     assert receive(raft, accepted("b", 2, 0), accepted("c", 2, 0)).reads == []
-    assert raft.state.open_round is None
+    assert not raft.state.open_rounds
     assert receive(raft, accepted("b", 2, 1)).reads == []
     assert receive(raft, accepted("b", 2, 1, read_round=1)).reads == [ConfirmedReads(1, ["read"])]
 
@@ -224,3 +226,46 @@ def test_reads_do_not_wait_for_uncommitted_writes() -> None:
     both = receive(raft, reply)
     assert both.reads == [ConfirmedReads(1, ["read"])]
     assert both.committed is None, "the leader's save is not complete, and two followers have not replied"
+
+
+def leader_after_rounds_of(*durations_s: float):
+    """A leader whose earlier rounds of reads took this long, and whose next round has just been opened."""
+    raft = followed_leader()
+    for duration_s in (*durations_s, None):
+        raft.query("earlier", raft.state.now)
+        raft.take_effects()
+        if duration_s is not None:
+            raft.receive(accepted("b", 1, 1, read_round=raft.state.read_round), raft.state.now + duration_s)
+            raft.take_effects()
+    return raft
+
+
+def test_on_a_slow_network_a_read_does_not_wait_for_the_open_round() -> None:
+    """An addition to §6.4: rounds overlap."""
+    raft = leader_after_rounds_of(*[0.008] * 4)
+    raft.query("read", raft.state.now + 0.002)
+    assert [message.read_round for _, message in raft.take_effects().messages] == [6, 6]
+
+
+def test_overlapping_rounds_start_an_eighth_of_a_round_trip_apart() -> None:
+    """As above."""
+    raft = leader_after_rounds_of(*[0.008] * 4)
+    raft.query("read", raft.state.now)
+    assert raft.take_effects() == effects()
+    assert raft.deadline == pytest.approx(raft.state.now + 0.001)
+
+
+def test_a_single_slow_round_does_not_let_rounds_overlap() -> None:
+    """As above."""
+    raft = leader_after_rounds_of(0.001, 0.001, 0.02)
+    raft.query("read", raft.state.now + 0.01)
+    assert raft.take_effects() == effects()
+
+
+@pytest.mark.parametrize(("answered", "confirmed"), [(5, [["earlier"]]), (6, [["earlier"], ["read"]])])
+def test_a_reply_confirms_its_own_round_and_the_earlier_ones(answered, confirmed) -> None:
+    """§6.4: the heartbeats must be sent after the read has arrived."""
+    raft = leader_after_rounds_of(*[0.008] * 4)
+    raft.query("read", raft.state.now + 0.002)
+    raft.take_effects()
+    assert [reads.tokens for reads in receive(raft, accepted("b", 1, 1, read_round=answered)).reads] == confirmed

@@ -55,9 +55,9 @@ class Observer:
             ours[row] == theirs.entry(index) for row, index in enumerate(range(shared + 1, reply.match_index + 1))
         )
 
-    def _check_round_was_heard(self, state: RaftState, before: ReadRound | None) -> None:
+    def _check_round_was_heard(self, state: RaftState, before: ReadRound) -> None:
         """A majority has received a confirmed round of reads while following this leader."""
-        if before is None or state.open_round is before or state.role is not Role.LEADER:
+        if before in state.open_rounds or state.role is not Role.LEADER:
             return
         heard = [name for name in self.machines if self.heard.get((state.current_term, name), 0) >= before.number]
         voters = {state.server_id, *heard}

@@ -305,11 +305,12 @@ class Lab(Callers):
         """Carry out the effects of a server in the order that `Effects` requires."""
         machine, raft = self.machines[name], self.raft(name)
         configuration, committed_before = raft.state.configuration, len(self.invariants.committed)
-        round_before, was_idle = raft.state.open_round, is_idle(raft.state)
+        rounds_before, was_idle = [*raft.state.open_rounds], is_idle(raft.state)
         effects = raft.take_effects()
         assert not was_idle or effects == nothing(), f"a turn of {name} would have been skipped"
         self.invariants.observe(raft.state)
-        self._check_round_was_heard(raft.state, round_before)
+        for before in rounds_before:
+            self._check_round_was_heard(raft.state, before)
         self._check_commits_are_on_disks(configuration, committed_before)
         self._post(name, effects.messages)
         if effects.save is None:

@@ -12,6 +12,7 @@ Read it side by side with Ongaro's dissertation, *Consensus: Bridging Theory and
     repair                §3.8, §4.1: a server that has lost its disk loses its vote until it is up to date
     transfer              §3.10
     reads                 §6.4: linearizable on any server, by lease (§6.4.1), or with limited staleness
+    overlap               an addition: over a slow network, the rounds of heartbeats for reads overlap
     busy                  an addition: a server that executes a long command is not taken for failed
     invariants            Figure 3.2, and other invariants
     raft                  inputs and effects; combines the others

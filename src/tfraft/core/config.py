@@ -69,6 +69,8 @@ class RaftConfig:
     keep_bytes: int = 8 * 1024 * 1024
     """Maximum size of the entries that remain in the log after a snapshot: a single one may contain 1,024 writes. A
     leader keeps more for a follower that responds and lacks fewer bytes than the snapshot has."""
+    overlap_from_s: float = 0.005
+    """If a round trip between servers takes this long, reads and forwarded writes do not wait for the previous one."""
 
     def __post_init__(self) -> None:
         if not 0 < self.heartbeat_interval_s <= self.election_timeout_s / 2:
@@ -76,8 +78,9 @@ class RaftConfig:
                 f"heartbeat_interval_s must be above 0 and at most half of election_timeout_s "
                 f"({self.election_timeout_s}), not {self.heartbeat_interval_s}"
             )
-        if self.catch_up_timeout_s <= 0:
-            raise SettingError(f"catch_up_timeout_s must be above 0, not {self.catch_up_timeout_s}")
+        for name in ("catch_up_timeout_s", "overlap_from_s"):
+            if getattr(self, name) <= 0:
+                raise SettingError(f"{name} must be above 0, not {getattr(self, name)}")
         if self.max_batch_bytes > MAX_ENTRY_BYTES:
             raise SettingError(f"max_batch_bytes must be at most {MAX_ENTRY_BYTES}, not {self.max_batch_bytes}")
         if self.clock_drift_bound < 1:

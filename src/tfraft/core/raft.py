@@ -107,6 +107,8 @@ class Raft:
         deadline = raft.heartbeat_deadline if raft.role is Role.LEADER else raft.election_deadline
         if raft.transfer is not None:
             deadline = min(deadline, raft.transfer.deadline)
+        if raft.reads_waiting and raft.open_rounds:
+            deadline = min(deadline, raft.overlap.next_at(len(raft.open_rounds)))
         if raft.asked_read is not None:
             deadline = min(deadline, raft.asked_read.asked_at + raft.config.heartbeat_interval_s)
         return deadline
@@ -278,7 +280,7 @@ class Raft:
             if not cluster_is_settled(raft):
                 self._manage_cluster()
         if raft.role is Role.LEADER:
-            if raft.reads_waiting or raft.open_round is not None:
+            if raft.reads_waiting or raft.open_rounds:
                 reads.advance_reads(raft)
             if raft.progress:
                 if raft.log.base_index:

@@ -51,38 +51,41 @@ def lease_holds(raft: RaftState) -> bool:
 
 
 def advance_reads(raft: RaftState) -> None:
-    """Finish the open round if a majority has answered it, then open another one for all waiting reads."""
-    close_round(raft)
-    if raft.reads_waiting and raft.open_round is None and raft.has_committed_in_term:
+    """Finish the rounds that a majority has answered, then open another one for all waiting reads, if it is due."""
+    close_rounds(raft)
+    if raft.reads_waiting and raft.now >= raft.overlap.next_at(len(raft.open_rounds)) and raft.has_committed_in_term:
         open_round(raft)
-        close_round(raft)
+        close_rounds(raft)
 
 
 def open_round(raft: RaftState) -> None:
     """Start a round for all waiting reads. The read index must be fixed before the heartbeats are sent (§6.4).
 
-    Only one round is open at a time, and later reads share the next one: under load, the rounds grow instead of the
-    number of messages. If messages are lost, the next heartbeats repeat the number of the round."""
+    Later reads share the next round (see `overlap`): under load, the rounds grow instead of the number of messages. If
+    messages are lost, the next heartbeats repeat the number of the round."""
     raft.read_round += 1
-    raft.open_round = ReadRound(raft.read_round, raft.commit_index, raft.reads_waiting)
+    raft.open_rounds.append(ReadRound(raft.read_round, raft.commit_index, raft.reads_waiting, raft.now))
+    raft.overlap.started_at = raft.now
     raft.reads_waiting = []
     raft.broadcast_due = True
 
 
-def close_round(raft: RaftState) -> None:
-    """Confirm the open round once a majority, including ourselves, has answered it or a later one."""
-    if raft.open_round is None:
+def close_rounds(raft: RaftState) -> None:
+    """Confirm each open round once a majority, including ourselves, has answered it or a later one."""
+    rounds = raft.open_rounds
+    if not rounds:
         return
     count = 1
     for progress in raft.progress.values():  # As in `stored_index`: the first answer is seldom enough.
-        count += progress.acked_round >= raft.open_round.number
+        count += progress.acked_round >= rounds[0].number
     if 2 * count <= len(raft.configuration.voters):
         return
     answered = {server: progress.acked_round for server, progress in raft.speaking()}
     answered[raft.server_id] = raft.read_round
-    if raft.configuration.agreed(answered) >= raft.open_round.number:
-        confirm(raft, raft.open_round)
-        raft.open_round = None
+    agreed = raft.configuration.agreed(answered)
+    while rounds and rounds[0].number <= agreed:
+        raft.overlap.finished(raft.now - rounds[0].opened_at)
+        confirm(raft, rounds.pop(0))
 
 
 def confirm(raft: RaftState, done: ReadRound) -> None:

@@ -100,6 +100,10 @@ class ClientBatch:
     If the batch succeeds, `answers` contains one answer per request. Otherwise, the answer applies to each of them."""
 
     requests: tuple[ClientCall, ...]
+    chain: str = ""
+    """The name of a series of batches that are sent without waiting for answers (see `node/batch.py`), or empty."""
+    position: int = 0
+    """How many batches of the chain were sent before this one."""
 
 
 @record

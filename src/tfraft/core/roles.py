@@ -66,9 +66,9 @@ def leave_leadership(raft: RaftState) -> None:
     # The entries still have the term in which we appended them, whatever the current term is.
     raft.orphans.update({(index, raft.log.term_at(index)): token for index, token in raft.proposals.items()})
     raft.proposals.clear()
-    waiting = raft.reads_waiting + (raft.open_round.tokens if raft.open_round else [])
+    waiting = raft.reads_waiting + [token for one in raft.open_rounds for token in one.tokens]
     raft.reads_waiting = []
-    raft.open_round = None
+    raft.open_rounds = []
     if raft.change is not None:
         waiting.append(raft.change.token)
         raft.change = None

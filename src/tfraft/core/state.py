@@ -10,6 +10,7 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.effects import Envelope, Piece, Save, Settled, Token
 from tfraft.core.entry import Entries, EntryKind
 from tfraft.core.log import Log
+from tfraft.core.overlap import Overlap
 from tfraft.core.progress import Progress
 from tfraft.core.requests import Answer, AnswerStatus, MembershipChange
 from tfraft.record import record
@@ -34,6 +35,7 @@ class ReadRound:
     number: int
     read_index: int
     tokens: list[Token]
+    opened_at: float = 0.0
 
 
 @record
@@ -151,7 +153,10 @@ class RaftState:
     """A message must be sent to all other servers in this turn, with or without entries."""
     reads_waiting: list[Token] = field(default_factory=list)
     read_round: int = 0
-    open_round: ReadRound | None = None
+    open_rounds: list[ReadRound] = field(default_factory=list)
+    """The rounds of reads that a majority has not answered yet, oldest first."""
+    overlap: Overlap = field(init=False)
+    """When the next of these rounds may be opened."""
     change: Change | None = None
     """The membership change that is not in the log yet; at most one (§4.1)."""
     delayed_changes: list[tuple[MembershipChange, Token]] = field(default_factory=list)
@@ -224,6 +229,7 @@ class RaftState:
     """The snapshot that the state machine is loading. Until it has finished, nothing is applied or read."""
 
     def __post_init__(self) -> None:
+        self.overlap = Overlap(self.config.overlap_from_s)
         self.put_in_force()
 
     def put_in_force(self) -> None:

@@ -1,15 +1,24 @@
-"""Batches of requests that a server forwards to the leader. Each request is processed as if it had arrived alone."""
+"""Batches of requests that a server forwards to the leader. Each request is processed as if it had arrived alone.
+
+Over a slow network, a server sends the next batch of writes before the previous one is answered. That one may be lost,
+late or refused, and is then sent again, so the next one must not be executed meanwhile. Such batches form a *chain*. A
+leader accepts one only if it has accepted the previous one in the same term. That one is then earlier in its log, and
+by Log Matching (§3.5), in every log that has the later one.
+"""
 
 from collections.abc import Callable
 from functools import partial
 from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientCall, ClientQuery
+from tfraft.core.state import RaftState, Role
 from tfraft.ports import OnAnswer
 
 MAX_ANSWERS_BYTES: Final = 256 * 1024 * 1024
 """Maximum size of the answers that wait for the last one of their batch. Further reads are refused: a batch of a
 thousand short requests may read the longest value with each."""
+MAX_CHAINS: Final = 256
+"""The number of chains that a leader remembers. The next batch of another one is refused, and sent again."""
 
 
 def request_all(batch: ClientBatch, request: Callable[[ClientCall, OnAnswer], None], on_answer: OnAnswer) -> None:
@@ -17,6 +26,41 @@ def request_all(batch: ClientBatch, request: Callable[[ClientCall, OnAnswer], No
     collector = AnswerCollector(batch.requests, on_answer)
     for position, one in enumerate(batch.requests):
         request(one, partial(collector.add, position))
+
+
+class BatchChains:
+    """The chains of batches that one server receives."""
+
+    def __init__(self, raft: RaftState) -> None:
+        self._raft = raft
+        self._accepted: dict[str, tuple[int, int]] = {}
+        """The term and the position of the latest batch of each chain. The least recently used chain comes first."""
+
+    def request_all(
+        self, batch: ClientBatch, request: Callable[[ClientCall, OnAnswer], None], on_answer: OnAnswer
+    ) -> None:
+        """Like the function `request_all`, but refuses a batch that would overtake an earlier one of its chain."""
+        if not batch.chain:
+            request_all(batch, request, on_answer)
+        elif self._accept(batch):
+            request_all(batch, lambda one, tell: request(one, partial(self._answer, batch.chain, tell)), on_answer)
+        else:
+            on_answer(Answer(AnswerStatus.NOT_LEADER))
+
+    def _answer(self, chain: str, on_answer: OnAnswer, answer: Answer) -> None:
+        """A refusal ends the chain: if it is lost, the request is sent again (simulator seed 18 with --overlap)."""
+        if answer.status is not AnswerStatus.OK:
+            self._accepted.pop(chain, None)
+        on_answer(answer)
+
+    def _accept(self, batch: ClientBatch) -> bool:
+        term, previous = self._raft.current_term, self._accepted.pop(batch.chain, None)
+        if self._raft.role is not Role.LEADER or (batch.position and previous != (term, batch.position - 1)):
+            return False
+        self._accepted[batch.chain] = term, batch.position
+        if len(self._accepted) > MAX_CHAINS:
+            del self._accepted[next(iter(self._accepted))]
+        return True
 
 
 class AnswerCollector:

@@ -46,7 +46,7 @@ from tfraft.core.requests import (
 from tfraft.core.state import Role
 from tfraft.errors import ForeignData, StorageFailed, TfRaftError, Unavailable
 from tfraft.node.applying import Applier, Read, ReadBatch
-from tfraft.node.batch import request_all
+from tfraft.node.batch import BatchChains
 from tfraft.node.busy import BusyWatch
 from tfraft.node.clock import LogClock
 from tfraft.node.cluster_version import QUESTION, ClusterVersion
@@ -112,6 +112,7 @@ class RaftNode:
         self._applier = Applier(machine, settings, self._clock, self.request, loop, self.slow_log)
         self._log_time = LogTime(machine, self._clock, loop, self.request)
         self.drafts = DraftStage(self.raft, machine, self._clock.now_ms, work_clock)
+        self.batches = BatchChains(self.raft.state)
         self._state = state
         self._loop = loop
         self._peers = Peers(peers, self.raft.state.address_of, snapshots, loop.time)
@@ -248,7 +249,7 @@ class RaftNode:
                 case ClientQuery(_, consistency, max_staleness_s):
                     self.raft.query(Read.of(request, on_answer), self._loop.time(), consistency, max_staleness_s)
                 case ClientBatch():
-                    request_all(request, self.request, on_answer)
+                    self.batches.request_all(request, self.request, on_answer)
                 case RegisterClient():
                     self.drafts.propose(self._applier.entry_of_registration(), on_answer, EntryKind.REGISTER_CLIENT)
                 case TransferLeadership():

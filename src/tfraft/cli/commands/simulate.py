@@ -30,6 +30,7 @@ from tfraft.testing.simulator.plan import (
     draw_plan,
     limited,
     with_long_commands,
+    with_overlap,
     with_shortages,
     with_upgrades,
 )
@@ -78,6 +79,7 @@ Workloads = Annotated[
 Upgrades = Annotated[bool, _option("--upgrades", None, "Also upgrade servers to an invented next release, and back.")]
 Long = Annotated[bool, _option("--long-commands", None, "Also keep servers busy with long commands.")]
 Shortages = Annotated[bool, _option("--shortages", None, "Also let servers run out of memory or disk space.")]
+Overlapping = Annotated[bool, _option("--overlap", None, "Let round trips overlap, as between distant servers.")]
 Workers = Annotated[int | None, _option("--workers", "N", "Number of processes; by default one per core.")]
 DaskAt = Annotated[str | None, _option("--dask", "ADDRESS", "Run the seeds on the workers of this Dask scheduler.")]
 UntilFailure = Annotated[bool, _option("--until-failure", None, "Stop at the first seed that fails.")]
@@ -111,6 +113,7 @@ def command(
     upgrades: Upgrades = False,
     long_commands: Long = False,
     shortages: Shortages = False,
+    overlap: Overlapping = False,
     as_json: AsJson = False,
 ) -> int:
     """This uses the real node, store, sessions and snapshots, with a simulated network, disks and clocks that fail at
@@ -126,6 +129,7 @@ def command(
         upgrades=upgrades,
         long_commands=long_commands,
         shortages=shortages,
+        overlap=overlap,
         workers=above_0("--workers", workers) if workers is not None else os.cpu_count() or 1,
         dask=dask,
         until_failure=until_failure,
@@ -193,6 +197,7 @@ class CampaignSettings:
     upgrades: bool
     long_commands: bool
     shortages: bool
+    overlap: bool
     workers: int
     dask: str | None
     until_failure: bool
@@ -210,6 +215,8 @@ class CampaignSettings:
             plan = with_long_commands(plan)
         if self.shortages:
             plan = with_shortages(plan)
+        if self.overlap:
+            plan = with_overlap(plan)
         return plan if self.faults is None else limited(plan, self.faults)
 
     def run(self, seed: int) -> SeedResult:
@@ -384,6 +391,7 @@ def features(plan: Plan) -> list[str]:
         "upgrades": plan.upgrade_every_s,
         "long commands": plan.long_command_every_s,
         "shortages": plan.shortage_every_s,
+        "overlapping round trips": plan.overlaps,
     }
     others = (workload for workload in plan.workloads if workload is not Workload.REGISTER)
     return [*(name for name, is_held in held.items() if is_held), *others]

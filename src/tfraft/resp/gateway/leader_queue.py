@@ -8,19 +8,22 @@ sent again only if it cannot be executed twice.
 Writes without a session are sent in the session of this node, if the queue has one, so that they can be retried too.
 
 An ordered queue always keeps its requests in order: it sends a request to another server than the previous one, or in
-another term, only after all earlier requests are answered. So only one batch is in flight at a time, while the next one
-is collected: the higher the latency, the larger the batch.
+another term, only after all earlier requests are answered. On a fast network, only one batch is in flight at a time,
+while the next one is collected. On a slow one, batches overlap, and the leader keeps them in order (`node/batch.py`).
 """
 
 import asyncio
 from collections import deque
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from heapq import heapify, heappop, heappush
 from itertools import chain, count, repeat
+from math import inf
 from typing import Final
 
 from tfraft.core.busy import follower_is_busy, leader_is_busy
 from tfraft.core.configuration import ServerId
+from tfraft.core.overlap import Overlap
 from tfraft.core.requests import (
     Answer,
     AnswerStatus,
@@ -47,6 +50,8 @@ SUSPENSION_S: Final = 1.0
 BATCH_REQUESTS: Final = 1024
 BATCH_BYTES: Final = 1024 * 1024
 """Limits of a batch: the number of requests, and the bytes of their commands. A single larger request is sent alone."""
+CHAINS_SINCE: Final = 4
+"""The first cluster version in which a leader keeps overlapping batches in order."""
 
 
 @record
@@ -57,11 +62,21 @@ class RequestTimeouts:
     answer_wait_s: float
 
 
+@dataclass(slots=True)
+class Chain:
+    """Overlapping batches for one leader in one term, of which `sent` are sent."""
+
+    name: str
+    leader: ServerId
+    term: int
+    sent: int = 0
+
+
 class LeaderQueue:
     """A queue of requests for the leader, or for this node in any role if `local_only` is set.
 
-    An unordered queue has up to `batches` batches in flight. An `ordered` one has a single batch in flight, and sends
-    writes in a session opened with `register`."""
+    An unordered queue has up to `batches` batches in flight. An `ordered` one has a single batch or one chain in
+    flight, and sends writes in a session opened with `register`."""
 
     def __init__(
         self,
@@ -91,12 +106,16 @@ class LeaderQueue:
         self._local: deque[PendingRequest] = deque()  # Sent to this node, oldest first; some may be answered.
         self._local_term = 0
         self._in_flight: dict[asyncio.Task[None], list[PendingRequest]] = {}
+        self._overlap = Overlap(self._raft.config.overlap_from_s)
+        self._chain: Chain | None = None
+        """The chain of the batches in flight, unless one of their requests has to be sent again."""
         self._send_due = False
         self._must_wait = False
         """Whether an attempt has just failed, so that the next one is made after a pause."""
         self._patient_until = 0.0
         self._retry_timer: asyncio.TimerHandle | None = None
         self._timeout_timer: asyncio.TimerHandle | None = None
+        self._overlap_timer: asyncio.TimerHandle | None = None
 
     def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
         """Execute `request`. `on_answer` is called exactly once."""
@@ -113,7 +132,7 @@ class LeaderQueue:
 
     def close(self) -> list[asyncio.Task[None]]:
         """Answer all open requests, and return the tasks that are being cancelled. No request may follow."""
-        for timer in (self._retry_timer, self._timeout_timer):
+        for timer in (self._retry_timer, self._timeout_timer, self._overlap_timer):
             if timer is not None:
                 timer.cancel()
         unanswered = [pending for _, pending in self._waiting]
@@ -145,10 +164,10 @@ class LeaderQueue:
             if not self._execute_locally(first[1], now):
                 heappush(self._waiting, first)
                 break
-        if self._waiting and self._may_send_batch():
+        if self._waiting and self._may_send_batch(now):
             leader = self._raft.leader_id
             if leader not in (None, self._node.server_id):
-                self._send_batch(leader, self._raft.address_of(leader))
+                self._send_batch(leader, now)
         if self._waiting:
             self._schedule_retry()
 
@@ -224,12 +243,38 @@ class LeaderQueue:
 
     # --- Requests to another server ---
 
-    def _may_send_batch(self) -> bool:
+    def _may_send_batch(self, now: float) -> bool:
         if self._ordered and self._has_local():
             return False
-        return len(self._in_flight) < self._max_batches and (self._session is None or self._session.renew())
+        if len(self._in_flight) >= self._max_batches:
+            return self._may_continue_chain(now)
+        return self._session is None or self._session.renew()
 
-    def _send_batch(self, leader: ServerId, address: str) -> None:
+    def _may_continue_chain(self, now: float) -> bool:
+        """Whether a batch may follow those in flight. If it is only too early, set a timer."""
+        chain, raft = self._chain, self._raft
+        if chain is None or (chain.leader, chain.term) != (raft.leader_id, raft.current_term):
+            return False
+        if self._session is None or self._session.must_pause:
+            return False
+        next_at = self._overlap.next_at(len(self._in_flight))
+        if now < next_at < inf and self._overlap_timer is None:
+            self._overlap_timer = self._loop.call_at(next_at, self._on_overlap_timer)
+        return now >= next_at
+
+    def _on_overlap_timer(self) -> None:
+        self._overlap_timer = None
+        self._send_soon()
+
+    def _new_chain(self, leader: ServerId) -> Chain | None:
+        """The chain that the next batch starts; None if no batch is to overlap with it."""
+        if self._session is None or not self._overlap.is_on or self._node.version.allowed < CHAINS_SINCE:
+            return None
+        return Chain(f"{self._session.client_id}.{next(self._numbers)}", leader, self._raft.current_term)
+
+    def _send_batch(self, leader: ServerId, now: float) -> None:
+        if not self._in_flight:
+            self._chain = self._new_chain(leader)
         batch: list[PendingRequest] = []
         requests: list[ClientCall] = []
         session, size = self._session, 0
@@ -242,19 +287,25 @@ class LeaderQueue:
             pending.state = RequestState.REMOTE
             batch.append(pending)
             requests.append(self._request_to_send(pending))
-        task = self._loop.create_task(self._forward(batch, requests, leader, address), name=f"a batch for {leader}")
+        request = ClientBatch(tuple(requests))
+        if self._chain is not None:
+            request = ClientBatch(request.requests, self._chain.name, self._chain.sent)
+            self._chain.sent += 1
+        self._overlap.started_at = now
+        forward = self._forward(batch, request, leader, self._raft.address_of(leader))
+        task = self._loop.create_task(forward, name=f"a batch for {leader}")
         self._in_flight[task] = batch
         task.add_done_callback(self._batch_done)
 
-    async def _forward(
-        self, batch: list[PendingRequest], requests: list[ClientCall], leader: ServerId, address: str
-    ) -> None:
+    async def _forward(self, batch: list[PendingRequest], whole: ClientBatch, leader: ServerId, address: str) -> None:
         # Over gRPC a single request takes 0.2 ms less than a batch of one.
-        alone = len(batch) == 1
-        request = requests[0] if alone else ClientBatch(tuple(requests))
-        answer = self._node.version.objection(requests)  # A leader of version 1 or 2 would not check them.
+        alone = len(batch) == 1 and not whole.chain
+        request, sent_at = whole.requests[0] if alone else whole, self._loop.time()
+        answer = self._node.version.objection(whole.requests)  # A leader of version 1 or 2 would not check them.
         if answer is None:
             answer = await self._peers.connection_to(leader, address).request(request, self._timeouts.answer_wait_s)
+        if answer.status is AnswerStatus.OK:
+            self._overlap.finished((self._loop.time() - sent_at) / 2)  # The leader has also waited for a majority.
         answers: Iterable[Answer] = answer.answers
         if alone or answer.status is not AnswerStatus.OK:
             answers = repeat(answer)
@@ -304,7 +355,7 @@ class LeaderQueue:
         pending.reason = answer.reason
         pending.state = RequestState.WAITING
         heappush(self._waiting, (pending.number, pending))
-        self._must_wait = True
+        self._must_wait, self._chain = True, None
         self._schedule_retry()
 
 

@@ -1,8 +1,8 @@
 """Combines concurrent reads: all that arrive before a round of heartbeats starts are confirmed by it, as one batch.
 
-A leader answers a linearizable read after it has confirmed its leadership with a round of heartbeats (§6.4), and only
-one round is in progress at a time. So while one client reads, the batches are small; with many clients, they grow with
-the load. Each read then costs little more than its execution.
+A leader answers a linearizable read after it has confirmed its leadership with a round of heartbeats (§6.4), and on a
+fast network, only one round is in progress at a time. So while one client reads, the batches are small; with many
+clients, they grow with the load. Each read then costs little more than its execution.
 
 Clients that got their answers together will send their next reads at about the same time. So after a batch of several
 reads, the next one is sent only when an iteration of the event loop brings no further read, as in `write_batcher`.

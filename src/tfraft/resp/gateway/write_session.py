@@ -145,6 +145,11 @@ class WriteSession:
         self._unanswered: OrderedDict[int, None] = OrderedDict()
         self.must_pause = True
 
+    @property
+    def client_id(self) -> int:
+        """The id of the session, which no other has; 0 if it is not open."""
+        return self._client_id
+
     def renew(self) -> bool:
         """Make room for further requests; none may be in flight. Returns False if the session is not open yet."""
         if not self._client_id:

@@ -190,13 +190,12 @@ def a_server_sleeps(cluster: ScriptedCluster) -> None:
 # --- Bugs on the leader ---
 
 
-@exhibit(reads, "close_round", "§6.4", CLASSIC, script=a_leader_reads)
+@exhibit(reads, "close_rounds", "§6.4", CLASSIC, script=a_leader_reads)
 def reads_ask_nobody(raft: RaftState) -> None:
     """A leader answers reads without contacting other servers. But on the other side of a partition, a new leader may
     already have accepted writes. For each read, a leader must confirm with a majority that it is still the leader."""
-    if raft.open_round is not None:
-        reads.confirm(raft, raft.open_round)
-        raft.open_round = None
+    while raft.open_rounds:
+        reads.confirm(raft, raft.open_rounds.pop(0))
 
 
 @exhibit(reads, "advance_reads", "§6.4", CLASSIC, script=a_new_leader_is_asked_at_once)
@@ -204,17 +203,17 @@ def reads_do_not_wait_for_an_entry_of_the_term(raft: RaftState) -> None:
     """A new leader has all committed entries, but does not know yet which ones are committed. Until an entry of its own
     term is committed, its commit index may be lower than that of the previous leader, whose clients have seen later
     writes."""
-    reads.close_round(raft)
-    if raft.reads_waiting and raft.open_round is None:
+    reads.close_rounds(raft)
+    if raft.reads_waiting and not raft.open_rounds:
         reads.open_round(raft)
-        reads.close_round(raft)
+        reads.close_rounds(raft)
 
 
 @exhibit(reads, "open_round", "§6.4", "etcd 20418", script=a_leader_reads)
 def any_answer_confirms_a_read(raft: RaftState) -> None:
     """Heartbeats are numbered, so that a reply shows which heartbeat it belongs to. If the number does not change with
     each read, a reply that was sent before the read confirms it, although it only proves who was the leader earlier."""
-    raft.open_round = state.ReadRound(raft.read_round, raft.commit_index, raft.reads_waiting)
+    raft.open_rounds.append(state.ReadRound(raft.read_round, raft.commit_index, raft.reads_waiting, raft.now))
     raft.reads_waiting = []
     raft.broadcast_due = True
 
@@ -223,8 +222,8 @@ def any_answer_confirms_a_read(raft: RaftState) -> None:
 def a_read_joins_a_question_that_was_asked_before_it(raft: RaftState, token: Token, consistency: Consistency) -> None:
     """Leadership is confirmed before the read arrives. Another leader may have accepted a write in between: a majority
     must still follow the leader after the arrival of the read."""
-    if raft.open_round is not None:
-        raft.open_round.tokens.append(token)
+    if raft.open_rounds:
+        raft.open_rounds[-1].tokens.append(token)
     else:
         raft.reads_waiting.append(token)
 

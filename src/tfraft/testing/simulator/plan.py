@@ -145,6 +145,11 @@ class Plan:
     """The average time between long commands; None if there are none (see `with_long_commands`)."""
 
     @property
+    def overlaps(self) -> bool:
+        """Whether round trips may overlap (see `with_overlap`)."""
+        return self.config.overlap_from_s < self.config.election_timeout_s
+
+    @property
     def is_peaceful(self) -> bool:
         """Whether there are no faults, and no operator or priority replaces the leader. With a shorter election
         timeout than the default, the first notice of a busy server may be too late."""
@@ -230,6 +235,13 @@ def with_shortages(plan: Plan) -> Plan:
     return replace(plan, shortage_every_s=between(RandomStreams(plan.seed).stream("plan", "shortage"), 1.0, 6.0))
 
 
+def with_overlap(plan: Plan) -> Plan:
+    """`plan` with round trips that overlap, and with enough busy Redis clients that they do."""
+    draw = RandomStreams(plan.seed).stream("plan", "overlap")
+    config = replace(plan.config, overlap_from_s=pick(draw, (0.0001, RaftConfig().overlap_from_s)))
+    return replace(plan, config=config, latency_s=0.005, redis_clients=8, think_time_s=pick(draw, (0.03, 0.1)))
+
+
 def calm(plan: Plan) -> Plan:
     """`plan` without lost, duplicated or damaged data."""
     return replace(plan, loss=0.0, duplication=0.0, zombies=0.0, damaged_snapshots=0.0)
@@ -265,6 +277,7 @@ def draw_config(streams: RandomStreams, timeout_s: float) -> RaftConfig:
         keep_entries=pick(draw("keep"), (0, 0, 3, 20)),
         snapshot_piece_bytes=pick(draw("piece"), (64, 300, 4096)),
         snapshot_window=pick(draw("window"), (1, 2, 4)),
+        overlap_from_s=3600.0,  # See `with_overlap`.
     )
 
 

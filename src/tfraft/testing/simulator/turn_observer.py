@@ -38,7 +38,7 @@ class ObservedState:
             raft.configuration_index,
             raft.log.base_index,
             raft.receiving.written if raft.receiving is not None else 0,
-            bool(raft.reads_waiting) or raft.open_round is not None,
+            bool(raft.reads_waiting or raft.open_rounds),
             raft.transfer is not None,
             raft.repairing,
             raft.save_started_at if raft.save_under_way is not None else None,

@@ -159,7 +159,9 @@ class World:
             return [self.hosts[server] for server in self.known_servers()]
 
         environment = self.loop, self.streams, hosts, self._redis_server_of, self.history
-        return kind(name, *environment, self.plan.think_time_s, self.coverage)
+        client = kind(name, *environment, self.plan.think_time_s, self.coverage)
+        client.gap_s = self.plan.latency_s if self.plan.overlaps else 0.0
+        return client
 
     def _redis_server_of(self, host: SimulatedHost) -> SimulatedRedisServer | None:
         """The Redis server of the node on `host`; None if it accepts no clients."""

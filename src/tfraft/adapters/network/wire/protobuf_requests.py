@@ -199,8 +199,8 @@ def _written(request: NodeRequest) -> RequestMessage:
             return pb.ClientQuery(
                 query=query, consistency=_WRITTEN_CONSISTENCY[consistency], max_staleness_s=max_staleness_s
             )
-        case ClientBatch(requests):
-            return pb.ClientBatch(requests=map(_written_call, requests))
+        case ClientBatch(requests, chain, position):
+            return pb.ClientBatch(requests=map(_written_call, requests), chain=chain, position=position)
         case PubSub(commands):
             return pb.PubSub(commands=commands)
         case AddServer(new_server, address, learner, index, force):
@@ -258,7 +258,7 @@ def _read(message: RequestMessage) -> NodeRequest:
         case pb.ClientQuery():
             return _read_query(message)
         case pb.ClientBatch():
-            return ClientBatch(tuple(map(_read_call, message.requests)))
+            return ClientBatch(tuple(map(_read_call, message.requests)), message.chain, message.position)
         case pb.PubSub():
             return PubSub(tuple(message.commands))
         case pb.AddServer():

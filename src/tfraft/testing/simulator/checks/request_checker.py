@@ -20,7 +20,6 @@ from tfraft.core.requests import (
     TransferLeadership,
 )
 from tfraft.core.state import Role
-from tfraft.node.batch import request_all
 from tfraft.ports import OnAnswer
 from tfraft.testing.simulator.checks.oracle import Oracle
 from tfraft.testing.simulator.checks.read_checker import ReadChecker
@@ -80,9 +79,13 @@ class RequestChecker:
     def send(self, host: SimulatedHost, request: NodeRequest, on_answer: OnAnswer) -> None:
         """Pass `request` to the node of `host`, if it is running. `on_answer` is called at most once."""
         if isinstance(request, ClientBatch):
-            host.call("ClientBatch", request_all, request, partial(self.send_within_event, host), on_answer)
+            host.call("ClientBatch", self._send_batch, host, request, on_answer)
         else:
             host.call(type(request).__name__, self.send_within_event, host, request, on_answer)
+
+    def _send_batch(self, host: SimulatedHost, batch: ClientBatch, on_answer: OnAnswer) -> None:
+        assert host.node is not None, "events happen only while the node runs"
+        host.node.batches.request_all(batch, partial(self.send_within_event, host), on_answer)
 
     def send_within_event(self, host: SimulatedHost, request: NodeRequest, on_answer: OnAnswer) -> None:
         """Like `send`, for a caller that already runs within an event of the node."""

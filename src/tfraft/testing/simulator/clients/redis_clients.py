@@ -71,6 +71,8 @@ class RedisClient:
     ) -> None:
         self.done: dict[str, int] = {}
         """The number of successful commands by name."""
+        self.gap_s = 0.0
+        """The average time between the requests of a pipeline; with 0, they arrive together."""
         self._name = name
         self._loop = loop
         self._hosts = hosts
@@ -140,8 +142,10 @@ class RedisClient:
         """Send requests together. If not all are answered in time, the connection is closed."""
         step = self._step = SentRequests(len(requests), on_replies, set(operations))
         self._last_sent_at = max(self._last_sent_at, self._loop.now + between(self._delay, *NETWORK_DELAY_S))
-        data = b"".join(request_of(*words) for words in requests)
-        self._loop.call_at(self._last_sent_at, self._deliver_requests, self._connection, data)
+        pieces = [request_of(*words) for words in requests]
+        for place, data in enumerate(pieces if self.gap_s else [b"".join(pieces)]):
+            self._last_sent_at += about(self._delay, self.gap_s) if place else 0.0
+            self._loop.call_at(self._last_sent_at, self._deliver_requests, self._connection, data)
         self._loop.call_later(PATIENCE_S, self._give_up, step)
 
     def _deliver_requests(self, connection: int, data: bytes) -> None:
@@ -184,6 +188,8 @@ class RedisClient:
     def _pipeline(self, length: int) -> None:
         """Send several commands at once. Each is an operation in the history, and they must be executed in order."""
         requests = [self._command(place) for place in range(length)]
+        if self.gap_s and self._draw() < 0.5:  # Each change of their order shows.
+            requests = [(b"INCR", COUNTER)] * length
         operations = [self._record_invocation(place, words) for place, words in enumerate(requests)]
 
         def on_replies(received: list[bytes]) -> None:
