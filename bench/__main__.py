@@ -3,7 +3,7 @@
 import asyncio
 import sys
 
-from bench import failover, memory, round_trips, snapshot, startup, throughput, transfer, wal, watching
+from bench import client, failover, memory, round_trips, snapshot, startup, throughput, transfer, wal, watching
 
 MEASUREMENTS = {
     "throughput": lambda: asyncio.run(throughput.main(2.0)),
@@ -11,6 +11,7 @@ MEASUREMENTS = {
     "transfer": lambda: asyncio.run(transfer.main(20)),
     "round_trips": lambda: asyncio.run(round_trips.main(4.0)),
     "startup": lambda: startup.main(5),
+    "client": lambda: asyncio.run(client.main(2_000)),
     "wal": lambda: wal.main(256, None),
     "snapshot": lambda: snapshot.main(1_000_000),
     "watching": lambda: watching.main(5, 2.0),

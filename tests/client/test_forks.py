@@ -170,6 +170,10 @@ def test_grpc_after_a_fork_is_refused_with_an_error():
     """Its threads do not exist in the child: a call would wait forever."""
     program = """
 from tfraft.clusters.remote.cluster import RemoteCluster
+async def use_grpc():
+    async with RemoteCluster([address]):
+        pass
+asyncio.run(use_grpc())
 print(child(lambda: asyncio.run(RemoteCluster([address]).__aenter__())))
 print(child(lambda: asyncio.run(tfraft.TcpServer().start(None))))
 """

@@ -21,13 +21,10 @@ CLIENTS = [Client, AsyncClient, BlockingPipeline, AsyncPipeline, BlockingTransac
 NAMES = {"DEL": "delete", "MEMORY USAGE": "memory_usage", "OBJECT ENCODING": "object"}
 OF_OTHER_DATABASES = {"MOVE", "SWAPDB"}
 """The Python client supports only the first database."""
-WAITING = {one.name for one in COMMANDS.values() if one.wait is not None}
-"""For these, use redis-py."""
 COMPARED = [
     one
     for one in COMMANDS.values()
-    if one.group in ("string", "hash", "set", "list", "sorted set", "key")
-    and one.name not in OF_OTHER_DATABASES | WAITING
+    if one.group in ("string", "hash", "set", "list", "sorted set", "key") and one.name not in OF_OTHER_DATABASES
 ]
 METHODS = sorted({NAMES.get(one.name, one.name.lower()) for one in COMPARED}.intersection(dir(redis.Redis)))
 
@@ -81,6 +78,14 @@ CALLS = [
     ("set", ("s", memoryview(b"x")), {}),
     ("get", (), {"name": "s"}),
     ("get", ("nil",), {}),
+    ("blpop", (["nil", "l"],), {}),
+    ("blpop", ("nil", 0.01), {}),
+    ("brpop", ("l", None), {}),
+    ("blmove", ("l", "new", 1), {}),
+    ("brpoplpush", ("l", "new"), {}),
+    ("blmpop", (1, 1, "l"), {"direction": "LEFT", "count": 2}),
+    ("bzpopmin", ("z",), {}),
+    ("bzpopmax", (["nil", "z"], 1), {}),
     ("getset", ("s", "x"), {}),
     ("getdel", ("s",), {}),
     ("getex", ("s",), {"ex": 10}),
@@ -283,6 +288,7 @@ OTHER_RESULTS = [
     ("set", ("s", "x", None, None, True), False, None),
     ("type", ("s",), "string", b"string"),
     ("type", ("nil",), "none", b"none"),
+    ("bzmpop", (1, 1, ["z"], True), [b"z", [[b"a", 1.0]]], [b"z", [[b"a", b"1"]]]),
     ("zmpop", (1, ["z"], True), [b"z", [[b"a", 1.0]]], [b"z", [[b"a", b"1"]]]),
     ("zrandmember", ("one-member-zset", 1, True), [(b"a", 1.0)], [b"a", b"1"]),
 ]

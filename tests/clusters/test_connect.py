@@ -1,4 +1,4 @@
-"""connect and aconnect: clients of a cluster of independent servers, over gRPC."""
+"""connect and aconnect: clients of a cluster of independent servers."""
 
 import asyncio
 import threading
@@ -191,9 +191,9 @@ def test_connecting_without_any_answer_names_the_addresses_and_leaves_no_thread(
         async with Hosted() as hosted:
             address = hosted.address("unknown")
             with pytest.raises(Unavailable, match=f"no server answers at {address}"):
-                await aconnect(address)
+                await aconnect(address, timeout_s=0.2)
             with pytest.raises(Unavailable, match=f"no server answers at {address}"):
-                await asyncio.to_thread(connect, address)
+                await asyncio.to_thread(connect, address, timeout_s=0.2)
 
     run(main())
     assert "tf-raft client" not in [thread.name for thread in threading.enumerate()]

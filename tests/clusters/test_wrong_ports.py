@@ -15,7 +15,6 @@ from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.tcp.server import TcpServer
 from tfraft.adapters.network.wire.identity import LeaderInfo
 from tfraft.adapters.network.wrong_port import identify_service
-from tfraft.clusters.connection_after_fork import ConnectionAfterFork
 from tfraft.errors import Unavailable
 
 REDIS = "that port is for Redis clients: tf-raft clients must use the port of --listen"
@@ -36,8 +35,6 @@ def test_client_at_the_redis_port_or_the_dashboard_port_gets_an_explanation():
             for address, told in (for_redis, REDIS), (for_browsers, WEB):
                 with pytest.raises(Unavailable, match=f"^{address}: {told}$"):
                     await aconnect(address)
-                with pytest.raises(Unavailable, match=f"^{address}: {told}$"):
-                    await ConnectionAfterFork([address], NO_CREDENTIALS).__aenter__()
 
     run(main())
 

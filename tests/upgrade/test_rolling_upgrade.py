@@ -4,6 +4,8 @@ import asyncio
 import itertools
 import shutil
 import signal
+import subprocess
+import sys
 import threading
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -246,6 +248,22 @@ def test_old_client_works_with_a_new_cluster(site, old):
     eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
     done = site.run("prompt", "--connect", site.address("n1"), script="SET a 1\nGET a\n", source=old)
     assert done.stdout.split() == ["OK", "1"], done.stderr
+
+
+def test_old_python_client_works_with_a_new_cluster(site, old):
+    site.serve("n1", "--bootstrap")
+    eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
+    program = f"import tfraft\nwith tfraft.connect({site.address('n1')!r}) as client: print(client.incr('n'))"
+    assert subprocess.check_output([sys.executable, "-c", program], env=site.environ_for(old)) == b"1\n"
+
+
+def test_new_python_client_follows_the_leader_of_an_old_cluster(site, old):
+    cluster = Cluster(site, old)
+    leader = site.leader("n1")
+    with tfraft.connect(site.address(leader), timeout_s=30) as client:
+        assert client.incr("n") == 1
+        cluster.servers[leader].end(signal.SIGKILL)
+        assert client.incr("n") == 2
 
 
 def test_old_server_cannot_join_a_new_cluster(site, old):

@@ -19,6 +19,7 @@ from tfraft.client.routing import ClusterClient
 from tfraft.client.scans import AwaitedScans
 from tfraft.client.settings import CallSettings
 from tfraft.client.transaction import AsyncTransaction
+from tfraft.client.waiting import MAY_WAIT, WaitingCall, timeout_of
 from tfraft.client.watch_position import WatchPosition, pattern_for
 from tfraft.client.watchers import AsyncWatcher
 from tfraft.core.requests import Consistency
@@ -41,13 +42,17 @@ class AsyncClient(AwaitedScans):
 
     async def send(self, request: Request[T]) -> T:
         call = self.settings
-        command = prepare(words_of(request.words))
+        words = words_of(request.words)
+        command = prepare(words)
         read = call.reader_of(request)
         if request.once is not None:
             if not command.writes:
                 raise CommandError("once= is only for writes: reads can always be repeated")
             values = Once(self.cluster, request.once, [command.encoded]).execute(call.left_s)
             return await convert_reply(values, lambda values: read(or_raise(values[0])), call.timeout_s)
+        if words[0].upper() in MAY_WAIT and (timeout_s := timeout_of(words)) is not None:
+            reply = WaitingCall(self.cluster, call, words, command, timeout_s).reply()
+            return await convert_reply(reply, lambda reply: read(result_in(reply)), call.timeout_s)
         if command.writes:
             reply = self.cluster.apply(command.encoded, call.left_s)
             return await convert_reply(reply, lambda reply: read(result_in(reply)), call.timeout_s)

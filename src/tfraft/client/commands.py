@@ -1,6 +1,7 @@
 """All typed methods in one class."""
 
 from tfraft.client.bits import BitCommands
+from tfraft.client.blocking_pops import BlockingPopCommands
 from tfraft.client.hash_fields import HashFieldCommands
 from tfraft.client.hashes import HashCommands
 from tfraft.client.keys import KeyCommands
@@ -18,6 +19,7 @@ class Commands(
     SetCommands,
     ListCommands,
     SortedSetCommands,
+    BlockingPopCommands,
     KeyCommands,
 ):
     """The typed methods; subclasses define how they are sent."""

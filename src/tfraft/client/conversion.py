@@ -20,7 +20,7 @@ _FORMAT_BYTES: Final = len(b"txt:")
 
 def words_of(words: Iterable[Word]) -> list[bytes]:
     """Encode the words. Raises CommandError for other types, such as None, and for bool, which Redis does not have."""
-    return [_bytes_of(word) for word in words]
+    return list(map(_bytes_of, words))
 
 
 def pairs_of(pairs: Pairs) -> list[Word]:

@@ -1,15 +1,23 @@
-"""Checks commands before they are sent: the command must exist, and must not be too long."""
+"""Checks and encodes commands before they are sent: the command must exist, and must not be too long."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
+import msgspec
+
+from tfraft.client.command_table import (
+    COMMON_COMMANDS,
+    MAX_COMMAND_BYTES,
+    MAX_KEY_BYTES,
+    MAX_VALUE_BYTES,
+    WITH_LARGE_VALUES,
+)
+from tfraft.client.conversion import value_of
 from tfraft.errors import CommandError
 from tfraft.record import record
-from tfraft.store import codec, replies
-from tfraft.store.registry import MAX_COMMAND_BYTES, check_limits, resolve
-from tfraft.store.replies import ErrorReply, parse
 
-_NO_NAME: Final = "a command needs a name"
+encode: Final[Callable[[list[bytes]], bytes]] = msgspec.msgpack.Encoder().encode
+"""Encode a command as `store/codec.py` does, without importing the store."""
 
 
 @record
@@ -24,29 +32,46 @@ def prepare(args: Sequence[bytes]) -> EncodedCommand:
     """Check and encode a command. Raises CommandError if it is unknown, malformed or too long."""
     words = list(args)
     if not words:
-        raise CommandError(_NO_NAME)
-    check_limits(words)
-    command = resolve(words)
+        raise CommandError("a command needs a name")
+    common = COMMON_COMMANDS.get(words[0].upper())
+    if common is not None and len(words) - 1 in common[0] and _is_within_limits(words):
+        return EncodedCommand(encode(words), common[1])
+    return EncodedCommand(encode(words), _check_with_store(words))
+
+
+def _is_within_limits(words: list[bytes]) -> bool:
+    """Whether the command certainly is not too long."""
+    size_bytes = sum(map(len, words))
+    if size_bytes <= MAX_KEY_BYTES:
+        return True
+    keys = words[1:2] if words[0].upper() in WITH_LARGE_VALUES else words
+    return size_bytes <= MAX_VALUE_BYTES and max(map(len, keys)) <= MAX_KEY_BYTES
+
+
+def _check_with_store(words: list[bytes]) -> bool:
+    """Whether the command writes. Raises CommandError if it is invalid."""
+    from tfraft.store import registry, replies  # See `command_table.py`.
+
+    registry.check_limits(words)
+    command = registry.resolve(words)
     if isinstance(command, bytes):
-        raise command_error(command)
+        raise value_of(command)
     if command.internal:
-        raise command_error(replies.unknown_command(words))
-    writes = command.is_write(words)
-    return EncodedCommand(codec.encode(words), writes)
+        raise value_of(replies.unknown_command(words))
+    return command.is_write(words)
+
+
+def transaction(watched: Iterable[tuple[bytes, int]], commands: list[bytes]) -> list[bytes]:
+    """The words of a transaction (see `store/transactions.py`) of encoded commands, with the versions of its keys."""
+    pairs = [word for key, version in watched for word in (key, b"%d" % version)]
+    return [b"TF.EXEC", b"%d" % (len(pairs) // 2), *pairs, *commands]
 
 
 def prepare_transaction(words: list[bytes], *, writes: bool) -> EncodedCommand:
     """Encode a transaction, whose commands were already checked. Raises CommandError if it is too long."""
-    encoded = codec.encode(words)
+    encoded = encode(words)
     if len(encoded) > MAX_COMMAND_BYTES:
         raise CommandError(
             f"a transaction can have at most {MAX_COMMAND_BYTES:,} bytes, but this one has {len(encoded):,}"
         )
     return EncodedCommand(encoded, writes)
-
-
-def command_error(reply: bytes) -> CommandError:
-    """Convert an error reply of the store to an exception."""
-    error = parse(reply)
-    assert isinstance(error, ErrorReply), "a refused command has an error reply"
-    return CommandError(f"{error.code} {error.message}")

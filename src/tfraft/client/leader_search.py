@@ -15,16 +15,17 @@ MAX_PAUSE_S: Final = 0.05
 class Deadline:
     """The deadline of a request that may take `timeout_s`."""
 
-    __slots__ = ("at", "timeout_s")
+    __slots__ = ("_time", "at", "timeout_s")
 
     def __init__(self, timeout_s: float) -> None:
         self.timeout_s = timeout_s
-        self.at = asyncio.get_running_loop().time() + timeout_s
+        self._time = asyncio.get_running_loop().time
+        self.at = self._time() + timeout_s
 
     @property
     def left_s(self) -> float:
         """The remaining time; 0 or less after the deadline."""
-        return self.at - asyncio.get_running_loop().time()
+        return self.at - self._time()
 
 
 class LeaderSearch:

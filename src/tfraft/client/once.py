@@ -17,7 +17,7 @@ from functools import partial
 from typing import Any, Final
 
 from tfraft.client.conversion import Text, result_in, words_of
-from tfraft.client.encoded_command import prepare_transaction
+from tfraft.client.encoded_command import encode, prepare_transaction, transaction
 from tfraft.client.leader_search import Deadline
 from tfraft.client.routing import ClusterClient
 from tfraft.errors import (
@@ -29,8 +29,6 @@ from tfraft.errors import (
     Unavailable,
     WatchedKeyChanged,
 )
-from tfraft.store import codec
-from tfraft.store.transactions import transaction
 
 PREFIX: Final = b"tf-raft:once:"
 REMEMBERED_MS: Final = 24 * 60 * 60 * 1000
@@ -52,7 +50,7 @@ class Once:
         self._marker = PREFIX + words_of([key])[0]
         self._commands = list(commands)
         self._watched = list(watched)
-        self._digest = hashlib.blake2b(codec.encode(self._commands), digest_size=_DIGEST_BYTES).digest()
+        self._digest = hashlib.blake2b(encode(self._commands), digest_size=_DIGEST_BYTES).digest()
 
     async def execute(self, timeout_s: float) -> list[Any]:
         """The results of the first execution, including errors.
@@ -88,8 +86,8 @@ class Once:
     async def _read_marker(self, deadline: Deadline) -> tuple[list[int], bytes | None]:
         """The versions of the marker and the watched keys, and the marker, read atomically."""
         keys = [self._marker, *(key for key, _ in self._watched)]
-        reads = [codec.encode([b"TF.VERSIONS", *keys]), codec.encode([b"GET", self._marker])]
-        versions, marker = result_in(await self._cluster.query(codec.encode(transaction([], reads)), _left_s(deadline)))
+        reads = [encode([b"TF.VERSIONS", *keys]), encode([b"GET", self._marker])]
+        versions, marker = result_in(await self._cluster.query(encode(transaction([], reads)), _left_s(deadline)))
         if isinstance(marker, CommandError):
             raise marker
         return versions, marker
@@ -97,7 +95,7 @@ class Once:
     def _write(self, watched: list[tuple[bytes, int]], client_id: int, number: int) -> bytes:
         """The transaction, for this session and sequence number."""
         marker = self._digest + _OPEN + b"%d %d" % (client_id, number)
-        marking = codec.encode([b"SET", self._marker, marker, b"PX", b"%d" % REMEMBERED_MS])
+        marking = encode([b"SET", self._marker, marker, b"PX", b"%d" % REMEMBERED_MS])
         return prepare_transaction(transaction(watched, [*self._commands, marking]), writes=True).encoded
 
     async def _keep(self, reply: bytes, deadline: Deadline) -> None:
@@ -110,7 +108,7 @@ class Once:
             command = [b"DEL", self._marker]
         else:
             command = [b"SET", self._marker, self._digest + _DONE + reply, b"XX", b"KEEPTTL"]
-        await self._cluster.apply(codec.encode(command), _left_s(deadline))
+        await self._cluster.apply(encode(command), _left_s(deadline))
 
     async def _earlier_result(self, marker: bytes, deadline: Deadline) -> list[Any]:
         """The response of the first execution."""
@@ -122,7 +120,7 @@ class Once:
         client_id, number = map(int, rest.split())
         # The write was executed, so the store has the response. If it did not, it would execute this read, which does
         # no harm.
-        harmless = codec.encode([b"GET", self._marker])
+        harmless = encode([b"GET", self._marker])
         reply = await self._cluster.response_to(client_id, number, harmless, deadline)
         if reply is None:
             raise ResultUnknown(f"{self._name} was executed, but its result is no longer stored")

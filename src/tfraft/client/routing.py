@@ -53,8 +53,13 @@ from tfraft.errors import OutcomeUnknown, SessionExpired, TfRaftError, Unavailab
 from tfraft.ports import PeerConnection, PeerFactory
 
 CONNECT_AGAIN: Final = "Connect again after a fork"
+LAST_WRITES_S: Final = 1.0
+"""How long `close` waits for writes in the background."""
 MIN_ATTEMPT_S = 0.1
 """A request that may be repeated waits at one server for half of the remaining time, but at least for this long."""
+_PLAIN: Final = (ClientQuery, ClientRequest)
+_OK: Final = AnswerStatus.OK
+"""Looking up a member of an enum is slow."""
 
 
 class ClusterClient:
@@ -78,6 +83,11 @@ class ClusterClient:
         self._next_member = 0
         self._closed = False
         self._process_id = os.getpid()
+        self._background: set[asyncio.Task[object]] = set()
+        self.on_close: set[Callable[[], None]] = set()
+        """Called when `close` begins. They can still use `apply_in_background`."""
+        self.has_waiters = False
+        """Whether the cluster is known to let this client wait without polling (see `waiting.py`)."""
 
     @property
     def is_of_this_process(self) -> bool:
@@ -141,7 +151,22 @@ class ClusterClient:
         """Replicate `command`, execute it exactly once, and return the response of the state machine.
 
         Raises `Refused` or `Unavailable` if it was not executed and never will be, `OutcomeUnknown` if it may be."""
-        return result_or_raise((await self.apply_all([command], timeout_s))[0])
+        self._check_process()
+        deadline = Deadline(timeout_s)
+        while True:  # Like `apply_all`, whose lists would add a fifth to the cost of a call.
+            session = self._session
+            if session is None or not session.has_room(1):
+                session = await self._open_session(deadline, 1)
+            request = session.begin(command)
+            try:
+                answer, maybe_executed = await self._ask(request, deadline)
+                if answer.status is _OK:
+                    return answer.response
+                result = self._result_of(session, request, RequestOutcome(answer, maybe_executed), timeout_s)
+            finally:
+                session.end(request)
+            if not isinstance(result, SessionExpired):
+                return result_or_raise(result)
 
     async def apply_all(self, commands: Sequence[bytes], timeout_s: float = 10.0) -> list[Result]:
         """Replicate `commands` in this order, and execute each exactly once. Returns the results, including errors.
@@ -159,17 +184,29 @@ class ClusterClient:
                 break
             with session.requests([commands[position] for position in remaining]) as requests:
                 outcomes = await self._ask_all(requests, deadline)
-                new_results = [outcome.result_of_write() for outcome in outcomes]
-                for request, outcome, result in zip(requests, outcomes, new_results, strict=True):
-                    if isinstance(result, OutcomeUnknown):
-                        self._keep(session, request)
-                        self._allow_retry(result, outcome, request, timeout_s)
-            expired = [outcome.answer.status is AnswerStatus.SESSION_EXPIRED for outcome in outcomes]
-            if any(expired) and self._session is session:
-                self._session = None
-            results |= dict(zip(remaining, new_results, strict=True))
+                for position, request, outcome in zip(remaining, requests, outcomes, strict=True):
+                    results[position] = self._result_of(session, request, outcome, timeout_s)
             remaining = [position for position in remaining if isinstance(results[position], SessionExpired)]
         return [results[position] for position in range(len(commands))]
+
+    def _result_of(
+        self, session: ClientSession, request: ClientRequest, outcome: RequestOutcome, timeout_s: float
+    ) -> Result:
+        """The result of a write. Gives up the session if it has expired, or is needed for a retry."""
+        result = outcome.result_of_write()
+        if isinstance(result, OutcomeUnknown):
+            self._keep(session, request)
+            self._allow_retry(result, outcome, request, timeout_s)
+        if outcome.answer.status is AnswerStatus.SESSION_EXPIRED and self._session is session:
+            self._session = None
+        return result
+
+    def apply_in_background(self, command: bytes, timeout_s: float) -> None:
+        """Like `apply`, without waiting for the outcome. `close` waits for it, but not for long."""
+        if not self._closed and self.is_of_this_process:
+            task = asyncio.create_task(self.apply_all([command], timeout_s), name="write of a tf-raft client")
+            self._background.add(task)
+            task.add_done_callback(self._background.discard)
 
     async def apply_numbered(
         self, make: Callable[[int, int], bytes], keep: Callable[[bytes], Coroutine[Any, Any, None]], deadline: Deadline
@@ -246,7 +283,9 @@ class ClusterClient:
         """Query the state machine. The answer is linearizable (§6.4), unless `consistency` permits less.
 
         Raises `Refused` or `Unavailable`."""
-        return result_or_raise((await self.query_all([query], timeout_s, consistency, max_staleness_s))[0])
+        self._check_process()
+        answer, _ = await self._ask(ClientQuery(query, consistency, max_staleness_s), Deadline(timeout_s))
+        return answer.response if answer.status is _OK else result_or_raise(result_of_read(answer))
 
     async def query_all(
         self,
@@ -304,7 +343,10 @@ class ClusterClient:
                 continue
             # A request that can be repeated need not wait for this server until the end.
             attempt_timeout_s = left_s / 2 if may_repeat and left_s > 2 * MIN_ATTEMPT_S else left_s
-            answer = combined_answer(request, await self._peer(server).request(request, attempt_timeout_s))
+            answer = await self._peer(server).request(request, attempt_timeout_s)
+            if answer.status is _OK and server == self._leader and type(request) in _PLAIN:  # Nothing to learn.
+                return answer, maybe_executed
+            answer = combined_answer(request, answer)
             preferred = None
             self._update_leader(server, answer, request)
             if answer.status in DEFINITE:
@@ -361,11 +403,19 @@ class ClusterClient:
 
     async def close(self) -> None:
         """Close all connections. Active requests end with an unknown outcome, later ones raise `Unavailable`."""
+        for on_close in list(self.on_close):
+            on_close()
+        if self._background:
+            await asyncio.wait(self._background, timeout=LAST_WRITES_S)
         self._closed = True
+        for task in self._background:
+            task.cancel()
         peers = [*self._retired, *(peer for _, peer in self._peers.values())]
         self._retired, self._peers = [], {}
         for peer in peers:
             await peer.close()
+        if self._background:
+            await asyncio.wait(self._background)
 
     def _update_leader(self, server: ServerId, answer: Answer, request: NodeRequest) -> None:
         """Update the leader from an answer: the server itself, if it did what only a leader can do, or the one it

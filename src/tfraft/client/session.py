@@ -28,24 +28,26 @@ class ClientSession:
             return True
         return self._sequence_num + count - next(iter(self._unanswered)) <= MAX_UNANSWERED
 
+    def begin(self, command: bytes) -> ClientRequest:
+        """The request for `command`. It may be sent repeatedly until `end`, but not after it, unless it is kept."""
+        number = self._sequence_num = self._sequence_num + 1
+        self._unanswered[number] = None
+        return ClientRequest(command, self.client_id, number, next(iter(self._unanswered)))
+
+    def end(self, request: ClientRequest) -> None:
+        """Let the store forget the response to `request`, unless it is kept."""
+        if request.sequence_num not in self._reserved:
+            del self._unanswered[request.sequence_num]
+
     @contextmanager
     def requests(self, commands: Sequence[bytes]) -> Iterator[list[ClientRequest]]:
-        """Requests for `commands`. They may be sent repeatedly inside the block, but not after it, unless they are
-        kept."""
-        first = self._sequence_num + 1
-        self._sequence_num += len(commands)
-        numbers = range(first, self._sequence_num + 1)
-        self._unanswered.update(dict.fromkeys(numbers))
-        lowest = next(iter(self._unanswered))
+        """Requests for `commands`, which end with the block."""
+        requests = [self.begin(command) for command in commands]
         try:
-            yield [
-                ClientRequest(command, self.client_id, number, lowest)
-                for command, number in zip(commands, numbers, strict=True)
-            ]
+            yield requests
         finally:
-            for number in numbers:
-                if number not in self._reserved:
-                    del self._unanswered[number]
+            for request in requests:
+                self.end(request)
 
     def keep(self, request: ClientRequest) -> None:
         """Permit sending `request` again as long as the session exists.

@@ -12,13 +12,12 @@ from typing import Any
 
 from tfraft.client.command_queue import AsyncQueue, BlockingQueue, CommandQueue, set_results
 from tfraft.client.conversion import Text, result_in, words_of
-from tfraft.client.encoded_command import EncodedCommand, prepare_transaction
+from tfraft.client.encoded_command import EncodedCommand, prepare_transaction, transaction
 from tfraft.client.once import Once
 from tfraft.client.retry_unknown import convert_reply
 from tfraft.client.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.errors import CommandError, WatchedKeyChanged
-from tfraft.store.transactions import transaction
 
 
 class Transaction(CommandQueue):

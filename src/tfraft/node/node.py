@@ -65,6 +65,7 @@ from tfraft.node.settings import NodeSettings
 from tfraft.node.shutdown import HAND_OVER_TIMEOUTS, GracefulShutdown
 from tfraft.node.slow_log import SlowLog
 from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, log_entries, status_of
+from tfraft.node.waits import AWAIT, Waits
 from tfraft.node.watches import POLL, Watches
 from tfraft.node.work_clock import WorkClock
 from tfraft.ports import OnAnswer, OnReply, OnSnapshot, PeerFactory, Server, SnapshotStore, StateMachine, StateManager
@@ -118,9 +119,7 @@ class RaftNode:
         self._peers = Peers(peers, self.raft.state.address_of, snapshots, loop.time)
         self._timer = DeadlineTimer(loop, config.heartbeat_interval_s, self._tick)
         self._server: Server | None = None
-        self._turn_due = False
-        self._leads = False
-        self._running = False
+        self._turn_due = self._leads = self._running = False
         self._shutdown = GracefulShutdown(self.raft, loop, self._schedule_turn)
         self.counters = Counters(loop.time, state, machine.machine, self._peers, self._applier, self.slow_log)
         self._events = EventReporter(self.raft.state, observe, wall_clock)
@@ -145,6 +144,7 @@ class RaftNode:
         self.limits = Limits(self.raft.state, machine.machine, self._compaction, self._peers, loop.time)
         self.scripts = Scripts(machine.machine, settings, self.limits, work_clock, self.slow_log)
         self.watches = Watches(machine.machine, settings, self.raft, self.version, loop)
+        self._waits = Waits(machine.machine, self.raft, self.version, loop, self.request)
 
     @classmethod
     async def create(
@@ -246,6 +246,8 @@ class RaftNode:
                     on_answer(Answer(AnswerStatus.OK, self.limits.measure_room().encode()))
                 case ClientQuery(query) if query.startswith(POLL) and self.watches.has_store:
                     self.watches.poll(request, on_answer)
+                case ClientQuery(query) if query.startswith(AWAIT) and self.watches.has_store:
+                    self._waits.ask(request, on_answer)
                 case ClientQuery(_, consistency, max_staleness_s):
                     self.raft.query(Read.of(request, on_answer), self._loop.time(), consistency, max_staleness_s)
                 case ClientBatch():
@@ -402,6 +404,7 @@ class RaftNode:
     def _tick(self, now: float) -> None:
         self.busy.catch_up(now)
         self.raft.tick(now)
+        self._waits.sweep(now)
         self._schedule_turn()
 
     # --- Shutdown ---
@@ -445,6 +448,7 @@ class RaftNode:
         for settled in self.raft.halt():
             settled.token(settled.answer)
         self.watches.end_all()
+        self._waits.end_all()
         self._shutdown.end()
 
     async def drain(self, *, hand_over: bool = False) -> None:

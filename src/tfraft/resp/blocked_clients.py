@@ -142,7 +142,8 @@ class BlockedClients:
                 by_server.setdefault(ticket.partition(b"@")[2], []).append(ticket)
         for name, found in by_server.items():
             server = name.decode(errors="replace")
-            if server == own or self.gateway.is_absent(server):
+            # Tickets without a server belong to Python clients (see `node/waits.py`).
+            if server == own or (server and self.gateway.is_absent(server)):
                 self.gateway.write([codec.encode([LEAVE, *found])], lambda answer: None)
         if tickets:
             self._check_later(max(CHECK_S, len(tickets) / CHECKED_PER_S))

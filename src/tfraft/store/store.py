@@ -8,7 +8,7 @@ nothing.
 import hashlib
 import re
 from collections import deque
-from collections.abc import Callable, Collection, Generator, Iterable, Iterator
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator, KeysView
 from copy import copy
 from itertools import chain, islice
 from operator import itemgetter
@@ -222,6 +222,11 @@ class Store:
     def waiting_tickets(self) -> Collection[bytes]:
         """The tickets of the waiters of all servers."""
         return self._shared.waiters.by_ticket
+
+    @property
+    def served_tickets(self) -> KeysView[bytes]:
+        """The tickets of the waiters that have been served, until their replies are confirmed."""
+        return self._shared.deliveries.by_ticket.keys()
 
     def reply_for(self, ticket: bytes, attempt: bytes) -> bytes | None:
         """The reply with which this attempt of a waiter was served, while it is unconfirmed."""

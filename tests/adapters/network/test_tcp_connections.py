@@ -27,7 +27,7 @@ from tests.adapters.network.tcp_lab import (
 )
 from tests.support.recorder import Recorder, eventually, vote
 from tfraft.adapters.network import sockets
-from tfraft.adapters.network.tcp import peer as tcp_peer
+from tfraft.adapters.network.tcp import requester
 from tfraft.adapters.network.tcp.frames import GREETING, FrameKind, frame
 from tfraft.adapters.network.tcp.requests import write_request
 from tfraft.adapters.network.tcp.server import TcpServer, connect
@@ -79,7 +79,7 @@ def test_connection_without_a_welcome_is_closed_and_opened_again(
     loop_factory: LoopFactory | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The machine may have crashed after accepting it, or a proxy answers for a stopped server."""
-    monkeypatch.setattr(tcp_peer, "_CONNECT_S", 0.1)
+    monkeypatch.setattr(requester, "_CONNECT_S", 0.1)
 
     async def story() -> None:
         met: list[RawConnection] = []
@@ -101,7 +101,7 @@ def test_connection_without_a_welcome_is_closed_and_opened_again(
             await eventually(lambda: len(met) == 3)
             assert ended == met[:2]
             asked = asyncio.create_task(peer.request(ClientQuery(b""), 3_600))
-            await asyncio.sleep(3 * tcp_peer._CONNECT_S)  # After the WELCOME the connection may stay open.
+            await asyncio.sleep(3 * requester._CONNECT_S)  # After the WELCOME the connection may stay open.
             assert len(met) == 3
             await peer.close()
             await asked

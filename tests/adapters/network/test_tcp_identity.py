@@ -19,7 +19,7 @@ from tests.adapters.network.tcp_lab import (
     serving,
 )
 from tests.support.recorder import Recorder, eventually, vote
-from tfraft.adapters.network.tcp import peer as tcp_peer
+from tfraft.adapters.network.tcp import requester
 from tfraft.adapters.network.tcp.frames import FrameKind, frame
 from tfraft.adapters.network.tcp.requests import write_request
 from tfraft.adapters.network.tcp.server import TcpServer, connect, connector
@@ -206,7 +206,7 @@ def test_refused_node_retries_after_a_long_pause_and_drops_messages_meanwhile(
         sleep = asyncio.sleep
 
         async def noted(delay_s: float) -> None:
-            if delay_s != tcp_peer._REFUSED_PAUSE_S:
+            if delay_s != requester._REFUSED_PAUSE_S:
                 await sleep(delay_s)
                 return
             pauses.append(delay_s)
@@ -249,7 +249,7 @@ def test_refused_node_retries_after_a_long_pause_and_drops_messages_meanwhile(
 def test_refused_node_is_accepted_after_the_address_is_corrected(
     loop_factory: LoopFactory | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(tcp_peer, "_REFUSED_PAUSE_S", 0.02)
+    monkeypatch.setattr(requester, "_REFUSED_PAUSE_S", 0.02)
 
     async def story() -> None:
         async with serving(Recorder(), server_of("theirs")) as wrong:

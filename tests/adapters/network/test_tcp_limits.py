@@ -25,7 +25,7 @@ from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc.peer import connector as grpc_connector
 from tfraft.adapters.network.raft_pb2_grpc import RaftNodeStub
 from tfraft.adapters.network.tcp import peer as tcp_peer
-from tfraft.adapters.network.tcp import sessions
+from tfraft.adapters.network.tcp import requester, sessions
 from tfraft.adapters.network.tcp.frames import Frame, FrameKind, FrameReader, frame
 from tfraft.adapters.network.tcp.requests import write_request
 from tfraft.adapters.network.tcp.server import TcpServer, connect
@@ -52,14 +52,14 @@ def long_user_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_request_above_the_size_limit_is_refused_immediately_and_not_sent(loop_factory: LoopFactory | None) -> None:
     async def story() -> None:
         nowhere = connect("n2", "127.0.0.1:1")
-        answer = await nowhere.request(ClientRequest(bytes(tcp_peer._MAX_REQUEST_BYTES)), 20)
+        answer = await nowhere.request(ClientRequest(bytes(requester._MAX_REQUEST_BYTES)), 20)
         assert answer.status is AnswerStatus.REFUSED
-        assert str(tcp_peer._MAX_REQUEST_BYTES) in answer.reason
+        assert str(requester._MAX_REQUEST_BYTES) in answer.reason
         await nowhere.close()
         handler = Recorder(answer=lambda _: OK)
         async with serving(handler) as server:
             peer = connect("n2", server.address)
-            assert await peer.request(ClientRequest(bytes(tcp_peer._MAX_REQUEST_BYTES - 100)), 20) == OK
+            assert await peer.request(ClientRequest(bytes(requester._MAX_REQUEST_BYTES - 100)), 20) == OK
             assert len(handler.requests) == 1
             await peer.close()
 

@@ -1,7 +1,7 @@
 """connect and aconnect: create a client of a running cluster from the address of any of its nodes."""
 
 from collections.abc import Sequence
-from contextlib import AsyncExitStack
+from functools import partial
 
 from tfraft.adapters.network import is_grpc_lost
 from tfraft.adapters.network.access.credentials import Credentials
@@ -10,8 +10,8 @@ from tfraft.client.blocking import Client
 from tfraft.client.fork_safe import Connection, ForkSafeConnection
 from tfraft.client.settings import CallSettings
 from tfraft.clusters.addresses import addresses_in
-from tfraft.clusters.connection_after_fork import ConnectionAfterFork
-from tfraft.clusters.remote.cluster import RemoteCluster
+from tfraft.clusters.remote.connection import ClusterConnection, NeedsGrpc
+from tfraft.errors import SettingError
 
 
 async def aconnect(
@@ -27,16 +27,17 @@ async def aconnect(
 ) -> AsyncClient:
     """A client of the cluster at `addresses`, "host:port,host:port"; one server that answers is enough.
 
-    The client follows changes of the leader and the members. A call takes at most `timeout_s`. If the cluster requires
-    authentication, pass `user` and `password`; if it uses TLS, pass the file of the certificate authority, and those of
-    a client certificate if the cluster requires one. With `decode_responses` results are str, not bytes.
+    Connecting waits at most `timeout_s` for a cluster that is starting, and each call takes at most as long. The client
+    follows changes of the leader and the members. If the cluster requires authentication, pass `user` and `password`;
+    if it uses TLS, pass the file of the certificate authority, and those of a client certificate if the cluster
+    requires one. With `decode_responses` results are str, not bytes.
 
     The client cannot be used after a fork: in a child process its calls raise `Unavailable`.
 
     Raises `SettingError` for invalid addresses and missing files, and `Unavailable` if no server answers."""
     settings = CallSettings(timeout_s, decode_responses=decode_responses)
     credentials = Credentials.of(user, password, tls_ca, tls_cert, tls_key)
-    cluster, close = await _open(addresses_in(addresses), credentials)
+    cluster, close = await _open(addresses_in(addresses), credentials, timeout_s)
     return AsyncClient(cluster, settings, close)
 
 
@@ -57,14 +58,29 @@ def connect(
     settings = CallSettings(timeout_s, decode_responses=decode_responses)
     credentials = Credentials.of(user, password, tls_ca, tls_cert, tls_key)
     seeds = addresses_in(addresses)
-    return Client(ForkSafeConnection(lambda known: _open([*seeds, *known], credentials)), settings)
+    return Client(ForkSafeConnection(lambda known: _open([*seeds, *known], credentials, timeout_s)), settings)
 
 
-async def _open(addresses: Sequence[str], credentials: Credentials) -> Connection:
-    async with AsyncExitStack() as stack:
-        each_once = tuple(dict.fromkeys(addresses))
-        cluster = (
-            ConnectionAfterFork(each_once, credentials) if is_grpc_lost() else RemoteCluster(each_once, credentials)
-        )
-        await stack.enter_async_context(cluster)
-        return cluster.client, stack.pop_all().aclose
+async def _open(addresses: Sequence[str], credentials: Credentials, timeout_s: float) -> Connection:
+    seeds = tuple(dict.fromkeys(addresses))
+    if not seeds:
+        raise SettingError("no address is given: use that of at least one server")
+    connection = ClusterConnection(seeds, credentials)
+    try:
+        await connection.open(timeout_s)
+    except NeedsGrpc:
+        if not is_grpc_lost():
+            await connection.close()
+            return await _open_with_grpc(seeds, credentials)
+        connection.use_seeds_as_members()
+    except BaseException:
+        await connection.close()
+        raise
+    return connection.client, connection.close
+
+
+async def _open_with_grpc(seeds: Sequence[str], credentials: Credentials) -> Connection:
+    from tfraft.clusters.remote.cluster import RemoteCluster  # Importing gRPC takes longer than all the rest.
+
+    cluster = await RemoteCluster(seeds, credentials).__aenter__()
+    return cluster.client, partial(cluster.__aexit__, None, None, None)

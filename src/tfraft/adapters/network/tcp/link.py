@@ -38,6 +38,10 @@ class ConnectionRefused(Exception):
     """The server refuses the connection; the message is its reason."""
 
 
+class OtherProtocol(Unavailable):
+    """The server has sent something that is not a frame."""
+
+
 class TcpLink(asyncio.Protocol):
     """A connection that identifies itself by `claim` or `login`. `on_room` is called when writing is possible again.
 
@@ -70,17 +74,20 @@ class TcpLink(asyncio.Protocol):
                 parts += header(FrameKind.MESSAGE, len(message)), message
             self._transport.writelines(parts)
 
-    async def ask(self, number: int, request: bytes) -> Answer:
-        """Send the REQUEST of this number and wait for its answer; `UNKNOWN` if the connection ends first."""
-        if self._transport is None:
-            return UNKNOWN
-        answer: asyncio.Future[Answer] = self._loop.create_future()
+    def ask(self, number: int, request: bytes, answer: asyncio.Future[Answer]) -> None:
+        """Send the REQUEST of this number. `answer` gets its answer, or `UNKNOWN` if the connection ends first."""
+        assert self._transport is not None, "requests need an open connection"
         self._pending[number] = answer, []
-        self._transport.writelines((header(FrameKind.REQUEST, len(request)), request))
-        try:
-            return await answer
-        finally:
-            self._pending.pop(number, None)
+        self._transport.write(frame(FrameKind.REQUEST, request))
+
+    def forget(self, number: int) -> None:
+        """Stop waiting for the answer to a request. Call this for each one."""
+        self._pending.pop(number, None)
+
+    @property
+    def is_open(self) -> bool:
+        """Whether requests can be sent."""
+        return self._transport is not None and not self._transport.is_closing()
 
     def close(self) -> None:
         """Close the connection at once."""
@@ -100,7 +107,7 @@ class TcpLink(asyncio.Protocol):
             for kind, body in self._reader.feed(data):
                 self._handle_frame(kind, body)
         except MalformedMessage as error:
-            self._end(Unavailable(f"the server there is not a tf-raft server: {error}"))
+            self._end(OtherProtocol(f"the server there is not a tf-raft server: {error}"))
 
     def pause_writing(self) -> None:
         self.has_room = False

@@ -3,7 +3,8 @@
     REQUEST   number (8 bytes) · kind (1 byte, see _KINDS) · the message of the request
     ANSWER    number of the request (8 bytes) · 1 with the last part, else 0 (1 byte) · an Answers message
 
-A REQUEST of kind 11 asks the server to identify itself; the response in its answer is an Identification message.
+A REQUEST of kind 11 asks the server to identify itself; the response in its answer is an Identification message. It
+may contain the one that the client has (see `announcements.py`); older servers ignore that.
 
 The client chooses the number, which links answers to requests. The parts of one answer arrive in order, but parts of
 other answers can be between them.
@@ -60,9 +61,15 @@ def read_request(body: bytes) -> NodeRequest:
     return protobuf_requests.read_request(message)
 
 
-def write_identify(number: int) -> bytes:
-    """The body of a REQUEST for an identification."""
-    return _NUMBER_AND_KIND.pack(number, _IDENTIFY)
+def write_identify(number: int, known: Identification | None = None) -> bytes:
+    """The body of a REQUEST for an identification, from a client that has `known`."""
+    return _NUMBER_AND_KIND.pack(number, _IDENTIFY) + (b"" if known is None else answer_with(known).response)
+
+
+def read_identify(body: bytes) -> Identification | None:
+    """The identification that the sender of such a REQUEST has, if any."""
+    known = body[_NUMBER_AND_KIND.size :]
+    return identification_in(Answer(AnswerStatus.OK, known)) if known else None
 
 
 def is_identify(body: bytes) -> bool:

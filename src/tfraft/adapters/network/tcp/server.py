@@ -24,6 +24,7 @@ from tfraft.adapters.network.futures import settle
 from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.outbox import MAX_WAITING_BYTES, MAX_WAITING_MESSAGES
 from tfraft.adapters.network.sockets import Listener, listen
+from tfraft.adapters.network.tcp.announcements import Announcements
 from tfraft.adapters.network.tcp.embedded_grpc import EmbeddedGrpcServer
 from tfraft.adapters.network.tcp.peer import TcpPeerConnection
 from tfraft.adapters.network.tcp.sessions import ProtocolDetector, ServerContext
@@ -42,7 +43,7 @@ __all__ = [
 
 TcpConnector = Connector[TcpPeerConnection]
 
-MAX_CONNECTIONS: Final = 1_000
+MAX_CONNECTIONS: Final = 10_000
 """Limit for peers, clients and operators together, including half-open connections."""
 _GRACE_S: Final = 0.5
 """Maximum time that a stopping server waits until answers are sent."""
@@ -84,6 +85,7 @@ class TcpServer(BaseServer):
         self._displaceable = HandshakeLimit(max(1, max_connections // 2))
         """The connections that are not identified yet, and the clients beyond their share."""
         self._guard = guard
+        self._announcements = Announcements(self._identity.identification)
         self._running: tuple[Listener, EmbeddedGrpcServer] | None = None
         self._is_open = False
         self._connections: set[ProtocolDetector] = set()
@@ -93,7 +95,9 @@ class TcpServer(BaseServer):
         """Start listening, and pass everything that arrives to `handler`. Raises `SettingError` if the port is in
         use."""
         assert self._running is None, "the server is already running"
-        context = ServerContext(handler, self._identity, self._guard, self._displaceable, self._has_place_for_client)
+        context = ServerContext(
+            handler, self._identity, self._guard, self._displaceable, self._has_place_for_client, self._announcements
+        )
         grpc = EmbeddedGrpcServer(context)
         await grpc.start(self._admin, 2 * self._max_connections)  # gRPC notices only later that one has ended.
         self._is_open = True
@@ -113,6 +117,7 @@ class TcpServer(BaseServer):
         (listener, grpc), self._running = self._running, None
         self._is_open = False
         listener.close()
+        self._announcements.check()  # A server that was removed tells its clients who remains.
         for connection in self._connections:
             connection.close()
         await grpc.stop()

@@ -20,6 +20,7 @@ from tfraft.adapters.network.access.handshake_limit import (
     address_of,
 )
 from tfraft.adapters.network.sockets import enable_keepalive
+from tfraft.adapters.network.tcp.announcements import Announcements
 from tfraft.adapters.network.tcp.frames import (
     GREETING,
     MAX_FRAME_BYTES,
@@ -31,7 +32,7 @@ from tfraft.adapters.network.tcp.frames import (
     read_hello,
     read_login,
 )
-from tfraft.adapters.network.tcp.requests import answer_with, is_identify, read_number, read_request, write_answer
+from tfraft.adapters.network.tcp.requests import is_identify, read_identify, read_number, read_request, write_answer
 from tfraft.adapters.network.wire import messages as wire
 from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.identity import Claim, Identity
@@ -39,6 +40,7 @@ from tfraft.adapters.network.wire.protobuf_requests import UnfitRequest
 from tfraft.adapters.network.wrong_port import error_for_client
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Refused
+from tfraft.node.waits import WaitingAnswer, may_wait
 from tfraft.ports import Handler
 from tfraft.record import record
 from tfraft.security.login import Login
@@ -50,6 +52,8 @@ logger = logging.getLogger(__name__)
 
 MAX_OPEN_REQUESTS: Final = 1_000
 """Maximum number of open requests per connection; further ones are not read until some are answered."""
+MAX_WAITING_REQUESTS: Final = 100_000
+"""Number of requests per connection that may wait for an event, such as a free lock, without counting as open."""
 
 GRPC_GREETING: Final = b"PRI * HTTP/2.0\r\n"[: len(GREETING)]
 """The first bytes of an HTTP/2 connection, and so of gRPC (RFC 9113 §3.4)."""
@@ -57,14 +61,15 @@ GRPC_GREETING: Final = b"PRI * HTTP/2.0\r\n"[: len(GREETING)]
 
 @record
 class ServerContext:
-    """What the connections of a server share: the message handler, the identity, access control, and handshake
-    limits."""
+    """What the connections of a server share: the message handler, the identity, access control, handshake
+    limits, and the clients that wait for news."""
 
     handler: Handler
     identity: Identity
     guard: Guard
     handshake_limit: HandshakeLimit
     has_place_for_client: Callable[[], bool]
+    announcements: Announcements
 
 
 class ProtocolDetector(asyncio.Protocol):
@@ -163,6 +168,7 @@ class PeerSession(asyncio.Protocol):
         self._admission: Admission | None = None
         self._is_node = False
         self._open_requests = 0
+        self._waiting_requests = 0
         self._is_buffer_full = False
         self._is_paused = False
 
@@ -192,6 +198,7 @@ class PeerSession(asyncio.Protocol):
         if self._login_task is not None:
             self._login_task.cancel()
         self._detector.handshake_timeout.end()
+        self._context.announcements.forget(self)
         self._on_lost()
 
     # --- Frames ---
@@ -246,25 +253,36 @@ class PeerSession(asyncio.Protocol):
             self._refuse(objection)
 
     def _request(self, body: bytes, admission: Admission) -> None:
-        on_answer = partial(self._answer, read_number(body))
-        self._open_requests += 1
-        if self._open_requests >= MAX_OPEN_REQUESTS:
-            self._pause_or_resume()
+        number = read_number(body)
         if is_identify(body):
-            on_answer(answer_with(self._context.identity.identification()))
+            self._context.announcements.ask(self, read_identify(body), partial(self._send, number))
             return
         try:
             request = read_request(body)
         except UnfitRequest as error:
-            on_answer(Answer(AnswerStatus.REFUSED, reason=str(error)))
+            self._send(number, Answer(AnswerStatus.REFUSED, reason=str(error)))
             return
         if refusal := self._context.guard.refusal(admission, request):
-            on_answer(Answer(AnswerStatus.REFUSED, reason=refusal))
-        else:
+            self._send(number, Answer(AnswerStatus.REFUSED, reason=refusal))
+        elif may_wait(request) and self._waiting_requests < MAX_WAITING_REQUESTS:
+            self._waiting_requests += 1
+            on_answer = WaitingAnswer(partial(self._answer_waiting, number), self._transport.is_closing)
             self._context.handler.request(request, on_answer)
+        else:
+            self._open_requests += 1
+            if self._open_requests >= MAX_OPEN_REQUESTS:
+                self._pause_or_resume()
+            self._context.handler.request(request, partial(self._answer, number))
+
+    def _answer_waiting(self, number: int, answer: Answer) -> None:
+        self._waiting_requests -= 1
+        self._send(number, answer)
 
     def _answer(self, number: int, answer: Answer) -> None:
         self._open_requests -= 1
+        self._send(number, answer)
+
+    def _send(self, number: int, answer: Answer) -> None:
         transport = self._transport
         if transport.is_closing():
             return

@@ -125,6 +125,8 @@ def read_answers(parts: Iterable[pb.Answers]) -> Answer:
             answer = replace(answer, response=b"".join((*begun, answer.response)))
             begun = []
         answers.append(answer)
+    if len(answers) == 1:
+        return answers[0]
     return replace(answers[0], answers=tuple(answers[1:])) if answers else Answer(AnswerStatus.TIMEOUT)
 
 

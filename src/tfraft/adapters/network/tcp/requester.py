@@ -1,0 +1,202 @@
+"""TcpRequester: sends requests to a server over one TCP connection, which is opened whenever a request needs it."""
+
+import asyncio
+import ssl
+from collections.abc import Callable
+from itertools import count
+from typing import Final, TypeAlias
+
+from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
+from tfraft.adapters.network.futures import settle
+from tfraft.adapters.network.sockets import connect_socket
+from tfraft.adapters.network.tcp.frames import MAX_FRAME_BYTES
+from tfraft.adapters.network.tcp.link import UNKNOWN, ConnectionRefused, TcpLink
+from tfraft.adapters.network.tcp.requests import identification_in, write_identify, write_request
+from tfraft.adapters.network.wire.identity import Claim, Identification
+from tfraft.adapters.network.wire.names import address_fault
+from tfraft.adapters.network.wire.protobuf_requests import UnfitRequest
+from tfraft.core.configuration import ServerId
+from tfraft.core.messages import Message
+from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
+from tfraft.errors import NotLetIn, Unavailable
+
+FIRST_PAUSE_S: Final = 0.1
+"""Minimum pause between attempts to connect."""
+_REFUSED_PAUSE_S: Final = 5.0
+"""The pause after a refusal, which ends only when a setting is changed."""
+_CONNECT_S: Final = 2.0
+"""Timeout for one attempt to connect, including the WELCOME."""
+_MAX_REQUEST_BYTES: Final = MAX_FRAME_BYTES - 1024
+_NOT_DELIVERED: Final = Answer(AnswerStatus.NOT_LEADER)
+
+
+OpenRequest: TypeAlias = tuple[asyncio.Future[Answer], float, NodeRequest | None]
+"""The future answer, the time of sending, and the request; None for an identification."""
+
+
+class TcpRequester:
+    """A client's connection to `server_id` at `address`. Any number of requests may be open.
+
+    `refusal` is why the server refuses us, or why we do not trust its certificate; empty if neither is the case.
+    `failure` is the error of the last attempt to connect; None if it has succeeded."""
+
+    def __init__(
+        self,
+        server_id: ServerId,
+        address: str,
+        claim: Callable[[], Claim | None] = lambda: None,
+        credentials: Credentials = NO_CREDENTIALS,
+    ) -> None:
+        self.server_id = server_id
+        self.address = address
+        self.refusal = ""
+        self.failure: Exception | None = None
+        self._claim = claim
+        self._credentials = credentials
+        self._loop = asyncio.get_running_loop()
+        self._numbers = count()
+        self._link: TcpLink | None = None
+        self._connect_task: asyncio.Task[None] | None = None
+        self._is_pausing = False
+        """Whether the server counts as unreachable, as the latest link has ended or could not be opened."""
+        self._closed = False
+        self._open: dict[int, OpenRequest] = {}
+        """The requests without an answer by their numbers, the oldest first."""
+        self._unsent: dict[int, bytes] = {}
+        """The bodies of those that wait for a link."""
+
+    def send(self, message: Message) -> None:
+        """Drop `message`: servers accept messages only from their peers."""
+
+    async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
+        """Send a request. It counts as delivered once it was written to a connection."""
+        number = next(self._numbers)
+        try:
+            body = write_request(number, request)
+        except UnfitRequest as error:
+            return Answer(AnswerStatus.REFUSED, reason=str(error))
+        if len(body) > _MAX_REQUEST_BYTES:
+            return Answer(AnswerStatus.REFUSED, reason=f"a request can have at most {_MAX_REQUEST_BYTES} bytes")
+        return await self._ask(number, body, timeout_s, request)
+
+    async def identify(self, timeout_s: float, known: Identification | None = None) -> Identification | None:
+        """The server's identification; None if its version does not support it. With `known`, newer servers
+        answer only when they have news (see `announcements.py`).
+
+        Raises `Unavailable` if the server does not answer, and `NotLetIn` if it refuses us."""
+        number = next(self._numbers)
+        answer = await self._ask(number, write_identify(number, known), timeout_s)
+        if self.refusal:
+            raise NotLetIn(f"{self.address}: {self.refusal}")
+        if answer.status in (AnswerStatus.NOT_LEADER, AnswerStatus.TIMEOUT):
+            raise Unavailable(f"no server answers at {self.address}")
+        return identification_in(answer)
+
+    async def _ask(self, number: int, body: bytes, timeout_s: float, request: NodeRequest | None = None) -> Answer:
+        loop, link = self._loop, self._link
+        answer: asyncio.Future[Answer] = loop.create_future()
+        if link is not None and link.is_open:
+            link.ask(number, body, answer)
+        elif self._closed or (self._is_pausing and link is None):
+            return self._undelivered()
+        else:
+            self._unsent[number] = body
+            self.keep_connected()
+        self._open[number] = answer, loop.time(), request
+        timer = loop.call_later(timeout_s, self._give_up, number)  # A fifth of the cost of `asyncio.timeout`.
+        try:
+            return await answer
+        finally:
+            timer.cancel()
+            del self._open[number]
+            if self._unsent.pop(number, None) is None and self._link is not None:
+                self._link.forget(number)
+
+    def _give_up(self, number: int) -> None:
+        """End an open request without its answer."""
+        settle(self._open[number][0], UNKNOWN if self._unsent.pop(number, None) is None else self._undelivered())
+
+    def _undelivered(self) -> Answer:
+        return Answer(AnswerStatus.REFUSED, reason=self.refusal) if self.refusal else _NOT_DELIVERED
+
+    def keep_connected(self) -> None:
+        """Connect now, without waiting for the first request."""
+        if self._connect_task is None or (self._connect_task.done() and not self._closed):
+            self._connect_task = self._loop.create_task(self._run(), name=f"link to {self.server_id or self.address}")
+
+    async def close(self) -> None:
+        """Close the connection. Open requests end with an unknown outcome, and no later ones are delivered."""
+        self._closed = True
+        self.refusal = ""
+        if self._connect_task is not None:
+            self._connect_task.cancel()
+            self._end_unsent()  # A task that is cancelled before it has started does not run its `finally` block.
+            await asyncio.wait([self._connect_task])
+
+    async def _run(self) -> None:
+        """Use one link. An idle client does not open another: a full server would have to close a third one for it."""
+        if not await self._connect():
+            await self._pause(FIRST_PAUSE_S)
+        self._is_pausing = False
+
+    async def _pause(self, seconds: float) -> None:
+        await asyncio.sleep(_REFUSED_PAUSE_S if self.refusal else seconds)
+
+    async def _connect(self) -> bool:
+        """Open a link and wait until it ends; False if it was never accepted."""
+        credentials = self._credentials
+        link = TcpLink(self._claim(), credentials.login, self._loop, self._on_room)
+        try:
+            async with asyncio.timeout(_CONNECT_S):
+                host_and_port = _host_and_port(self.address)
+                tls = credentials.tls_arguments(self.address, self.server_id)
+                sock = await connect_socket(*host_and_port, _CONNECT_S)
+                await self._loop.create_connection(lambda: link, sock=sock, **tls)
+                await link.welcomed
+            self._link, self._is_pausing = link, False
+            self.refusal, self.failure = "", None
+            if link.is_open:
+                self._send_unsent(link)
+            self._on_room()
+            await link.lost
+        except ConnectionRefused as refused:
+            self._on_refused(str(refused), "rejects messages from this server")
+            return False
+        except ssl.SSLCertVerificationError as error:
+            self._on_refused(error.verify_message, "has an untrusted certificate")
+            return False
+        except (OSError, ValueError, Unavailable) as error:  # OSError includes timeouts; ValueError: an invalid host.
+            self.failure = error
+            return False
+        finally:
+            self._link, self._is_pausing = None, True
+            self._on_link_ended()
+            self._end_unsent()
+            link.close()
+        return True
+
+    def _send_unsent(self, link: TcpLink) -> None:
+        unsent, self._unsent = self._unsent, {}
+        for number, body in unsent.items():
+            link.ask(number, body, self._open[number][0])
+
+    def _end_unsent(self) -> None:
+        for number in list(self._unsent):
+            self._give_up(number)
+
+    def _on_room(self) -> None:
+        """Called when the link can be written to."""
+
+    def _on_link_ended(self) -> None:
+        """Called when a link has ended, or could not be opened."""
+
+    def _on_refused(self, reason: str, action: str) -> None:
+        self.refusal = reason
+
+
+def _host_and_port(address: str) -> tuple[str, int]:
+    """Split `address`. Raises `Unavailable` if it is invalid."""
+    if fault := address_fault(address):
+        raise Unavailable(fault)
+    host, _, port = address.rpartition(":")
+    return host.removeprefix("[").removesuffix("]"), int(port)

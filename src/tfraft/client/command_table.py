@@ -1,0 +1,57 @@
+"""What the client needs to know about common commands, so that it need not import the store, which takes 150 ms.
+
+For any other command, and to explain an invalid one, it asks the store's declarations. So a new command needs no entry
+here. A test compares the entries with the declarations.
+"""
+
+from typing import Final
+
+MAX_KEY_BYTES: Final = 64 * 1024
+MAX_VALUE_BYTES: Final = 8 * 1024 * 1024
+MAX_COMMAND_BYTES: Final = 2 * MAX_VALUE_BYTES
+
+_ANY: Final = 1 << 30
+_READS: Final = {
+    range(1): "RANDOMKEY DBSIZE",
+    range(1, 2): "GET STRLEN TYPE KEYS TTL PTTL EXPIRETIME PEXPIRETIME HLEN HGETALL HKEYS HVALS SCARD SMEMBERS LLEN "
+    "ZCARD XLEN",
+    range(1, _ANY): "MGET BITCOUNT BITFIELD_RO EXISTS TOUCH SCAN SORT_RO HRANDFIELD SRANDMEMBER SUNION SINTER SDIFF "
+    "ZRANDMEMBER PFCOUNT",
+    range(2, 3): "GETBIT HGET HEXISTS HSTRLEN SHAS SISMEMBER LINDEX ZSCORE",
+    range(2, 4): "ZRANK ZREVRANK",
+    range(2, _ANY): "BITPOS LCS HMGET HSCAN SMISMEMBER SSCAN SUNIONCARD SINTERCARD SDIFFCARD LPOS ZMSCORE ZSCAN ZUNION "
+    "ZINTER ZINTERCARD ZDIFF XPENDING",
+    range(3, 4): "GETRANGE SUBSTR LRANGE ZCOUNT ZLEXCOUNT",
+    range(3, _ANY): "ZRANGE ZREVRANGE ZRANGEBYSCORE ZREVRANGEBYSCORE ZRANGEBYLEX ZREVRANGEBYLEX XRANGE XREVRANGE XREAD",
+    range(4, _ANY): "HTTL HPTTL HEXPIRETIME HPEXPIRETIME",
+}
+_WRITES: Final = {
+    range(_ANY): "FLUSHDB FLUSHALL",
+    range(1, 2): "GETDEL INCR DECR PERSIST",
+    range(1, 3): "LPOP RPOP",
+    range(1, _ANY): "DELEX INCREX DEL UNLINK SORT SPOP ZPOPMIN ZPOPMAX PFADD PFMERGE",
+    range(2, 3): "SETNX GETSET INCRBY DECRBY INCRBYFLOAT APPEND RENAME RENAMENX MOVE SWAPDB RPOPLPUSH",
+    range(2, _ANY): "SET COPY EXPIRE PEXPIRE EXPIREAT PEXPIREAT HDEL SSET SDEL SADD SREM SUNIONSTORE SINTERSTORE "
+    "SDIFFSTORE LPUSH RPUSH LPUSHX RPUSHX BLPOP BRPOP ZREM BZPOPMIN BZPOPMAX XDEL XSETID",
+    range(2, _ANY, 2): "MSET MSETNX",
+    range(3, 4): "SETEX PSETEX SETRANGE SETBIT HSETNX HINCRBY HINCRBYFLOAT SMOVE LSET LTRIM LREM BRPOPLPUSH ZINCRBY "
+    "ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREMRANGEBYLEX",
+    range(3, _ANY): "MSETEX BITOP LMPOP ZADD ZMPOP ZUNIONSTORE ZINTERSTORE ZDIFFSTORE XTRIM XACK",
+    range(3, _ANY, 2): "HSET HMSET",
+    range(4, 5): "LMOVE LINSERT",
+    range(4, _ANY): "HGETDEL HPERSIST BLMPOP BZMPOP ZRANGESTORE XADD",
+    range(5, 6): "BLMOVE",
+    range(5, _ANY): "HEXPIRE HPEXPIRE HEXPIREAT HPEXPIREAT HSETEX XCLAIM XAUTOCLAIM",
+    range(6, _ANY): "XREADGROUP",
+}
+
+COMMON_COMMANDS: Final = {
+    name.encode(): (counts, table is _WRITES)
+    for table in (_READS, _WRITES)
+    for counts, names in table.items()
+    for name in names.split()
+}
+"""The valid numbers of arguments of each command, and whether it writes."""
+
+WITH_LARGE_VALUES: Final = frozenset(b"SET SETEX PSETEX SETNX GETSET APPEND HSET LPUSH RPUSH XADD".split())
+"""Commands that often have arguments which are too long for a key. Only their first one is a key."""

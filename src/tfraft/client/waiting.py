@@ -1,0 +1,153 @@
+"""Commands that wait for members of a key, such as BLPOP.
+
+The command joins the waiters of the store, in the same queues as those of Redis clients (`store/commands/serving.py`).
+A query tells the client when it has been served (`node/waits.py`), and it then *claims* the reply by sending the
+command again. Until then, the store puts the item back if the client fails. If the call ends in any other way than by
+returning the reply, the client gives the item back itself.
+
+Before cluster version 4, and for users who may only read, the command is repeated at intervals instead.
+"""
+
+import asyncio
+import os
+from contextlib import suppress
+from math import ceil, inf
+from time import monotonic
+from typing import Final
+
+from msgspec import msgpack
+
+from tfraft.client.conversion import result_in, value_of
+from tfraft.client.encoded_command import EncodedCommand, encode
+from tfraft.client.routing import ClusterClient
+from tfraft.client.settings import CallSettings
+from tfraft.errors import ExecutionFailed, OutcomeUnknown, Refused, Unavailable
+
+HELD_S: Final = 10.0
+"""A server is asked to hold a query for at most this time."""
+POLL_INTERVAL_S: Final = 0.1
+
+_LATE_S: Final = 0.5
+_NIL: Final = b"_\r\n"
+_LATER: Final = b">"
+_TIMEOUT_AT: Final = {
+    **dict.fromkeys((b"BLPOP", b"BRPOP", b"BLMOVE", b"BRPOPLPUSH", b"BZPOPMIN", b"BZPOPMAX"), -1),
+    **dict.fromkeys((b"BLMPOP", b"BZMPOP"), 1),
+}
+_FIRST_OPTION_AT: Final = {b"XREAD": 1, b"XREADGROUP": 4}
+MAY_WAIT: Final = frozenset({*_TIMEOUT_AT, *_FIRST_OPTION_AT})
+
+
+def timeout_of(words: list[bytes]) -> float | None:
+    """For how many seconds a command of `MAY_WAIT` waits; None if it does not, or if the time is not a number."""
+    name = words[0].upper()
+    try:
+        if name in _TIMEOUT_AT:
+            return float(words[_TIMEOUT_AT[name]]) or inf
+        options = [word.upper() for word in words[_FIRST_OPTION_AT[name] :]]
+        return int(options[options.index(b"BLOCK", 0, options.index(b"STREAMS")) + 1]) / 1000 or inf
+    except (ValueError, OverflowError):
+        return None
+
+
+async def held_query(cluster: ClusterClient, call: CallSettings, words: list[bytes], wait_s: float) -> bytes:
+    """The reply to a query that a server holds for up to `wait_s`, which is appended to it in milliseconds.
+
+    The timeout of the call begins after that time."""
+    wait_s = max(0.0, min(wait_s, HELD_S))
+    with suppress(TimeoutError):
+        async with asyncio.timeout(wait_s + _LATE_S):  # Another server would hold it for the whole time again.
+            return await cluster.query(encode([*words, b"%d" % ceil(1000 * wait_s)]), 4 * (wait_s + _LATE_S))
+    return await cluster.query(encode([*words, b"0"]), call.timeout_s)
+
+
+class WaitingCall:
+    """One call of a command that waits for up to `timeout_s`, but not beyond the deadline of `call`."""
+
+    def __init__(
+        self, cluster: ClusterClient, call: CallSettings, words: list[bytes], command: EncodedCommand, timeout_s: float
+    ) -> None:
+        self._cluster = cluster
+        self._call = call
+        self._words = words
+        self._writes = command.writes
+        self._ends_at = min(monotonic() + timeout_s, call.deadline or inf)
+        self._ticket = os.urandom(12).hex().encode() + b"@"
+        self._is_given_back = False
+
+    async def reply(self) -> bytes:
+        """The reply of the command; nil after the timeout."""
+        if await self._has_waiters():
+            try:
+                return await self._wait_among_waiters()
+            except Refused:
+                if self._writes:
+                    raise
+        return await self._poll()
+
+    async def _has_waiters(self) -> bool:
+        if not self._cluster.has_waiters:
+            with suppress(Refused):
+                question = encode([b"TF.AWAIT", self._ticket, b"0"])
+                self._cluster.has_waiters = value_of(await self._cluster.query(question, self._call.left_s)) == 0
+        return self._cluster.has_waiters
+
+    async def _wait_among_waiters(self) -> bytes:
+        self._cluster.on_close.add(self._give_back)
+        try:
+            reply = await self._take_turn()
+            if self._is_given_back:
+                raise Unavailable("the client is closed")
+        except BaseException as error:
+            self._give_back()
+            if isinstance(error, OutcomeUnknown) and not isinstance(error, ExecutionFailed):
+                error.again = None  # It could return an item that has been given back.
+            raise
+        finally:
+            self._cluster.on_close.discard(self._give_back)
+        if reply != _NIL:
+            self._cluster.apply_in_background(encode([b"TF.DELIVERED", self._ticket]), self._call.timeout_s)
+        return reply
+
+    async def _take_turn(self) -> bytes:
+        timeout_s = self._call.left_s
+        while True:
+            reply = await self._cluster.apply(
+                encode([b"TF.BLOCK", *self._words, self._ticket, b"1", b"<=1"]), timeout_s
+            )
+            timeout_s = self._call.timeout_s
+            if reply.startswith(_LATER):  # The command refers to the current moment, as XREAD does with `$`.
+                self._words = msgpack.decode(reply.removeprefix(_LATER))
+            elif reply != _NIL:
+                return reply
+            while result_in(await held_query(self._cluster, self._call, [b"TF.AWAIT", self._ticket], self._left_s)):
+                if self._left_s <= 0:
+                    return await self._cluster.apply(encode([b"TF.UNBLOCK", self._ticket]), timeout_s)
+
+    def _give_back(self) -> None:
+        if not self._is_given_back:
+            self._is_given_back = True
+            self._cluster.apply_in_background(encode([b"TF.RETURN", self._ticket]), max(HELD_S, self._call.timeout_s))
+
+    async def _poll(self) -> bytes:
+        send = self._cluster.apply if self._writes else self._cluster.query
+        command = encode(await self._with_last_ids())
+        while (reply := await send(command, self._call.timeout_s)) == _NIL and self._left_s > 0:  # noqa: ASYNC110
+            await asyncio.sleep(min(POLL_INTERVAL_S, self._left_s))
+        return reply
+
+    async def _with_last_ids(self) -> list[bytes]:
+        """The command, with each `$` of XREAD replaced by the id of the last entry of its stream."""
+        words = self._words.copy()
+        if words[0].upper() == b"XREAD":
+            count = (len(words) - 1 - [word.upper() for word in words].index(b"STREAMS")) // 2
+            for place in range(len(words) - count, len(words)):
+                if words[place] == b"$":
+                    question = encode([b"XREVRANGE", words[place - count], b"+", b"-", b"COUNT", b"1"])
+                    last = result_in(await self._cluster.query(question, self._call.timeout_s))
+                    words[place] = last[0][0] if last else b"0"
+        return words
+
+    @property
+    def _left_s(self) -> float:
+        return self._ends_at - monotonic()

@@ -1,0 +1,215 @@
+"""ClusterConnection: what `connect` uses to reach a cluster. It has one TCP connection to each server.
+
+Each server announces new leaders and members over its connection (`tcp/announcements.py`). When there is a new leader,
+all requests at other servers are sent again, so a frozen leader delays them no longer than the election does. A leader
+that is only busy keeps its requests. Other servers lose theirs when they stop answering (`followed_server.py`).
+"""
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Final
+
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.adapters.network.tcp.link import OtherProtocol
+from tfraft.adapters.network.wire.identity import Claim, Identification
+from tfraft.adapters.network.wrong_port import identify_service
+from tfraft.backoff import Backoff
+from tfraft.client.leader_search import Deadline
+from tfraft.client.routing import ClusterClient
+from tfraft.clusters.remote.followed_server import FollowedServer
+from tfraft.core.configuration import ServerId
+from tfraft.errors import NotLetIn, Unavailable
+
+ANSWER_TIMEOUT_S: Final = 1.0
+OTHERS_TIMEOUT_S: Final = 0.2
+"""How long `open` waits for further addresses when one has answered."""
+FIRST_PAUSE_S: Final = 0.1
+LONGEST_PAUSE_S: Final = 10.0
+"""Pauses before an idle client connects again. A slow request ends them."""
+POLL_INTERVAL_S: Final = 1.0
+"""Interval of the questions to older servers, which announce nothing."""
+HELD_S: Final = 600.0
+"""A request for news is repeated after this time, so that routers do not take the connection for unused."""
+
+
+class NeedsGrpc(Unavailable):
+    """The servers report their members only over gRPC: they accept nothing else, or have a version up to 0.1."""
+
+
+class ClusterConnection:
+    """The cluster at `seeds`, a list of addresses; one that answers is enough. `client` is usable after `open`."""
+
+    def __init__(self, seeds: Sequence[str], credentials: Credentials) -> None:
+        self.client = ClusterClient(lambda _, address: self._server_at(address), {}, self._reachability)
+        self._seeds = tuple(seeds)
+        self._credentials = credentials
+        self._servers: dict[str, FollowedServer] = {}
+        self._followers: dict[str, asyncio.Task[None]] = {}
+        self._members: dict[ServerId, str] = {}
+        self._at_seed: dict[str, ServerId] = {}
+        self._cluster_id = ""
+        self._leader: ServerId = ""
+        self._is_needed = asyncio.Event()
+
+    async def open(self, timeout_s: float) -> None:
+        """Wait until a server reports the members. Raises `NeedsGrpc`, `NotLetIn`, or `Unavailable` at the timeout."""
+        deadline = Deadline(timeout_s)
+        seeds = [self._server_at(address) for address in self._seeds]
+        while True:
+            answered = await _identify_all(seeds, min(ANSWER_TIMEOUT_S, max(deadline.left_s, FIRST_PAUSE_S)))
+            # Servers that name themselves as the leader come last: they know best.
+            self._cluster_id = next((one.cluster_id for one in answered.values() if one and one.members), "")
+            for server, identification in sorted(answered.items(), key=lambda pair: _leads(pair[1])):
+                self._learn(server, identification)
+            if self._members:
+                return
+            if None in answered.values():
+                raise NeedsGrpc(f"the servers at {', '.join(self._seeds)} do not report their members")
+            await self._raise_if_hopeless(seeds)
+            if deadline.left_s <= FIRST_PAUSE_S:
+                raise self._timeout_error(seeds)
+            await asyncio.sleep(FIRST_PAUSE_S)
+
+    def use_seeds_as_members(self) -> None:
+        """Make `client` usable without a list of the members. It finds the leader from the answers of the servers."""
+        self.client.set_members({address: address for address in self._seeds})
+
+    async def close(self) -> None:
+        """Close the client and all connections."""
+        followers, self._followers = list(self._followers.values()), {}
+        for task in followers:
+            task.cancel()
+        await self.client.close()
+        for server in list(self._servers.values()):
+            await server.close()
+        if followers:
+            await asyncio.wait(followers)
+
+    def _server_at(self, address: str) -> FollowedServer:
+        if address not in self._servers:
+            self._servers[address] = FollowedServer(address, self._claim, self._credentials, self._on_slow)
+        return self._servers[address]
+
+    def _claim(self) -> Claim | None:
+        """Servers of a restored cluster may use addresses of the old one. With this, they refuse us."""
+        return Claim(self._cluster_id, "", "") if self._cluster_id else None
+
+    # --- Following the leader and the members ---
+
+    async def _follow(self, server: FollowedServer) -> None:
+        """Receive the announcements of a server for as long as it is a member or a seed."""
+        backoff = Backoff(FIRST_PAUSE_S, LONGEST_PAUSE_S)
+        while server.address in self._seeds or server.address in self._members.values():
+            known, held = server.identification, Deadline(HELD_S)
+            try:
+                identification = await server.identify(HELD_S, known)
+            except Unavailable:
+                server.identification = None
+                if held.left_s < HELD_S - LONGEST_PAUSE_S:
+                    backoff.reset()
+                await self._pause(backoff.next_s())
+                continue
+            if identification == known:
+                await self._pause(POLL_INTERVAL_S)
+            else:
+                self._learn(server, identification)
+        del self._followers[server.address]
+
+    async def _pause(self, seconds: float) -> None:
+        self._is_needed.clear()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self._is_needed.wait()
+
+    def _on_slow(self, server: FollowedServer) -> bool:
+        """Ask the other servers for news now. Returns whether requests leave `server` if it does not work."""
+        self._is_needed.set()
+        return server.address != self._members.get(self._leader)
+
+    def _learn(self, server: FollowedServer, identification: Identification | None) -> None:
+        server.identification, server.is_silent = identification, False
+        if identification is None or not identification.members:
+            return
+        if identification.cluster_id != self._cluster_id:
+            server.disconnect()
+            return
+        if server.address in self._seeds:
+            self._at_seed[server.address] = identification.server_id
+        leader = identification.leader_hint or self._leader
+        self._set_members(
+            next((one for one in self._ours() if one.server_id == leader and _leads(one)), identification)
+        )
+        if leader != self._leader and leader in self._members:
+            self._leader = leader
+            self.client.believe(leader)
+            for other in self._servers.values():
+                if other.address != self._members[leader]:
+                    other.leave()
+
+    def _ours(self) -> list[Identification]:
+        identifications = (server.identification for server in self._servers.values())
+        return [one for one in identifications if one is not None and one.cluster_id == self._cluster_id]
+
+    def _set_members(self, identification: Identification) -> None:
+        """A server that was reached at a seed keeps that address, since there may be a proxy in between."""
+        seed_of = {server_id: address for address, server_id in self._at_seed.items()}
+        before, self._members = self._members, {name: seed_of.get(name, at) for name, at in identification.members}
+        self.client.set_members(self._members)
+        for address in set(before.values()).difference(self._members.values()):
+            self._server_at(address).leave()
+        for address in {*self._seeds, *self._members.values()} - self._followers.keys():
+            following = self._follow(self._server_at(address))
+            self._followers[address] = asyncio.create_task(following, name=f"announcements of {address}")
+
+    # --- Errors ---
+
+    def _reachability(self) -> str:
+        servers = {name: self._server_at(address) for name, address in self._members.items()}
+        silent = [name for name, server in servers.items() if server.is_silent or server.failure or server.refusal]
+        if not silent:
+            return "no leader was found"
+        return f"{' '.join(silent)} cannot be reached, {len(servers) - len(silent)} of {len(servers)} left"
+
+    async def _raise_if_hopeless(self, seeds: Sequence[FollowedServer]) -> None:
+        """Raise an error if waiting will not help: a server refuses us, or something else listens at an address."""
+        for server in seeds:
+            if server.refusal:
+                raise NotLetIn(f"{server.address}: {server.refusal}")
+            if server.identification is not None or isinstance(server.failure, ConnectionRefusedError):
+                continue
+            if other := await identify_service(server.address, self._credentials):
+                raise NotLetIn(f"{server.address}: {other}")
+            if isinstance(server.failure, OtherProtocol):
+                raise NeedsGrpc(f"{server.address}: {server.failure}")
+
+    def _timeout_error(self, seeds: Sequence[FollowedServer]) -> Unavailable:
+        for server in seeds:
+            if server.identification is not None:
+                return Unavailable(f"{server.identification.server_id} answers, but has not joined a cluster yet")
+            if isinstance(server.failure, Unavailable | ConnectionResetError):
+                advice = "requires TLS (tls_ca)" if self._credentials.tls is None else "needs other TLS settings"
+                return NotLetIn(f"{server.address}: it closed the connection: maybe it {advice}")
+        return Unavailable(f"no server answers at {', '.join(self._seeds)}")
+
+
+def _leads(identification: Identification | None) -> bool:
+    return identification is not None and identification.leader_hint == identification.server_id
+
+
+async def _identify_all(
+    servers: Sequence[FollowedServer], timeout_s: float
+) -> dict[FollowedServer, Identification | None]:
+    """The identifications of the servers that answer, in their order."""
+    tasks = {server: asyncio.create_task(server.identify(timeout_s)) for server in servers}
+    try:
+        pending = set(tasks.values())
+        while pending:
+            done, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)
+            if not all(task.exception() for task in done):
+                break
+        await asyncio.wait(tasks.values(), timeout=OTHERS_TIMEOUT_S)
+        return {server: task.result() for server, task in tasks.items() if task.done() and not task.exception()}
+    finally:
+        for task in tasks.values():
+            task.cancel()

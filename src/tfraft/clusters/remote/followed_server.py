@@ -1,0 +1,89 @@
+"""FollowedServer: a client's connection to one server, whose requests can be taken away when the server fails."""
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from typing import Any, Final
+
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.adapters.network.tcp.requester import TcpRequester
+from tfraft.adapters.network.wire.identity import Claim, Identification
+from tfraft.client.retry import may_retry
+from tfraft.core.requests import Answer, NodeRequest
+from tfraft.errors import Unavailable
+
+PATIENCE_S: Final = 0.2
+"""A request that takes longer is a reason to check the server."""
+PING_TIMEOUT_S: Final = 0.5
+PING_INTERVAL_S: Final = 1.0
+"""Interval of the checks while the same requests are waiting."""
+
+
+class FollowedServer(TcpRequester):
+    """The server at `address`.
+
+    While requests take long, the server is checked at intervals, and `on_slow` is called. If that returns true, and
+    the server does not answer or has no leader, the requests end with a timeout, so that they are sent elsewhere."""
+
+    def __init__(
+        self,
+        address: str,
+        claim: Callable[[], Claim | None],
+        credentials: Credentials,
+        on_slow: "Callable[[FollowedServer], bool]",
+    ) -> None:
+        super().__init__("", address, claim, credentials)
+        self.identification: Identification | None = None
+        """Its latest identification; None while it is unreachable, or if its version has none."""
+        self.is_silent = False
+        """Whether the latest check got no answer."""
+        self._on_slow = on_slow
+        self._watchdog: asyncio.Task[None] | None = None
+
+    def request(self, request: NodeRequest, timeout_s: float) -> Coroutine[Any, Any, Answer]:
+        if self._watchdog is None and not self._closed:
+            self._watchdog = self._loop.create_task(self._watch(), name=f"watchdog of {self.address}")
+        return super().request(request, timeout_s)
+
+    def leave(self) -> None:
+        """End the open requests that can be sent to another server."""
+        for number, (_, _, request) in self._open.items():
+            if request is not None and may_retry(request):
+                self._give_up(number)
+
+    def disconnect(self) -> None:
+        """Close the current link. The next request opens another."""
+        if self._link is not None:
+            self._link.close()
+
+    async def close(self) -> None:
+        watchdog = self._watchdog
+        if watchdog is not None:
+            watchdog.cancel()
+        await super().close()
+        if watchdog is not None:
+            await asyncio.wait([watchdog])
+
+    async def _watch(self) -> None:
+        checked_at = self._loop.time() - PATIENCE_S
+        while True:
+            await asyncio.sleep(PATIENCE_S)
+            now = self._loop.time()
+            sent_at = [at for _, at, request in self._open.values() if request is not None]
+            if not sent_at:
+                break
+            slow = [at for at in sent_at if at <= now - PATIENCE_S]
+            if slow and (slow[-1] > checked_at or now - checked_at >= PING_INTERVAL_S):
+                checked_at = now
+                needs_to_work = self._on_slow(self)
+                if not await self._works() and needs_to_work:
+                    self.leave()
+        self._watchdog = None
+
+    async def _works(self) -> bool:
+        try:
+            identification = await self.identify(PING_TIMEOUT_S)
+        except Unavailable:
+            self.is_silent = True
+            return False
+        self.is_silent = False
+        return identification is None or bool(identification.leader_hint)

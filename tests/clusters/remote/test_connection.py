@@ -1,0 +1,181 @@
+"""The connection of `connect`: it follows the leader and the members without polling, and leaves servers that fail."""
+
+import asyncio
+import subprocess
+import sys
+from contextlib import asynccontextmanager
+
+import pytest
+
+from tests.support.cluster_lab import run
+from tests.support.hosted import Hosted
+from tests.support.recorder import DEADLINE_S, eventually
+from tfraft import Consistency, aconnect
+from tfraft.adapters.network.tcp import sessions
+from tfraft.clusters.remote import connect
+from tfraft.core.configuration import Configuration
+from tfraft.core.requests import AddServer, RemoveServer, TransferLeadership
+from tfraft.errors import Unavailable
+
+FOREVER_S = 10 * DEADLINE_S
+"""A timeout of which a test cannot wait for half."""
+
+
+class Proxy:
+    """Relays connections to a server, and counts them. While it is frozen, it relays nothing."""
+
+    def __init__(self, target):
+        self.target = target
+        self.is_frozen = False
+        self.open = self.sent_bytes = 0
+
+    async def relay(self, reader, writer):
+        self.open += 1
+        host, _, port = self.target.rpartition(":")
+        inner_reader, inner_writer = await asyncio.open_connection(host, int(port))
+        await asyncio.gather(self._copy(reader, inner_writer), self._copy(inner_reader, writer))
+        self.open -= 1
+
+    async def _copy(self, reader, writer):
+        try:
+            while data := await reader.read(65536):
+                self.sent_bytes += len(data)
+                if not self.is_frozen:
+                    writer.write(data)
+        except ConnectionError:
+            pass
+        writer.close()
+
+
+@asynccontextmanager
+async def proxied():
+    """A cluster, the proxy of each server, and a client that uses these."""
+    async with Hosted("n1", "n2", "n3") as hosted:
+        await hosted.leader()
+        proxies = {name: Proxy(hosted.address(name)) for name in hosted.nodes}
+        servers = [await asyncio.start_server(proxy.relay, "127.0.0.1", 0) for proxy in proxies.values()]
+        addresses = ",".join(f"127.0.0.1:{server.sockets[0].getsockname()[1]}" for server in servers)
+        async with await aconnect(addresses, timeout_s=FOREVER_S) as client:
+            await client.set("n", 0)
+            yield hosted, proxies, client
+        await eventually(lambda: not any(proxy.open for proxy in proxies.values()))
+        for server in servers:
+            server.close()
+
+
+def test_client_has_one_connection_per_server_until_it_is_closed():
+    async def main():
+        async with proxied() as (_, proxies, client):
+            await asyncio.gather(*(client.reading(Consistency.FOLLOWER).get("n") for _ in range(30)))
+            assert [proxy.open for proxy in proxies.values()] == [1, 1, 1]
+
+    run(main())
+
+
+def test_write_leaves_a_frozen_leader_when_another_is_elected():
+    async def main():
+        async with proxied() as (hosted, proxies, client):
+            leader = await hosted.leader()
+            proxies[leader].is_frozen = True
+            sent_bytes = proxies[leader].sent_bytes
+            writing = asyncio.create_task(client.incr("n"))
+            await eventually(lambda: proxies[leader].sent_bytes > sent_bytes)
+            hosted.nodes[leader].request(TransferLeadership(), lambda answer: None)
+            assert await writing == 1
+
+    run(main())
+
+
+def test_read_leaves_a_frozen_follower():
+    async def main():
+        async with proxied() as (hosted, proxies, client):
+            leader = await hosted.leader()
+            next(proxy for name, proxy in proxies.items() if name != leader).is_frozen = True
+            anywhere = client.reading(Consistency.FOLLOWER)
+            assert await asyncio.gather(*(anywhere.get("n") for _ in range(3))) == [b"0"] * 3
+
+    run(main())
+
+
+def test_idle_client_learns_of_new_members():
+    async def main():
+        async with Hosted("n1") as hosted:
+            await hosted.leader()
+            async with await aconnect(hosted.address("n1")) as idle, await aconnect(hosted.address("n1")) as other:
+                await hosted.start("n2")
+                for request in AddServer("n2", hosted.address("n2")), RemoveServer("n1"):
+                    await other.cluster.ask(request, DEADLINE_S)
+                await hosted.stop("n1")
+                await eventually(lambda: idle.cluster.addresses == [hosted.address("n2")])
+                assert await idle.incr("n") == 1
+
+    run(main())
+
+
+def test_connecting_waits_for_a_cluster_that_is_starting():
+    async def main():
+        async with Hosted() as hosted:
+            connecting = asyncio.create_task(aconnect(hosted.address("n1"), timeout_s=FOREVER_S))
+            with pytest.raises(Unavailable, match=f"no server answers at {hosted.address('n1')}"):
+                await aconnect(hosted.address("n1"), timeout_s=0.2)
+            await hosted.start("n1", Configuration.of({"n1": hosted.address("n1")}))
+            async with await connecting as client:
+                assert await client.incr("n") == 1
+
+    run(main())
+
+
+def test_server_that_has_not_joined_is_named():
+    async def main():
+        async with Hosted() as hosted:
+            await hosted.start("n4")
+            with pytest.raises(Unavailable, match="n4 answers, but has not joined a cluster yet"):
+                await aconnect(hosted.address("n4"), timeout_s=0.5)
+
+    run(main())
+
+
+def test_server_of_another_cluster_among_the_addresses_is_not_used():
+    async def main():
+        async with Hosted("n1") as ours, Hosted("n1", cluster_id="d" * 32) as other:
+            await ours.leader()
+            async with await aconnect(f"{ours.address('n1')},{other.address('n1')}") as client:
+                assert client.cluster.addresses == [ours.address("n1")]
+
+    run(main())
+
+
+@pytest.mark.parametrize("is_forked", [False, True], ids=["gRPC", "forked"])
+def test_client_finds_the_leader_from_servers_that_do_not_list_their_members(monkeypatch, is_forked):
+    """Servers up to version 0.1 refuse to identify themselves over TCP."""
+    monkeypatch.setattr(sessions, "is_identify", lambda body: False)
+    monkeypatch.setattr(connect, "is_grpc_lost", lambda: is_forked)
+
+    async def main():
+        async with Hosted("n1", "n2", "n3") as hosted:
+            leader = await hosted.leader()
+            follower = next(name for name in hosted.nodes if name != leader)
+            async with await aconnect(hosted.address(follower)) as client:
+                assert await client.incr("n") == 1
+
+    run(main())
+
+
+PROGRAM = """
+import sys, tfraft
+with tfraft.connect(sys.argv[1]) as client:
+    client.set("large", bytes(1_000_000), once="k")
+    client.transact(lambda transaction: transaction.rpush("jobs", 1), watch=["jobs"])
+    client.execute("BLPOP", "jobs", 1)
+print([name for name in sys.modules if name.startswith(("grpc", "tfraft.store", "tfraft.node"))])
+"""
+
+
+@pytest.mark.process
+def test_client_imports_neither_grpc_nor_the_store():
+    async def main():
+        async with Hosted("n1") as hosted:
+            command = [sys.executable, "-c", PROGRAM, hosted.address("n1")]
+            assert await asyncio.to_thread(subprocess.check_output, command, text=True) == "[]\n"
+
+    run(main())
