@@ -43,6 +43,8 @@ if TYPE_CHECKING:
         RemoveServer,
     )
     from tfraft.dashboard.page_server import Dashboard
+    from tfraft.embedded.node import EmbeddedNode
+    from tfraft.embedded.replicated import Replicated
     from tfraft.errors import (
         CommandError,
         CorruptState,
@@ -50,6 +52,7 @@ if TYPE_CHECKING:
         DataLocked,
         ExecutionFailed,
         ForeignData,
+        MethodFailed,
         NotLeader,
         OutcomeUnknown,
         Overloaded,
@@ -59,11 +62,13 @@ if TYPE_CHECKING:
         SettingError,
         StorageFailed,
         TfRaftError,
+        TypeMismatch,
         Unavailable,
         WatchedKeyChanged,
     )
     from tfraft.node.node import RaftNode
     from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus
+    from tfraft.objects.definition import OldData, command, query
     from tfraft.ports import PeerConnection, Server, StateMachine, StateManager
     from tfraft.store.store import Store
 
@@ -89,6 +94,7 @@ __all__ = [
     "Dashboard",
     "DataError",
     "DataLocked",
+    "EmbeddedNode",
     "Event",
     "EventKind",
     "ExecutionFailed",
@@ -104,9 +110,11 @@ __all__ = [
     "MemoryNetwork",
     "MemoryServer",
     "MemoryStateManager",
+    "MethodFailed",
     "NodeState",
     "NodeStatus",
     "NotLeader",
+    "OldData",
     "OutcomeUnknown",
     "Overloaded",
     "PeerConnection",
@@ -115,6 +123,7 @@ __all__ = [
     "Recording",
     "Refused",
     "RemoveServer",
+    "Replicated",
     "ResultUnknown",
     "Server",
     "SessionExpired",
@@ -126,14 +135,17 @@ __all__ = [
     "TcpCluster",
     "TcpServer",
     "TfRaftError",
+    "TypeMismatch",
     "Unavailable",
     "WatchedKeyChanged",
     "Watcher",
     "__version__",
     "aconnect",
+    "command",
     "connect",
     "open_cluster",
     "peer_factory",
+    "query",
 ]
 
 _MODULES = {
@@ -167,6 +179,8 @@ _MODULES = {
         "RemoveServer",
     ],
     "tfraft.dashboard.page_server": ["Dashboard"],
+    "tfraft.embedded.node": ["EmbeddedNode"],
+    "tfraft.embedded.replicated": ["Replicated"],
     "tfraft.errors": [
         "CommandError",
         "CorruptState",
@@ -175,6 +189,7 @@ _MODULES = {
         "ExecutionFailed",
         "ExecutionFailed",
         "ForeignData",
+        "MethodFailed",
         "NotLeader",
         "OutcomeUnknown",
         "Overloaded",
@@ -184,11 +199,13 @@ _MODULES = {
         "SettingError",
         "StorageFailed",
         "TfRaftError",
+        "TypeMismatch",
         "Unavailable",
         "WatchedKeyChanged",
     ],
     "tfraft.node.node": ["RaftNode"],
     "tfraft.node.status": ["Event", "EventKind", "LogEntry", "NodeStatus"],
+    "tfraft.objects.definition": ["OldData", "command", "query"],
     "tfraft.ports": ["PeerConnection", "Server", "StateMachine", "StateManager"],
     "tfraft.store.store": ["Store"],
 }

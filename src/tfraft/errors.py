@@ -4,6 +4,8 @@
     ├── SettingError            an invalid setting or argument
     │   └── AddressUnavailable  an address or a port that is not available at the moment
     ├── CommandError            an invalid command; it was not executed
+    │   └── TypeMismatch        a field, argument or result of a replicated object does not have its declared type
+    ├── MethodFailed            a method of a replicated object raised an exception whose class the caller lacks
     ├── DataError               the data directory cannot be used; nothing in it was changed
     │   ├── CorruptState        a damaged file; the message names the file and the position
     │   │   ├── CorruptLog      a write-ahead log that is damaged before its end
@@ -46,6 +48,16 @@ class AddressUnavailable(SettingError):
 
 class CommandError(TfRaftError):
     """An invalid command. It was not executed."""
+
+
+class TypeMismatch(CommandError, TypeError):
+    """A field, an argument or a result of a replicated object does not have its declared type. Nothing was changed."""
+
+
+class MethodFailed(TfRaftError):
+    """A method of a replicated object raised an exception whose class the caller does not have. Nothing was changed.
+
+    It is also the `__cause__` of every other exception of a method, and then says where the leader raised it."""
 
 
 class DataError(TfRaftError):

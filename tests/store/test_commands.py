@@ -53,8 +53,8 @@ def test_an_unknown_subcommand_returns_the_error_of_redis(words: list[bytes], er
     assert resolve(words) == f"-{error}\r\n".encode()
 
 
-FAILING_EXAMPLES = {"SCRIPT KILL", "RESTORE"}
-"""No script is running, and a value for RESTORE is binary."""
+FAILING_EXAMPLES = {"SCRIPT KILL", "RESTORE", "EVALMETHOD", "EVALMETHOD_RO"}
+"""No script is running, a value for RESTORE is binary, and no class is loaded."""
 
 
 EVERY_COMMAND = pytest.mark.parametrize("command", COMMANDS.values(), ids=list(map(bytes.decode, COMMANDS)))

@@ -37,13 +37,15 @@ class BusyWatch:
         self._timer: asyncio.Handle | None = None
         self._beat_at = self._used_at_beat_s = self._used_at_notice_s = 0.0
         self._notice_at = -inf
+        self.waited_s = 0.0
+        """Time that counts like processor time: another thread adds that of methods of objects, which may sleep."""
         self.may_notify = False
         """Whether all servers understand notices."""
         self.is_stopped = False
 
     def start(self, processor_time: Callable[[], float]) -> None:
         """Start the beat. `processor_time` returns the seconds that the event loop has used, in any thread."""
-        self._processor_time = processor_time
+        self._processor_time = lambda: processor_time() + self.waited_s
         self._used_at_beat_s = processor_time()
         self._beat()
 

@@ -68,7 +68,17 @@ from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, log_entri
 from tfraft.node.waits import AWAIT, Waits
 from tfraft.node.watches import POLL, Watches
 from tfraft.node.work_clock import WorkClock
-from tfraft.ports import OnAnswer, OnReply, OnSnapshot, PeerFactory, Server, SnapshotStore, StateMachine, StateManager
+from tfraft.ports import (
+    OnAnswer,
+    OnReply,
+    OnSnapshot,
+    PeerConnection,
+    PeerFactory,
+    Server,
+    SnapshotStore,
+    StateMachine,
+    StateManager,
+)
 from tfraft.store.scripting.finding import FIRST_VERSION, contains_script
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
@@ -202,6 +212,10 @@ class RaftNode:
     def machine(self) -> StateMachine:
         """The state machine."""
         return self._machine.machine
+
+    def connection_to(self, server: ServerId) -> PeerConnection:
+        """The connection to another member, for requests."""
+        return self._peers.connection_to(server)
 
     def start(self, damage: str = "") -> None:
         """Start the election timer and accept input. `damage` describes data that the disk has lost."""

@@ -16,6 +16,7 @@ from tfraft.node.drafts import Draft, Prepared
 from tfraft.node.limits import Limits
 from tfraft.node.settings import NodeSettings
 from tfraft.node.slow_log import SlowLog
+from tfraft.objects.runner import MethodRunner
 from tfraft.store import codec, replies
 from tfraft.store.database import Database
 from tfraft.store.envelope import CommandEnvelope
@@ -46,6 +47,8 @@ class Scripts:
     ) -> None:
         own = ScriptLimits(settings.script_time_limit_s, settings.script_memory_bytes, settings.script_effect_bytes)
         self.runner = ScriptRunner(own, clock)
+        self.methods = MethodRunner(settings.script_effect_bytes)
+        """Runs the methods of replicated objects, which are scripts in Python."""
         self._limits = limits
         self._slow_log = slow_log
         self.publish: Callable[[list[bytes]], None] = lambda words: None
@@ -93,6 +96,7 @@ class _Request:
 
     def __init__(self, command: bytes, node: Scripts, shortage: bytes, *, is_query: bool = False) -> None:
         self._runner = runner = node.runner
+        self._methods = node.methods
         self._warn, self._shortage, self._is_query = node.warn, shortage, is_query
         self.scripts: dict[bytes, list[bytes]] = {}
         self._effects: dict[bytes, list[bytes]] = {}
@@ -123,8 +127,8 @@ class _Request:
             return None
         if number in self._effects:
             return apply_effects(database, self._effects[number])
-        runner = self._runner
-        if runner.clock() > self._ends_at:
+        runner = self._methods if self.scripts[number][0].upper().startswith(b"EVALMETHOD") else self._runner
+        if self._runner.clock() > self._ends_at:
             return self._record(number, Result(b"", _TOO_LATE, Effects()))
         try:
             return self._record(number, runner.run(database, self.scripts[number], self._shortage))
@@ -134,9 +138,9 @@ class _Request:
             logger.exception("exception in the state machine while executing a script")
             reason = f"one of its commands raised {type(error).__name__}"
         start = runner.text[:_SHOWN_BYTES].decode(errors="replace")
-        self._warn(f"script {runner.sha.decode()} ({start!r}) was stopped, and has changed nothing: {reason}")
+        self._warn(f"{runner.noun} {runner.sha.decode()} ({start!r}) was stopped, and has changed nothing: {reason}")
         self.is_spoiled = not self._is_query
-        reply = replies.error(b"ERR the script was stopped, and has changed nothing: " + reason.encode())
+        reply = replies.error(f"ERR the {runner.noun} was stopped, and has changed nothing: {reason}".encode())
         self._effects[number] = Effects().as_command(runner.sha, reply)
         return reply
 

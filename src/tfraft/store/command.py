@@ -45,6 +45,7 @@ _PRIVATE_FLAGS: Final = {
     "may_replicate": "is treated like `write`, although Redis does not show that flag for it",
     "uses_time": "has a reply that depends on log time if one of its keys has a deadline or, for streams, always",
     "runs_lua": "is executed on a draft since cluster version 3, and only its effects enter the log",
+    "runs_method": "is executed on a draft like a script, but calls a method of a replicated object",
     "reads_others": "may also read keys that are not among its arguments",
 }
 _CATEGORIES: Final = {"key": "keyspace", "script": "scripting", "sorted set": "sortedset"}
@@ -202,6 +203,11 @@ class Command:
     def version_for(self, args: list[bytes]) -> int:
         """The cluster version that this call needs, apart from commands that it wraps."""
         return self.since if self.later_options is None else max(self.since, self.later_options(args))
+
+    @property
+    def needs_draft(self) -> bool:
+        """Whether it runs code of the user, so that only its effects may enter the log."""
+        return "runs_lua" in self.flags or "runs_method" in self.flags
 
     @property
     def public_flags(self) -> tuple[str, ...]:

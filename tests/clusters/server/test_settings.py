@@ -24,6 +24,7 @@ OTHER_THAN_DEFAULT = {
     "http_listen": ("127.0.0.1:7070", "127.0.0.1:7070"),
     "resp_advertise": ("n7.example:7379", "n7.example:7379"),
     "sentinel_master": ("jobs", "jobs"),
+    "objects": ("shop:Shop, lib/bank.py:Bank", ("shop:Shop", "lib/bank.py:Bank")),
     "at_most_once_keys": ("tokens:*, lock", ("tokens:*", "lock")),
     "http_hosts": ("raft.example, other.example", ("raft.example", "other.example")),
     "trace": ("n7.trace", "n7.trace"),

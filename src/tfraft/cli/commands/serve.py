@@ -3,11 +3,10 @@
 import logging
 import os
 import sys
-from collections.abc import AsyncIterator, Mapping
-from contextlib import AsyncExitStack, asynccontextmanager
+from collections.abc import Mapping
 from functools import partial
 from inspect import Parameter, Signature
-from typing import TYPE_CHECKING, Annotated, cast
+from typing import Annotated, cast
 
 import typer
 from typer.core import TyperGroup
@@ -17,10 +16,6 @@ from tfraft.clusters.server.logs import log_to
 from tfraft.clusters.server.setting_sources import read_settings
 from tfraft.clusters.server.settings import SETTINGS, ServeSettings, Setting
 from tfraft.errors import TfRaftError
-
-if TYPE_CHECKING:
-    from tfraft.clusters.server.access import Guards
-    from tfraft.node.node import RaftNode
 
 logger = logging.getLogger(__name__)
 
@@ -87,6 +82,7 @@ def serve(settings: ServeSettings) -> ExitCode:
     # Imported only here: gRPC takes long to load, and errors in settings should be reported at once.
     from tfraft.clusters.event_loop import run
     from tfraft.clusters.server.serve import serve as serve_until_end
+    from tfraft.dashboard.of_server import run_dashboard_and_trace
 
     # All files that the server creates are private to its user.
     os.umask(0o077)
@@ -94,7 +90,7 @@ def serve(settings: ServeSettings) -> ExitCode:
     stream = sys.stderr or open(os.devnull, "w")  # noqa: SIM115 -- it is open to the end
     log_to(stream, settings.log_format, settings.log_level, server_id=settings.id)
     try:
-        run(serve_until_end(settings, partial(_run_dashboard_and_trace, settings)))
+        run(serve_until_end(settings, partial(run_dashboard_and_trace, settings)))
     except TfRaftError as error:
         logger.error("%s", error)
         return exit_code_of_server(error)
@@ -102,20 +98,3 @@ def serve(settings: ServeSettings) -> ExitCode:
         logger.exception("%s failed unexpectedly", settings.id)
         return ExitCode.INTERNAL
     return ExitCode.OK
-
-
-@asynccontextmanager
-async def _run_dashboard_and_trace(settings: ServeSettings, node: "RaftNode", guards: "Guards") -> AsyncIterator[None]:
-    """Run the dashboard and the trace of this server during the block, if they are enabled."""
-    from tfraft.clusters.trace.recording import Recording, SingleNode
-    from tfraft.dashboard.cluster_view import ClusterOfNode
-    from tfraft.dashboard.page_server import ClusterPageServer
-
-    async with AsyncExitStack() as stack:
-        if settings.trace:
-            await stack.enter_async_context(Recording(SingleNode(node, settings.address), settings.trace))
-        if settings.http:
-            view = ClusterOfNode(node, settings.address, settings.http_hosts, guards)
-            url = (await stack.enter_async_context(ClusterPageServer(view, settings.http, guards.http_context()))).url
-            logger.info("%s has its dashboard at %s, and its metrics at %s/metrics", settings.id, url, url)
-        yield

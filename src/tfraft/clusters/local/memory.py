@@ -213,7 +213,9 @@ class MemoryNodes(Nodes):
             return server
         # Imported only here: it takes long to load, and is not needed without a port.
         from tfraft.clusters.server.redis_listener import RedisListener
+        from tfraft.clusters.server.resource_limits import raise_file_limit
 
+        raise_file_limit()
         return RedisListener(server, listen, peers, self._config, durable=durable, ask=self._redis_address_of)
 
     async def _redis_address_of(self, server_id: ServerId, address: str) -> str:

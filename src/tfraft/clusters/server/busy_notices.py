@@ -62,6 +62,7 @@ class NoticeSender:
                         connection.send(notice)
             await asyncio.sleep(BEAT_S)
         await self._connect_to(set())
+        atexit.unregister(self._join)  # It would keep the data of a stopped node in memory.
 
     def _peers_in(self, configuration: Configuration) -> set[Peer]:
         others = (server for server in configuration.members if server != self._node.server_id)

@@ -6,7 +6,7 @@ they have caught up, as voters (§4.2.1). A server that was away asks whether it
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from typing import Final
 
@@ -22,7 +22,6 @@ from tfraft.clusters.remote.survey import Survey
 from tfraft.clusters.server.access import Guards
 from tfraft.clusters.server.logs import untrusted
 from tfraft.clusters.server.settings import ServeSettings
-from tfraft.clusters.server.shutdown import notify_ready
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import AddServer, Answer, AnswerStatus, NodeRequest
@@ -32,13 +31,15 @@ from tfraft.node.status import NodeStatus
 from tfraft.ports import OnAnswer, OnReply, PeerFactory
 
 
-async def find_cluster_of_founders(settings: ServeSettings, guards: Guards) -> str | None:
+async def find_cluster_of_founders(settings: ServeSettings, guards: Guards, on_ready: Callable[[], None]) -> str | None:
     """The id of the cluster that another founder already belongs to. None if this server must create the cluster.
 
     Raises SettingError if this server has no data but its id is that of a member."""
     first, others = min(settings.founders), settings.other_founders
-    retry_pauses = RetryPauses(settings.id)
-    async with report_not_joined(settings, guards.servers):
+    if not others:
+        return None
+    retry_pauses = RetryPauses(settings.id, FOUNDER_PAUSE_S)
+    async with report_not_joined(settings, guards.servers, on_ready):
         while True:
             answers = await asyncio.gather(*(_cluster_id_at(address, guards.credentials) for address in others))
             if any(answers):
@@ -59,12 +60,12 @@ async def _cluster_id_at(address: str, credentials: Credentials) -> str | None:
 
 
 @asynccontextmanager
-async def report_not_joined(settings: ServeSettings, guard: Guard) -> AsyncIterator[None]:
+async def report_not_joined(settings: ServeSettings, guard: Guard, on_ready: Callable[[], None]) -> AsyncIterator[None]:
     """Until the end of the block, listen and report that this server has not joined a cluster yet."""
     host, port = host_of(settings.listen), port_of(settings.listen)
     server = TcpServer(host, port, advertise=settings.address, server_id=settings.id, guard=guard)
     await server.start(_NotJoinedHandler())
-    notify_ready()
+    on_ready()
     try:
         yield
     finally:
@@ -86,6 +87,8 @@ logger = logging.getLogger(__name__)
 FIRST_PAUSE_S: Final = 0.1
 LONGEST_PAUSE_S: Final = 5.0
 """The pause between two attempts doubles from the first value to the second."""
+FOUNDER_PAUSE_S: Final = 0.25
+"""The longest pause of founders. Until the others have joined, the first one accepts writes alone."""
 
 CHANGE_TIMEOUT_S: Final = 30.0
 """How long the leader may take for one change, since it first brings the server up to date."""
@@ -174,9 +177,9 @@ class JoinProcess:
 class RetryPauses:
     """The growing pauses between attempts. Logs each reason once."""
 
-    def __init__(self, server_id: ServerId) -> None:
+    def __init__(self, server_id: ServerId, longest_s: float = LONGEST_PAUSE_S) -> None:
         self._server_id = server_id
-        self._backoff = Backoff(FIRST_PAUSE_S, LONGEST_PAUSE_S)
+        self._backoff = Backoff(FIRST_PAUSE_S, longest_s)
         self._last_reason = ""
 
     def reset(self) -> None:

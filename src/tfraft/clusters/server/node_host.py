@@ -61,7 +61,8 @@ class HostSettings:
     `redis` is the address for Redis clients, with port 0 for any free port; empty for none. `known_addresses` has the
     current addresses of servers and overrides those in the configuration; `moved_members` collects changes at run time.
     `faults` are the initial faults of its links and its disk; None disables fault injection. The node sends over
-    `transport` and accepts all transports, subject to the `guards`."""
+    `transport` and accepts all transports, subject to the `guards`. Only if it `owns_process` does it change the limit
+    of open files and the garbage collector."""
 
     server_id: ServerId
     cluster_id: str
@@ -77,6 +78,7 @@ class HostSettings:
     guards: Guards = NO_GUARDS
     redis_advertised: Advertised = Advertised()
     at_most_once_keys: tuple[str, ...] = ()
+    owns_process: bool = True
 
 
 async def start_node(
@@ -95,6 +97,8 @@ async def start_node(
     `on_redis_port` is called with the port for Redis clients, if there is one.
 
     If the node cannot start, raises the reason after everything has been closed."""
+    if host.owns_process:
+        raise_file_limit()
     links = Links(host.server_id)
     durable = is_durable(state)
     admin: AdminServer = ReadOnlyAdmin(links, host.moved_members)
@@ -127,18 +131,20 @@ async def start_node(
     _refuse_older_nodes(node, server, connect, connect_for_notices)
     NoticeSender(node, connect_for_notices, partial(_current_address, host), links).start()
     node.raft.lead_off()
-    raft = node.raft.state
-    redis = "" if redis_listener is None else redis_listener.redis_address
-    server.show(
-        lambda: LeaderInfo(raft.leader_id or "", host.moved_members.with_current_addresses(raft.configuration), redis)
-    )
+    server.show(partial(_leader_info, host, node, "" if redis_listener is None else redis_listener.redis_address))
     admin.attach(node)
     node.watches.cluster_id = host.cluster_id.encode()
     node.counters.parts += [MemoryUse(), ClusterLabel(host.cluster_id)]
     if redis_listener is not None:
         on_redis_port(redis_listener.redis_port)
-    reduce_garbage_collection()
+    if host.owns_process:
+        reduce_garbage_collection()
     return node
+
+
+def _leader_info(host: HostSettings, node: RaftNode, redis: str) -> LeaderInfo:
+    raft = node.raft.state
+    return LeaderInfo(raft.leader_id or "", host.moved_members.with_current_addresses(raft.configuration), redis)
 
 
 def _connect_to_known_address(
@@ -201,7 +207,6 @@ async def _find_redis_address(host: HostSettings, server_id: ServerId, address: 
 
 
 def _create_server(host: HostSettings, admin: AdminServer) -> TcpServer:
-    raise_file_limit()
     return TcpServer(
         host_of(host.listen),
         port_of(host.listen),

@@ -7,7 +7,6 @@ from typing import Final
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.adapters.network.access.handshake_limit import within_file_limit
 from tfraft.clusters.addresses import host_of, port_of
-from tfraft.clusters.server.resource_limits import raise_file_limit
 from tfraft.core.config import RaftConfig
 from tfraft.core.requests import NodeRequest, PubSub
 from tfraft.node.node import RaftNode
@@ -54,7 +53,6 @@ class RedisListener:
         self._durable = durable
         self._ask = ask
         self._guard = guard
-        raise_file_limit()
         max_clients = within_file_limit(RespLimits().max_clients, 2)
         self._limits = RespLimits(max_clients=max_clients, at_most_once_keys=at_most_once_keys)
         self._open: tuple[RespServer, NodeGateway] | None = None

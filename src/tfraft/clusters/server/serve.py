@@ -1,4 +1,4 @@
-"""Runs one server for `tf-raft serve`, from opening its data directory to its shutdown.
+"""Runs one server, for `tf-raft serve` or inside an application, from opening its data directory to its shutdown.
 
 no data, bootstrap     create a new cluster with this server alone
 no data, join          find out the cluster's id, wait to be contacted, and ask to join (see join.py)
@@ -9,8 +9,8 @@ data                   continue from them, also with an unfinished join
 import asyncio
 import logging
 import signal
-from collections.abc import Callable, Sequence
-from contextlib import AbstractAsyncContextManager, nullcontext
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
 from functools import partial
 from time import perf_counter
 from typing import Final
@@ -34,10 +34,11 @@ from tfraft.clusters.server.join import (
 )
 from tfraft.clusters.server.logs import log_event
 from tfraft.clusters.server.node_host import HostSettings, start_node
+from tfraft.clusters.server.objects import import_classes, serve_objects
 from tfraft.clusters.server.resource_limits import set_limits
 from tfraft.clusters.server.server_directory import ServerDirectory, ServerFile
 from tfraft.clusters.server.settings import ServeSettings
-from tfraft.clusters.server.shutdown import STOP_TIMEOUT_S, Shutdown, notify, notify_ready, systemd_watchdog
+from tfraft.clusters.server.shutdown import STOP_TIMEOUT_S, Lifetime, Shutdown, systemd_watchdog
 from tfraft.clusters.server.state_check import compare_states, set_aside_if_in_minority
 from tfraft.clusters.server.telemetry import telemetry
 from tfraft.clusters.transports import connector_of
@@ -46,6 +47,7 @@ from tfraft.core.configuration import Configuration
 from tfraft.errors import DataLocked, SettingError, StorageFailed
 from tfraft.node.node import RaftNode
 from tfraft.node.status import Event, EventKind
+from tfraft.objects.definition import ReplicatedBase
 
 logger = logging.getLogger(__name__)
 
@@ -65,19 +67,37 @@ async def serve(settings: ServeSettings, run_alongside: RunAlongside = lambda no
 
     Raises the reason if it cannot start, join, or continue."""
     shutdown = Shutdown()
-    guards = Guards.of(settings)
+    guards, classes = Guards.of(settings), import_classes(settings.objects)
     loop = asyncio.get_running_loop()
     loop.add_signal_handler(signal.SIGHUP, guards.refresh)
     loop.add_signal_handler(signal.SIGUSR1, logger.info, "%s does not exist yet", settings.id)
     directory = await shutdown.run_unless_requested(open_directory(settings))
-    if directory is None:
-        return
-    try:
+    if directory is not None:
         async with systemd_watchdog():
-            is_new = directory.file is None
-            file = await shutdown.run_unless_requested(_server_file(directory, settings, guards))
-            if file is not None:
-                await _run(settings, guards, directory, file, shutdown, run_alongside, is_new=is_new)
+            await run_server(settings, guards, classes, directory, shutdown, run_alongside)
+
+
+async def run_server(
+    settings: ServeSettings,
+    guards: Guards,
+    classes: Sequence[type[ReplicatedBase]],
+    directory: ServerDirectory,
+    shutdown: Lifetime,
+    run_alongside: RunAlongside,
+) -> None:
+    """Like `serve`, with the replicated objects of `classes`, in an open `directory`, which it closes at the end."""
+
+    @asynccontextmanager
+    async def with_objects(node: RaftNode, guards: Guards) -> AsyncIterator[None]:
+        founders = len(settings.founders) if is_new else 0
+        async with serve_objects(node, classes, founders), run_alongside(node, guards):
+            yield
+
+    try:
+        is_new = directory.file is None
+        file = await shutdown.run_unless_requested(_server_file(directory, settings, guards, shutdown.on_ready))
+        if file is not None:
+            await _run(settings, guards, directory, file, shutdown, with_objects, is_new=is_new)
     finally:
         directory.close()
 
@@ -97,7 +117,9 @@ async def open_directory(settings: ServeSettings) -> ServerDirectory:
         await asyncio.sleep(LOCK_RETRY_S)
 
 
-async def _server_file(directory: ServerDirectory, settings: ServeSettings, guards: Guards) -> ServerFile:
+async def _server_file(
+    directory: ServerDirectory, settings: ServeSettings, guards: Guards, on_ready: Callable[[], None]
+) -> ServerFile:
     """The contents of `server.toml`. For a new server, first find or create its cluster."""
     if directory.file is not None:
         if settings.bootstrap:
@@ -110,11 +132,11 @@ async def _server_file(directory: ServerDirectory, settings: ServeSettings, guar
             raise SettingError(
                 f"join contains only {settings.join[0]}, the address of this server: use a server of the cluster"
             )
-        async with report_not_joined(settings, guards.servers):
+        async with report_not_joined(settings, guards.servers, on_ready):
             cluster_id = await find_cluster(settings.seeds, settings.id, guards.credentials)
         return directory.begin(cluster_id, settings.seeds)
     if settings.founders:
-        founded_id = await find_cluster_of_founders(settings, guards)
+        founded_id = await find_cluster_of_founders(settings, guards, on_ready)
         return (
             directory.begin(uuid4().hex, ())
             if founded_id is None
@@ -131,14 +153,14 @@ async def _run(
     guards: Guards,
     directory: ServerDirectory,
     file: ServerFile,
-    shutdown: Shutdown,
+    shutdown: Lifetime,
     run_alongside: RunAlongside,
     *,
     is_new: bool,
 ) -> None:
     """Run the node until shutdown; afterwards everything it leaves behind is durable."""
     removed = asyncio.Event()
-    host = _host_settings(settings, file, guards)
+    host = _host_settings(settings, file, guards, owns_process=shutdown.owns_process)
     state, snapshots = create_storage(StateKind.WAL, settings.id, directory.path, file.cluster_id, MemoryDisk())
     founders = None if file.started or file.join else Configuration.of({settings.id: settings.address})
     traced = telemetry(settings.id, file.cluster_id, enabled=settings.otel)
@@ -146,11 +168,12 @@ async def _run(
         *(host, state, snapshots, founders, _observer(shutdown, removed)),
         on_redis_port=partial(_log_redis_address, settings),
     )
-    asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, _log_status, node)
+    if shutdown.owns_process:
+        asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, _log_status, node)
     async with set_aside_if_in_minority(state, snapshots), node, run_alongside(node, guards), traced(node):
         try:
             # Not earlier: now the dashboard listens, too.
-            notify_ready()
+            shutdown.on_ready()
             directory.record_started()
             where = (settings.id, file.cluster_id, settings.address, settings.data_dir)
             logger.info("%s of cluster %s is listening on %s, with its data in %s", *where)
@@ -173,7 +196,7 @@ async def _run(
                 )
             await shutdown.wait()
         finally:
-            notify("STOPPING=1")
+            shutdown.notify("STOPPING=1")
             # A leadership transfer takes up to two election timeouts.
             shutdown.limit(STOP_TIMEOUT_S + 2 * settings.election_timeout_s)
             began = perf_counter()
@@ -184,7 +207,7 @@ async def _run(
         logger.info("%s stopped cleanly in %.0f ms", settings.id, 1000 * (perf_counter() - began))
 
 
-def _host_settings(settings: ServeSettings, file: ServerFile, guards: Guards) -> HostSettings:
+def _host_settings(settings: ServeSettings, file: ServerFile, guards: Guards, *, owns_process: bool) -> HostSettings:
     """Where the node runs and how it behaves."""
     return HostSettings(
         settings.id,
@@ -198,16 +221,17 @@ def _host_settings(settings: ServeSettings, file: ServerFile, guards: Guards) ->
         guards=guards,
         redis_advertised=settings.redis_advertised(),
         at_most_once_keys=settings.at_most_once_keys,
+        owns_process=owns_process,
     )
 
 
-def _observer(shutdown: Shutdown, removed: asyncio.Event) -> Callable[[Event], None]:
+def _observer(shutdown: Lifetime, removed: asyncio.Event) -> Callable[[Event], None]:
     """A function that logs events of the node, and shuts the server down if it cannot or must not continue."""
 
     def observe(event: Event) -> None:
         log_event(logger, event)
         if event.kind in _STATUS_EVENTS:
-            notify(f"STATUS={event.text}")
+            shutdown.notify(f"STATUS={event.text}")
         if event.kind is EventKind.STORAGE_FAILED:
             shutdown.fail(StorageFailed(event.text))
         elif event.kind is EventKind.REMOVED:
@@ -237,7 +261,7 @@ async def _stop_if_removed(
     cluster_id: str,
     known: Sequence[str],
     credentials: Credentials,
-    shutdown: Shutdown,
+    shutdown: Lifetime,
     removed: asyncio.Event,
 ) -> None:
     """Shut down if the cluster removed this server while it was away: the remaining members do not contact it."""

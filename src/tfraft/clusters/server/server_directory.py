@@ -20,7 +20,7 @@ from tfraft.clusters.directory_file import parse_fields, refuse_foreign_files, t
 from tfraft.clusters.node_storage import state_file
 from tfraft.clusters.server.settings import ID_PATTERN
 from tfraft.core.configuration import ServerId
-from tfraft.errors import CorruptState, DataError, ForeignData
+from tfraft.errors import CorruptState, DataError, DataLocked, ForeignData
 from tfraft.record import inspected, record
 
 SERVER_FILE: Final = "server.toml"
@@ -91,7 +91,11 @@ class ServerDirectory:
         with as_data_error(path, "made a directory"):
             make_directory(path)
             make_private(path)
-        lock = DirectoryLock(path)
+        try:
+            lock = DirectoryLock(path)
+        except DataLocked:
+            _refuse_other_server(path, _read(path / SERVER_FILE), server_id)  # Waiting would not help.
+            raise
         try:
             directory = cls(path, server_id, lock, _read(path / SERVER_FILE))
             directory._check()
@@ -142,8 +146,7 @@ class ServerDirectory:
         file = self._file
         if file is None:
             return
-        if file.server_id != self._server_id:
-            raise ForeignData(f"{self.path} belongs to server {file.server_id}, not to {self._server_id}")
+        _refuse_other_server(self.path, file, self._server_id)
         if file.removed:
             raise DataError(
                 f"{file.server_id} was removed from its cluster, and its id cannot be reused. To join again, use "
@@ -157,6 +160,11 @@ class ServerDirectory:
                 f"the state of {file.server_id} is lost: {state} is missing. A server without its votes must not "
                 "start again: put the files back, or remove the server and join with a new id"
             )
+
+
+def _refuse_other_server(path: Path, file: ServerFile | None, server_id: ServerId) -> None:
+    if file is not None and file.server_id != server_id:
+        raise ForeignData(f"{path} belongs to server {file.server_id}, not to {server_id}")
 
 
 def _read(path: Path) -> ServerFile | None:

@@ -6,7 +6,7 @@ import unicodedata
 from collections.abc import Callable, Iterable, Mapping
 from difflib import get_close_matches
 from enum import StrEnum
-from pathlib import Path
+from pathlib import Path, PurePath
 from typing import Final
 
 import msgspec
@@ -106,6 +106,17 @@ def from_options(options: Mapping[str, object]) -> Values:
         for key, value in options.items()
         if value is not None and not _is_unset(SETTINGS[key], value)
     }
+
+
+def from_arguments(arguments: Mapping[str, object]) -> ServeSettings:
+    """The settings from the keyword arguments of a function, and no other source. Raises SettingError."""
+    values: Values = {}
+    for key, value in arguments.items():
+        if key not in SETTINGS:
+            raise SettingError(_unknown(key, SETTINGS))
+        given = str(value) if isinstance(value, PurePath) else value
+        values[key] = _convert(SETTINGS[key], given, "an argument", is_text=False)
+    return ServeSettings(**values)  # type: ignore[arg-type]  # As in `read_settings`.
 
 
 def _is_unset(setting: Setting, value: object) -> bool:

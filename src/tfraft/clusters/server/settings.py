@@ -131,6 +131,14 @@ class ServeSettings:
             "Keys from which BLPOP and the like deliver at most once, instead of at least once.",
         ),
     ] = ()
+    objects: Annotated[
+        tuple[Annotated[str, msgspec.Meta(pattern=r"^[^:]+:[\w.]+\Z")], ...],
+        About(
+            "MODULE:CLASS,…",
+            "module:Class or file.py:Class, or several with commas",
+            "The classes of replicated objects. Their modules are imported, also from the current directory.",
+        ),
+    ] = ()
     http_listen: Annotated[
         AddressOrOff | None,
         About(
@@ -224,7 +232,9 @@ class ServeSettings:
         Count, _count("N", "Maximum number of client sessions; the least recently used ones expire (§6.3).")
     ] = _NODE.max_sessions
     script_time_limit_s: Annotated[
-        float, msgspec.Meta(gt=0, le=3600), _seconds("Stop a Lua script that uses more processor time.", 3600)
+        float,
+        msgspec.Meta(gt=0, le=3600),
+        _seconds("Stop a Lua script that uses more processor time, or a slower method.", 3600),
     ] = _NODE.script_time_limit_s
     script_memory_bytes: Annotated[
         Count, _count("BYTES", "Stop a Lua script whose variables, or the values that it writes, need more memory.")

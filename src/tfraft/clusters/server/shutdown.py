@@ -5,7 +5,7 @@ import logging
 import os
 import signal
 import socket
-from collections.abc import AsyncIterator, Coroutine
+from collections.abc import AsyncIterator, Callable, Coroutine
 from contextlib import asynccontextmanager, suppress
 from typing import Any, Final, TypeVar
 
@@ -21,17 +21,18 @@ EXIT_CODE_TIMEOUT: Final = 1
 """The exit code of a process that did not stop in time."""
 
 
-class Shutdown:
-    """Handles SIGTERM and SIGINT with a clean shutdown, and a second SIGINT by ending the process at once.
+class Lifetime:
+    """Lets a server run until it is asked to stop, or fails. Create it in the event loop of the server.
 
-    Create it in the event loop of the process."""
+    It leaves the process alone, which may be that of an application. `on_ready` is called when the server listens."""
 
-    def __init__(self) -> None:
+    owns_process = False
+
+    def __init__(self, on_ready: Callable[[], None] = lambda: None) -> None:
+        self.on_ready = on_ready
         self._loop = asyncio.get_running_loop()
         self._end: asyncio.Future[None] = self._loop.create_future()
         self._background_tasks: set[asyncio.Task[None]] = set()
-        for number in (signal.SIGTERM, signal.SIGINT):
-            self._loop.add_signal_handler(number, self._on_signal, number)
 
     async def wait(self) -> None:
         """Wait for the shutdown, and cancel the background tasks. If an error caused the shutdown, raise it."""
@@ -52,7 +53,7 @@ class Shutdown:
             await _cancel({task})
 
     def run_in_background(self, work: Coroutine[Any, Any, None]) -> None:
-        """Run `work` in the background; an exception shuts the process down."""
+        """Run `work` in the background; an exception shuts the server down."""
         task = asyncio.create_task(work)
         self._background_tasks.add(task)
         task.add_done_callback(self._on_done)
@@ -68,14 +69,33 @@ class Shutdown:
             self._end.set_exception(error)
 
     def limit(self, timeout_s: float) -> None:
-        """End the process unless it has exited within this time."""
-        signal.signal(signal.SIGALRM, _end_now)
-        signal.setitimer(signal.ITIMER_REAL, timeout_s)
+        """If the process belongs to the server, end it unless it has exited within this time."""
+
+    def notify(self, *words: str) -> None:
+        """If the process belongs to the server, send these messages to systemd."""
 
     def _on_done(self, task: asyncio.Task[None]) -> None:
         self._background_tasks.discard(task)
         if not task.cancelled() and (error := task.exception()):
             self.fail(error)
+
+
+class Shutdown(Lifetime):
+    """Handles SIGTERM and SIGINT with a clean shutdown, and a second SIGINT by ending the process at once."""
+
+    owns_process = True
+
+    def __init__(self) -> None:
+        super().__init__(lambda: notify("READY=1"))
+        for number in (signal.SIGTERM, signal.SIGINT):
+            self._loop.add_signal_handler(number, self._on_signal, number)
+
+    def limit(self, timeout_s: float) -> None:
+        signal.signal(signal.SIGALRM, _end_now)
+        signal.setitimer(signal.ITIMER_REAL, timeout_s)
+
+    def notify(self, *words: str) -> None:
+        notify(*words)
 
     def _on_signal(self, number: signal.Signals) -> None:
         if number is signal.SIGINT and self._end.done():
@@ -112,11 +132,6 @@ def notify(*words: str) -> None:
         sock.setblocking(False)
         # A leading @ denotes an abstract socket, a Linux feature without a file.
         sock.sendto("\n".join(words).encode(), f"\0{path[1:]}" if path.startswith("@") else path)
-
-
-def notify_ready() -> None:
-    """Notify systemd that the server has started and listens."""
-    notify("READY=1")
 
 
 @asynccontextmanager

@@ -13,6 +13,7 @@ from tfraft.store.commands import (
     keys,
     lcs,
     lists,
+    methods,
     objects,
     scripts,
     serving,
@@ -38,7 +39,7 @@ for _module in (
     *(hashes, hash_expiry, sets, lists),
     *(sorted_sets, sorted_set_ranges, sorted_set_algebra),
     *(streams, stream_reads, stream_groups, stream_info),
-    *(geo, hyperloglogs, scripts),
+    *(geo, hyperloglogs, scripts, methods),
     *(transactions, waiting, serving, digest, locks),
 ):
     registry.register(_module.command)

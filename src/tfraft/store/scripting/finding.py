@@ -42,18 +42,18 @@ def contains_script(command: bytes) -> bool:
 
 
 def is_script(args: list[bytes]) -> bool:
-    """Whether the command itself needs Lua."""
+    """Whether the command itself is a script, in Lua or as a method of an object."""
     command = registry.resolve(args)
-    return not isinstance(command, bytes) and "runs_lua" in command.flags
+    return not isinstance(command, bytes) and command.needs_draft
 
 
 def has_script(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> bool:
-    """Whether the command, or one that it wraps, needs Lua. Also true if it is nested too deeply to find out."""
+    """Whether the command, or one that it wraps, is a script. Also true if it is nested too deeply to tell."""
     command = registry.resolve(args)
     if isinstance(command, bytes):
         return False
     if command.wraps is None:
-        return "runs_lua" in command.flags
+        return command.needs_draft
     return not depth_left or any(has_script(inner, depth_left - 1) for inner in command.wraps(args))
 
 

@@ -46,6 +46,8 @@ class ScriptStopped(Exception):
 class ScriptRunner(ScriptCalls):
     """Runs one script at a time, in an interpreter that it keeps. `clock` returns seconds."""
 
+    noun = "script"
+
     def __init__(self, limits: ScriptLimits, clock: Callable[[], float]) -> None:
         super().__init__()
         self.limits = limits

@@ -12,7 +12,7 @@ from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.values import HashValue, SetValue
 
 
-class _Overlay(MutableMapping[bytes, Any]):
+class Overlay(MutableMapping[bytes, Any]):
     """The members of `original`, which must not change meanwhile, with changes of its own."""
 
     def __init__(self, original: dict[bytes, Any]) -> None:
@@ -44,6 +44,11 @@ class _Overlay(MutableMapping[bytes, Any]):
 
     replace = __setitem__
 
+    def changes(self) -> tuple[set[bytes], dict[bytes, Any]]:
+        """What makes the original equal to this: the members to remove from it, and those to set afterwards."""
+        kept = {name: value for name, value in self._changed.items() if name not in self._removed}
+        return self._removed, kept | self._added
+
     def _is_in_place(self, name: bytes) -> bool:
         return name in self._original and name not in self._removed
 
@@ -51,11 +56,11 @@ class _Overlay(MutableMapping[bytes, Any]):
 # Commands check for these types of values. The dict that an overlay inherits from them stays empty.
 
 
-class _SetOverlay(_Overlay, SetValue):
+class _SetOverlay(Overlay, SetValue):
     pass
 
 
-class _HashOverlay(_Overlay, HashValue):
+class _HashOverlay(Overlay, HashValue):
     pass
 
 

@@ -1,0 +1,78 @@
+"""Stops methods of replicated objects that run for too long.
+
+A second thread raises `Overdue` in the thread of the node, as Ctrl+C would raise KeyboardInterrupt. A trace function
+could do without the thread, but would slow down every method and, since Python 3.12, the whole process. A call in C,
+such as `time.sleep`, is not interrupted: the method is stopped when it returns.
+"""
+
+import ctypes
+import threading
+from collections.abc import Callable
+from time import monotonic, sleep
+from typing import Any, Final
+
+from tfraft.node.busy import BusyWatch
+from tfraft.objects.runner import Overdue
+from tfraft.store.scripting.runner import ScriptStopped
+
+TICK_S: Final = 0.05
+
+
+class MethodTimer:
+    """Limits work in the thread that creates it to `limit_s`, until the node of `busy` stops.
+
+    A long tick counts only in part, so that a pause of the whole process stops no method."""
+
+    def __init__(self, limit_s: float, busy: BusyWatch) -> None:
+        self._limit_s = limit_s
+        self._busy = busy
+        self._thread_id = ctypes.c_ulong(threading.get_ident())
+        self._lock = threading.Lock()
+        self._current: object = None
+        """Identifies the work that is running."""
+        self._overdue: object = None
+        threading.Thread(target=self._watch, name="method timer", daemon=True).start()
+
+    def run(self, work: Callable[[], Any]) -> Any:
+        """The result of `work`. Raises ScriptStopped if it takes too long, whatever it does with the interruption."""
+        call = object()
+        try:
+            result = self._interruptible(call, work)
+        except BaseException:
+            if self._overdue is not call:
+                raise
+        else:
+            if self._overdue is not call:
+                return result
+        raise ScriptStopped(f"it ran for more than {self._limit_s:g} s (script_time_limit_s)")
+
+    def _interruptible(self, call: object, work: Callable[[], Any]) -> Any:
+        """Overdue is raised only inside this function."""
+        try:
+            self._current = call
+            return work()
+        finally:
+            self._current = None
+            with self._lock:  # The other thread may be about to raise it.
+                pass
+            _receive_interruption()
+
+    def _watch(self) -> None:
+        seen, seen_at, running_s = None, monotonic(), 0.0
+        while not self._busy.is_stopped:
+            sleep(TICK_S)
+            tick_s, seen_at = min(monotonic() - seen_at, 4 * TICK_S), monotonic()
+            with self._lock:
+                call = self._current
+                if call is None or call is not seen:
+                    seen, running_s = call, 0.0
+                    continue
+                running_s += tick_s
+                self._busy.waited_s += tick_s
+                if running_s >= self._limit_s:
+                    self._overdue = call
+                    ctypes.pythonapi.PyThreadState_SetAsyncExc(self._thread_id, ctypes.py_object(Overdue))
+
+
+def _receive_interruption() -> None:
+    """The interpreter looks for a pending exception whenever a function begins."""

@@ -1,0 +1,27 @@
+"""The dashboard and the trace of a single server, as its settings ask for them."""
+
+import logging
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack, asynccontextmanager
+
+from tfraft.clusters.server.access import Guards
+from tfraft.clusters.server.settings import ServeSettings
+from tfraft.clusters.trace.recording import Recording, SingleNode
+from tfraft.dashboard.cluster_view import ClusterOfNode
+from tfraft.dashboard.page_server import ClusterPageServer
+from tfraft.node.node import RaftNode
+
+logger = logging.getLogger(__name__)
+
+
+@asynccontextmanager
+async def run_dashboard_and_trace(settings: ServeSettings, node: RaftNode, guards: Guards) -> AsyncIterator[None]:
+    """Run the dashboard and the trace of this server during the block, if they are enabled."""
+    async with AsyncExitStack() as stack:
+        if settings.trace:
+            await stack.enter_async_context(Recording(SingleNode(node, settings.address), settings.trace))
+        if settings.http:
+            view = ClusterOfNode(node, settings.address, settings.http_hosts, guards)
+            url = (await stack.enter_async_context(ClusterPageServer(view, settings.http, guards.http_context()))).url
+            logger.info("%s has its dashboard at %s, and its metrics at %s/metrics", settings.id, url, url)
+        yield

@@ -1,0 +1,97 @@
+"""EmbeddedNode: a server of a cluster inside the process of an application."""
+
+import asyncio
+import os
+from collections.abc import Mapping, Sequence
+from typing import Any, Self
+
+from tfraft.client.asynchronous import AsyncClient
+from tfraft.client.blocking import Client
+from tfraft.core.state import Role
+from tfraft.embedded.clients import LazyClients
+from tfraft.objects.definition import ReplicatedBase
+
+_OF_CLIENT = ("timeout_s", "user", "password", "decode_responses")
+_OF_BOTH = ("tls_ca", "tls_cert", "tls_key")
+
+
+class EmbeddedNode:
+    """Runs the server `server_id` during a `with` or an `async with` block, in a thread with its own event loop.
+
+    `members` maps the ids of all servers, including this one, to their addresses. `data` is its directory. If another
+    process is using that, as another worker of the same web server does, this one takes over when it ends. `objects`
+    are the classes of replicated objects. `settings` are those of `tf-raft serve`, and `timeout_s`, `user`, `password`
+    and `decode_responses` for the clients. Raises SettingError if one is invalid."""
+
+    def __init__(
+        self,
+        server_id: str,
+        members: Mapping[str, str],
+        *,
+        data: str | os.PathLike[str],
+        objects: Sequence[type[ReplicatedBase]] = (),
+        **settings: Any,
+    ) -> None:
+        # A process that only calls objects needs neither the server nor gRPC.
+        from tfraft.embedded.node_thread import NodeThread, settings_of
+
+        options = {name: settings.pop(name) for name in _OF_CLIENT if name in settings}
+        own = settings_of(server_id, members, data, settings)
+        options |= {name: getattr(own, name) for name in _OF_BOTH}
+        self._thread = NodeThread(own, objects)
+        self.clients = LazyClients(",".join(members.values()), options)
+
+    @property
+    def is_running(self) -> bool:
+        """Whether the node runs in this process now. It does not while it waits for its directory or other founders."""
+        return self._thread.role is not None
+
+    @property
+    def is_leader(self) -> bool:
+        """Whether the node runs here, and believes that it leads. For one active worker, use a lock instead."""
+        return self._thread.role is Role.LEADER
+
+    @property
+    def error(self) -> BaseException | None:
+        """Why the node has stopped, if it has failed after the start. The clients continue with the other servers."""
+        return self._thread.error
+
+    def connect(self) -> Client:
+        """A blocking client of the cluster, which is closed with the node. Raises Unavailable."""
+        return self.clients.client()
+
+    async def aconnect(self) -> AsyncClient:
+        """The same for asyncio."""
+        return await self.clients.async_client()
+
+    def __enter__(self) -> Self:
+        """Start the node, and wait until it listens, but not for the other servers. Raises the reason if it cannot."""
+        self._thread.start()
+        try:
+            self._thread.ready.result()
+        except BaseException:
+            self._thread.stop()
+            raise
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        """Transfer leadership, and stop the node."""
+        try:
+            self._thread.stop()
+        finally:
+            self.clients.close()
+
+    async def __aenter__(self) -> Self:
+        self._thread.start()
+        try:
+            await asyncio.wrap_future(self._thread.ready)
+        except BaseException:
+            await asyncio.to_thread(self._thread.stop)
+            raise
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        try:
+            await asyncio.to_thread(self._thread.stop)
+        finally:
+            await self.clients.aclose()

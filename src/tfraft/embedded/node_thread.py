@@ -1,0 +1,180 @@
+"""Runs a server in a thread of an application, with its own event loop, so that the application may block its own.
+
+It is the server of `tf-raft serve`, except for what concerns the process: signals, logging, the garbage collector and
+systemd belong to the application. Of all processes with the same data directory, the one that has its lock runs the
+node. The others keep trying, and so take over when it ends.
+"""
+
+import asyncio
+import atexit
+import logging
+import os
+import threading
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import asynccontextmanager, suppress
+from functools import partial
+from pathlib import Path
+from typing import Any, Final
+
+from tfraft.clusters import event_loop
+from tfraft.clusters.server.access import Guards
+from tfraft.clusters.server.objects import checked_class
+from tfraft.clusters.server.serve import LOCK_RETRY_S, run_server
+from tfraft.clusters.server.server_directory import ServerDirectory
+from tfraft.clusters.server.setting_sources import from_arguments
+from tfraft.clusters.server.settings import OFF, ServeSettings
+from tfraft.clusters.server.shutdown import STOP_TIMEOUT_S, Lifetime
+from tfraft.clusters.user_paths import with_home
+from tfraft.core.state import Role
+from tfraft.dashboard.of_server import run_dashboard_and_trace
+from tfraft.embedded import forks
+from tfraft.errors import AddressUnavailable, DataLocked, Outvoted, SettingError, StorageFailed, TfRaftError
+from tfraft.node.node import RaftNode
+from tfraft.objects.definition import ReplicatedBase
+
+logger = logging.getLogger(__name__)
+
+RESTART_PAUSE_S: Final = 2.0
+"""The pause before a node starts again after an error that may pass, as a service manager would restart it."""
+
+_NOT_EMBEDDED: Final = ("id", "data_dir", "advertise", "bootstrap", "join", "founders", "log_format", "log_level")
+
+
+def settings_of(
+    server_id: str, members: Mapping[str, str], data: str | os.PathLike[str], given: Mapping[str, Any]
+) -> ServeSettings:
+    """The settings for the arguments of `EmbeddedNode`. Raises SettingError."""
+    if server_id not in members or not hasattr(members, "values"):
+        raise SettingError(
+            f"members must map the id of each server, including {server_id!r}, to its address: got {members!r:.200}"
+        )
+    if len(set(members.values())) < len(members):
+        raise SettingError(f"each member needs an address of its own: got {members!r:.200}")
+    for name in filter(given.__contains__, _NOT_EMBEDDED):
+        raise SettingError(f"{name} is only for tf-raft serve: an embedded node has its arguments, and your logging")
+    address, given = members[server_id], {name: value for name, value in given.items() if value is not None}
+    # The application may change its working directory.
+    directory = os.fspath(data) and Path(with_home(os.fspath(data))).absolute()
+    own = {"id": server_id, "data_dir": directory, "advertise": address, "founders": list(members.values())}
+    return from_arguments({**own, "listen": address, "resp_listen": OFF, "http_listen": OFF, **given})
+
+
+class NodeThread:
+    """The thread of a server with the replicated objects of `classes`. It can be started once."""
+
+    def __init__(self, settings: ServeSettings, classes: Sequence[type[ReplicatedBase]]) -> None:
+        self._settings, self._classes = settings, [*map(checked_class, classes)]
+        self._guards = Guards.of(settings)
+        self._thread = threading.Thread(target=self._main, name=f"tf-raft {settings.id}", daemon=True)
+        self._process_id = 0
+        self._is_stopping = False
+        self._request_stop: Callable[[], object] = lambda: None
+        self._node: RaftNode | None = None
+        self.ready: Future[None] = Future()
+        """Done when the server listens, or waits for its directory; has the error if it cannot start."""
+        self.ready.set_running_or_notify_cancel()
+        self.error: BaseException | None = None
+
+    @property
+    def role(self) -> Role | None:
+        """The role of the node; None if it does not run in this process."""
+        node = self._node
+        return node.raft.state.role if node is not None and self._process_id == os.getpid() else None
+
+    def start(self) -> None:
+        """Start the thread. The server is also stopped when the interpreter exits."""
+        if self._process_id:
+            raise RuntimeError("a node can be entered only once: create a new one")
+        self._process_id = os.getpid()
+        atexit.register(self.stop)
+        self._thread.start()
+
+    def stop(self) -> None:
+        """Shut the server down, and wait for that. Does nothing in a forked child, which does not have the thread."""
+        if self._process_id != os.getpid():
+            return
+        atexit.unregister(self.stop)
+        self._is_stopping = True
+        with suppress(RuntimeError):  # The loop is closed.
+            self._request_stop()
+        self._thread.join(STOP_TIMEOUT_S + 2 * self._settings.election_timeout_s)
+        if self._thread.is_alive():
+            logger.error("%s has not stopped in time: check whether the disk responds", self._settings.id)
+
+    def _main(self) -> None:
+        try:
+            event_loop.run(self._run())
+        except BaseException as error:
+            self._report(error, "stops")
+        self._set_ready()
+
+    async def _run(self) -> None:
+        """Run the server, and again after errors that may pass, until it is stopped or removed."""
+        loop = asyncio.get_running_loop()
+        loop.set_default_executor(_ExecutorUntilExit())
+        loop.set_exception_handler(_log_exception)
+        while True:
+            lifetime = Lifetime(self._set_ready)
+            self._request_stop = partial(loop.call_soon_threadsafe, lifetime.request)
+            if self._is_stopping:
+                return
+            try:
+                with forks.kept_from_children(self._settings):
+                    if directory := await lifetime.run_unless_requested(self._open_directory()):
+                        await run_server(self._settings, self._guards, self._classes, directory, lifetime, self._beside)
+                return
+            except (AddressUnavailable, Outvoted, StorageFailed) as error:
+                if not self.ready.done():
+                    raise
+                self._report(error, "starts again")
+
+    async def _open_directory(self) -> ServerDirectory:
+        if self.error is not None:
+            await asyncio.sleep(RESTART_PAUSE_S)
+        while True:
+            try:
+                return ServerDirectory.open(self._settings.data_path, self._settings.id)
+            except DataLocked as error:
+                if not self.ready.done():
+                    logger.info("%s runs in another process, and this one stands by: %s", self._settings.id, error)
+                self._set_ready()
+            await asyncio.sleep(LOCK_RETRY_S)
+
+    @asynccontextmanager
+    async def _beside(self, node: RaftNode, guards: Guards) -> AsyncIterator[None]:
+        async with run_dashboard_and_trace(self._settings, node, guards):
+            self._node, self.error = node, None
+            try:
+                yield
+            finally:
+                self._node = None
+
+    def _set_ready(self) -> None:
+        if not self.ready.done():
+            self.ready.set_result(None)
+
+    def _report(self, error: BaseException, outcome: str) -> None:
+        if not self.ready.done():
+            self.ready.set_exception(error)
+        elif str(error) != str(self.error):
+            details = None if isinstance(error, TfRaftError) else error
+            logger.error("%s has failed, and %s: %s", self._settings.id, outcome, error, exc_info=details)
+        self.error = error
+
+
+class _ExecutorUntilExit(ThreadPoolExecutor):
+    """Python refuses work for threads before it calls exit handlers, but a node still has to close its files then."""
+
+    def submit(self, work: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        with suppress(RuntimeError):
+            return super().submit(work, *args, **kwargs)
+        done: Future[Any] = Future()
+        done.set_result(work(*args, **kwargs))
+        return done
+
+
+def _log_exception(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+    """If a process uses gRPC in several event loops, all are woken for each event, and all but one find nothing."""
+    if not (isinstance(context.get("exception"), BlockingIOError) and "PollerCompletionQueue" in context["message"]):
+        loop.default_exception_handler(context)

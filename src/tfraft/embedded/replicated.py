@@ -1,0 +1,95 @@
+"""Replicated: the base class of replicated objects, and the ways to get an instance (see `tfraft.objects`)."""
+
+import os
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, Generic, Self, TypeVar, cast
+from uuid import UUID
+
+from tfraft.client.asynchronous import AsyncClient
+from tfraft.client.blocking import Client
+from tfraft.embedded.clients import GivenClient, LazyClients
+from tfraft.embedded.node import EmbeddedNode
+from tfraft.objects.calls import Caller, CommandChannel
+from tfraft.objects.definition import ReplicatedBase, type_of
+
+R = TypeVar("R", bound=ReplicatedBase)
+
+
+class Replicated(ReplicatedBase):
+    """The base class of objects whose annotated fields are stored in a cluster, and used by `@command` and `@query`
+    methods. A class may have options, as in `class Ledger(Replicated, name="ledger", schema=2)`.
+
+    `name` identifies its data, and is by default that of the class. `schema` is their version; see `migrate`."""
+
+    @classmethod
+    def node(
+        cls, server_id: str, members: Mapping[str, str], *, data: str | os.PathLike[str], **settings: Any
+    ) -> "ObjectContext[Self]":
+        """For `with` or `async with`: run a node in this process, and use the object. See `EmbeddedNode`."""
+        node = EmbeddedNode(server_id, members, data=data, objects=[cls, *settings.pop("objects", ())], **settings)
+        return ObjectContext(cls, node.clients, node)
+
+    @classmethod
+    def connect(cls, addresses: str, **options: Any) -> "ObjectContext[Self]":
+        """For `with` or `async with`: use the object in a running cluster. The arguments are those of `connect`."""
+        return ObjectContext(cls, LazyClients(addresses, options))
+
+    @classmethod
+    def using(cls, source: Client | AsyncClient | EmbeddedNode) -> Self:
+        """The object in the cluster of a node or a client, with the client's timeout and consistency of reads."""
+        if isinstance(source, EmbeddedNode):
+            return _instance(cls, source.clients)
+        return _instance(cls, GivenClient(source), expects_blocking=isinstance(source, Client))
+
+    @classmethod
+    def in_memory(cls) -> Self:
+        """A new object without a cluster, for tests. Its values are checked and encoded as usual."""
+        from tfraft.objects.in_memory import PrivateStore  # Callers do not need the store.
+
+        return _instance(cls, PrivateStore(cls))
+
+    def once(self, key: str | bytes | int | UUID) -> Self:
+        """The same object, whose command takes effect only if none has with this key in the last 24 hours.
+
+        Otherwise it returns the result of that one, even to another process. A command that raises uses up no key."""
+        if not isinstance(self._backing, Caller):
+            raise TypeError("once() is for callers: inside a method, everything is part of the same call")
+        if key in ("", b"") or not isinstance(key, str | bytes | int | UUID):
+            raise TypeError(f"the key of once() must be a str, bytes, int or UUID, and not empty: got {key!r:.100}")
+        caller = replace(self._backing, idempotency_key=key if isinstance(key, bytes) else str(key).encode())
+        return cast(Self, caller.declared.instance(caller))
+
+
+def _instance(cls: type[R], channel: CommandChannel, *, expects_blocking: bool = False) -> R:
+    declared = type_of(cls)
+    return cast(R, declared.instance(Caller(declared, channel, None, expects_blocking)))
+
+
+class ObjectContext(Generic[R]):
+    """Gives an object to a `with` or an `async with` block. Runs its `node`, if any, and closes its connections."""
+
+    def __init__(self, cls: type[R], clients: LazyClients, node: EmbeddedNode | None = None) -> None:
+        self._cls, self._clients, self.node = cls, clients, node
+
+    def __enter__(self) -> R:
+        instance = _instance(self._cls, self._clients, expects_blocking=True)
+        if self.node is not None:
+            self.node.__enter__()
+        return instance
+
+    def __exit__(self, *error: object) -> None:
+        if self.node is not None:
+            self.node.__exit__()
+        self._clients.close()
+
+    async def __aenter__(self) -> R:
+        instance = _instance(self._cls, self._clients)
+        if self.node is not None:
+            await self.node.__aenter__()
+        return instance
+
+    async def __aexit__(self, *error: object) -> None:
+        if self.node is not None:
+            await self.node.__aexit__()
+        await self._clients.aclose()

@@ -1,0 +1,246 @@
+"""What the class of a replicated object declares: its fields, commands and queries.
+
+The class has two kinds of instances. The leader runs a method on one that has the fields. Callers have one without
+fields, whose commands and queries are sent to the leader. `Backing` is what makes the difference.
+"""
+
+import inspect
+import threading
+from collections.abc import Callable, Coroutine, Mapping, MutableMapping, MutableSequence, MutableSet
+from contextlib import suppress
+from functools import update_wrapper
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    ClassVar,
+    Concatenate,
+    Final,
+    Generic,
+    ParamSpec,
+    Protocol,
+    TypeVar,
+    cast,
+    get_args,
+    get_origin,
+    get_type_hints,
+)
+
+from tfraft.errors import SettingError
+from tfraft.objects.values import KeyCodec, ValueCodec
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+_KINDS: Final[dict[object, type]] = {
+    **dict.fromkeys((MutableMapping, Mapping, dict), MutableMapping),
+    MutableSet: MutableSet,
+    MutableSequence: MutableSequence,
+}
+"""The types of fields whose entries are stored one by one."""
+_NO_DEFAULT: Final = object()
+_INSPECTION: Final = threading.RLock()
+"""See `tfraft.record.inspected`."""
+
+
+class Backing(Protocol):
+    """What an instance uses for its fields and methods."""
+
+    def read(self, field: "DeclaredField") -> Any:
+        """The value of a field."""
+
+    def write(self, field: "DeclaredField", value: Any) -> None:
+        """Assign to a field."""
+
+    def call(self, method: "MethodSignature", args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+        """Call a command or a query, and wait for its result."""
+
+    def start(self, method: "MethodSignature", args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+        """Like `call`, but returns a coroutine if the method runs elsewhere."""
+
+
+class OldData(Protocol):
+    """The data of an object as an earlier version of its class has stored them."""
+
+    @property
+    def schema(self) -> int:
+        """The schema version of the data."""
+
+    def take(self, name: str, old_type: Any, default: Any = None) -> Any:
+        """Remove a field from the store, and return its value as `old_type`; `default` if it was never assigned."""
+
+
+class ReplicatedBase:
+    """The part of `tfraft.Replicated` that servers need."""
+
+    _name: ClassVar[str] = ""
+    _schema: ClassVar[int] = 1
+    _backing: Backing
+
+    def __init_subclass__(cls, *, name: str | None = None, schema: int | None = None, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        cls._name, cls._schema = cls.__name__ if name is None else name, cls._schema if schema is None else schema
+        if not cls._name or ":" in cls._name:
+            raise SettingError(f"the name of {cls.__name__} must not be empty or contain a colon, as {name!r} does")
+        if type(cls._schema) is not int or cls._schema < 1:
+            raise SettingError(f"the schema of {cls._name} must be an integer above 0, not {schema!r}")
+        if "__init__" in vars(cls):
+            raise SettingError(f"{cls._name}.__init__ would never be called: give the fields defaults instead")
+
+    def __init__(self) -> None:
+        name = type(self).__name__
+        raise TypeError(f"use {name}.node(…) or {name}.connect(…), or in tests {name}.in_memory()")
+
+    def migrate(self, old: OldData) -> None:
+        """Convert the stored data, which have a lower schema version than this class. By default, they are kept."""
+
+    if not TYPE_CHECKING:  # Otherwise, type checkers would accept any name.
+
+        def __setattr__(self, name, value):
+            if not hasattr(inspect.getattr_static(type(self), name, None), "__set__"):
+                raise AttributeError(f"{self._name} has no field {name!r}: declare it in the class, with its type")
+            super().__setattr__(name, value)
+
+
+class RemoteMethod(Generic[P, T]):
+    """A command or a query of an instance: `await method(…)`, or `method.blocking(…)`."""
+
+    def __init__(self, backing: Backing, method: "MethodSignature") -> None:
+        self._backing = backing
+        self._method = method
+
+    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Coroutine[Any, Any, T]:
+        return cast(Coroutine[Any, Any, T], self._backing.start(self._method, args, kwargs))
+
+    def blocking(self, *args: P.args, **kwargs: P.kwargs) -> T:
+        """Call the method and wait for its result. Within another method, it becomes a part of that call."""
+        return cast(T, self._backing.call(self._method, args, kwargs))
+
+
+class _DeclaredMethod(Generic[P, T]):
+    writes: ClassVar[bool]
+
+    def __init__(self, function: Callable[Concatenate[Any, P], T]) -> None:
+        waits = inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
+        if waits or inspect.isgeneratorfunction(function):
+            raise SettingError(f"{function.__qualname__} runs in one step, so it cannot be async or a generator")
+        self.function = function
+        update_wrapper(cast(Any, self), function)
+
+    def __get__(self, instance: ReplicatedBase | None, owner: type) -> RemoteMethod[P, T]:
+        if instance is None:
+            return cast(RemoteMethod[P, T], self)
+        return RemoteMethod(instance._backing, type_of(type(instance)).signatures[self])
+
+
+class command(_DeclaredMethod[P, T]):
+    """Marks a method of a `Replicated` class that changes its fields. It takes effect completely, or not at all."""
+
+    writes = True
+
+
+class query(_DeclaredMethod[P, T]):
+    """Marks a method of a `Replicated` class that only reads its fields. It needs no entry in the log."""
+
+    writes = False
+
+
+class MethodSignature:
+    """A command or a query, with the codecs of its parameters and its result."""
+
+    def __init__(self, owner: str, name: str, declared: _DeclaredMethod[..., Any]) -> None:
+        self.name, self.title = name, f"{owner}.{name}"
+        self.function: Callable[..., Any] = declared.function
+        self.writes = declared.writes
+        hints = _hints_of(self.function, self.title)
+        self.signature = inspect.Signature(list(inspect.signature(self.function).parameters.values())[1:])
+        self.parameters = {
+            one.name: ValueCodec(f"the argument {one.name} of {self.title}", _type_of_argument(one, hints))
+            for one in self.signature.parameters.values()
+        }
+        self.result = ValueCodec(f"the result of {self.title}", hints.get("return", Any))
+
+
+def _type_of_argument(parameter: inspect.Parameter, hints: dict[str, Any]) -> Any:
+    each: Any = hints.get(parameter.name, Any)
+    if parameter.kind is parameter.VAR_POSITIONAL:
+        return tuple[each, ...]
+    return dict[str, each] if parameter.kind is parameter.VAR_KEYWORD else each
+
+
+class DeclaredField:
+    """A field, and its descriptor. `kind` is the abstract class of a collection whose entries are stored one by one;
+    None for a single value, whose encoded `default` is None if there is none."""
+
+    def __init__(self, owner: str, name: str, annotation: Any, default: Any = _NO_DEFAULT) -> None:
+        self.name, self.title, self.declared_default = name, f"{owner}.{name}", default
+        origin = get_origin(annotation) or annotation
+        self.kind = _KINDS.get(origin)
+        self.default: bytes | None = None
+        keys, values = int, annotation
+        if self.kind is not None:
+            if default is not _NO_DEFAULT and default:
+                raise SettingError(f"{self.title} starts empty: add its first entries in a command")
+            first, *others = get_args(annotation) or (Any, Any)
+            keys, values = (int, first) if self.kind is MutableSequence else (first, (*others, None)[0])
+        elif default is _NO_DEFAULT and origin in (list, set):
+            default = origin()
+        self.keys, self.values = KeyCodec(f"a key of {self.title}", keys), ValueCodec(self.title, values)
+        if self.kind is None and default is not _NO_DEFAULT:
+            self.default = self.values.encode(default)
+
+    def __get__(self, instance: ReplicatedBase | None, owner: type) -> Any:
+        return self if instance is None else instance._backing.read(self)
+
+    def __set__(self, instance: ReplicatedBase, value: Any) -> None:
+        instance._backing.write(self, value)
+
+
+class ObjectType:
+    """What the class `cls` declares. Raises SettingError if that cannot be replicated."""
+
+    def __init__(self, cls: type[ReplicatedBase]) -> None:
+        self.cls, self.name, self.schema = cls, cls._name, cls._schema
+        self.signatures = {
+            member: MethodSignature(self.name, name, member)
+            for base in cls.__mro__
+            for name, member in vars(base).items()
+            if isinstance(member, _DeclaredMethod)
+        }
+        self.methods = {
+            method.name: method
+            for member, method in self.signatures.items()
+            if inspect.getattr_static(cls, method.name) is member
+        }
+        """Without those that are overridden, which only `super()` can call."""
+        for name, annotation in _hints_of(cls, self.name).items():
+            if name != "_backing" and (get_origin(annotation) or annotation) not in (ClassVar, Final):
+                setattr(cls, name, DeclaredField(self.name, name, annotation, self._default_of(name)))
+
+    def _default_of(self, name: str) -> Any:
+        default = inspect.getattr_static(self.cls, name, _NO_DEFAULT)
+        if inspect.isroutine(default):
+            raise SettingError(f"{self.name}.{name} is the name of a method: choose another one for the field")
+        return default.declared_default if isinstance(default, DeclaredField) else default
+
+    def instance(self, backing: Backing) -> Any:
+        """A new instance of the class."""
+        instance = object.__new__(self.cls)
+        object.__setattr__(instance, "_backing", backing)
+        return instance
+
+
+def type_of(cls: type[ReplicatedBase]) -> ObjectType:
+    """What a class declares. It is inspected when it is first used, as its annotations may name later classes."""
+    with suppress(KeyError):
+        return cast(ObjectType, vars(cls)["_type"])
+    with _INSPECTION:
+        if "_type" not in vars(cls):
+            cast(Any, cls)._type = ObjectType(cls)
+    return type_of(cls)
+
+
+def _hints_of(annotated: Any, title: str) -> dict[str, Any]:
+    try:
+        return get_type_hints(annotated, include_extras=True)
+    except NameError as error:
+        raise SettingError(f"the types of {title} must be defined at the top level of its module: {error}") from None

@@ -1,0 +1,98 @@
+"""Carries an exception from a method on the leader to its caller, as JSON.
+
+The caller imports nothing for it. It looks for the class among those that it has loaded, which include all that its
+`except` clauses name, and otherwise takes the nearest base class. Arguments and attributes arrive as JSON has them.
+"""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from traceback import walk_tb
+from typing import Any, Final
+
+import msgspec
+
+from tfraft.errors import MethodFailed
+from tfraft.objects.values import encode_unchecked
+from tfraft.record import inspected
+
+MAX_CHARACTERS: Final = 4_000
+"""Maximum length of the message, and of each argument and attribute."""
+MAX_FRAMES: Final = 8
+
+
+@inspected
+class Raised(msgspec.Struct):
+    """An exception. `classes` are the names of its class and its base classes; `frames` say where it was raised."""
+
+    classes: list[str]
+    text: str
+    args: list[Any]
+    attributes: dict[str, Any]
+    frames: list[str]
+
+
+def encode_error(error: BaseException, home: str) -> bytes:
+    """`error` as one line of JSON. `home` is the module of the object's class."""
+    frames = [
+        _printable(f'File "{frame.f_code.co_filename}", line {line}, in {frame.f_code.co_name}')
+        for frame, line in walk_tb(error.__traceback__)
+        if not frame.f_globals.get("__name__", "").startswith("tfraft.")
+    ]
+    attributes = {name: _as_json(value) for name, value in vars(error).items()}
+    classes = [_name_of(cls, home) for cls in type(error).__mro__]
+    return encode_unchecked(
+        Raised(classes, _printable(_text_of(error)), [*map(_as_json, error.args)], attributes, frames[-MAX_FRAMES:])
+    )
+
+
+def decode_error(data: str, home: str) -> Exception:
+    """The exception that `encode_error` has encoded."""
+    raised = msgspec.json.decode(data, type=Raised)
+    summary = f"{raised.classes[0].rpartition(':')[2]}: {raised.text}"
+    error: Exception = MethodFailed(summary)
+    for cls in sorted(_loaded(Exception, raised, home), key=lambda cls: raised.classes.index(_name_of(cls, home))):
+        if attempts := list(_instances_of(cls, raised)):
+            error = next((one for one in attempts if _text_of(one) == raised.text), attempts[0])
+            break
+    error.__cause__ = MethodFailed("\n  ".join([f"the leader raised {summary}", *raised.frames]))
+    return error
+
+
+def _name_of(cls: type, home: str) -> str:
+    """The module of the object's class is left out: one process may call it `ledger`, and another `__main__`."""
+    return f"{'' if cls.__module__ == home else cls.__module__}:{cls.__qualname__}"
+
+
+def _loaded(base: type[Exception], raised: Raised, home: str) -> Iterator[type[Exception]]:
+    """The classes of the exception that exist in this process, below `base`; the latest definition of each first."""
+    for cls in reversed(base.__subclasses__()):
+        if _name_of(cls, home) in raised.classes and cls is not StopIteration:  # A coroutine cannot raise that.
+            yield cls
+            yield from _loaded(cls, raised, home)
+
+
+def _instances_of(cls: type[Exception], raised: Raised) -> Iterator[Exception]:
+    """Attempts to recreate the exception. A constructor may need other arguments than those that end up in `args`."""
+    for args, is_constructed in (raised.args, False), (raised.args, True), ([raised.text], False):
+        with suppress(Exception):
+            error = cls(*args) if is_constructed else cls.__new__(cls, *args)
+            vars(error).update(raised.attributes)
+            yield error
+
+
+def _as_json(value: object) -> object:
+    with suppress(Exception):
+        if len(data := encode_unchecked(value)) <= MAX_CHARACTERS:
+            return msgspec.Raw(data)
+    return _printable(_text_of(value))
+
+
+def _text_of(value: object) -> str:
+    try:
+        return str(value)
+    except Exception:
+        return f"<{type(value).__name__}>"
+
+
+def _printable(text: str) -> str:
+    return text[:MAX_CHARACTERS].encode(errors="backslashreplace").decode()

@@ -1,0 +1,190 @@
+"""Runs the methods of replicated objects on a draft, and records their effects as those of a script.
+
+A method changes only its `ObjectState`. The draft gets the changes when it has returned, and its result and all values
+have their types. The reply is the result as JSON, or an error:
+
+    RAISED json     the method raised an exception (see `raised`)
+    NOMETHOD text   this server lacks the class or the method, or has a lower schema version than the data or the caller
+    TRYAGAIN text   the same, but another server may have them, and is about to become the leader
+"""
+
+from collections.abc import Callable
+from functools import partial
+from inspect import BoundArguments
+from typing import Any, Final, TypeVar, cast
+
+import msgspec
+
+from tfraft.errors import CommandError, SettingError, TypeMismatch
+from tfraft.objects.calls import PROBE, running
+from tfraft.objects.definition import MethodSignature, ObjectType, ReplicatedBase, type_of
+from tfraft.objects.fields import PREFIX, ObjectState, stored_schema
+from tfraft.objects.raised import encode_error
+from tfraft.objects.values import ValueCodec
+from tfraft.record import record
+from tfraft.store import codec, registry, replies
+from tfraft.store.arguments import to_integer
+from tfraft.store.database import Database
+from tfraft.store.failures import CommandFailed
+from tfraft.store.scripting.effects import Effects
+from tfraft.store.scripting.runner import Result, ScriptStopped
+
+T = TypeVar("T")
+
+REMEMBERED_MS: Final = 24 * 60 * 60 * 1000
+"""How long an idempotency key is remembered."""
+
+_ARGUMENTS: Final = ValueCodec("the arguments", dict[str, msgspec.Raw])
+
+
+class Overdue(BaseException):
+    """Interrupts a method that has run for too long. `except Exception` does not catch it."""
+
+
+class MethodRunner:
+    """Runs one method at a time. The writes of one may have at most `effect_bytes`."""
+
+    noun = "method"
+
+    def __init__(self, effect_bytes: int) -> None:
+        self._effect_bytes = effect_bytes
+        self._types: dict[bytes, ObjectType] = {}
+        self.sha = self.text = b""
+        """The name of the method that runs, or ran last, and its arguments."""
+        self.within_time_limit: Callable[[Callable[[], Any]], Any] = lambda work: work()
+        """Returns the result of code of the user. Raises Overdue inside it, and then ScriptStopped."""
+        self.may_find_server: Callable[[bytes], bool] = lambda probe: False
+        """Called with a query that servers answer with OK if they have a method that this one lacks. Returns whether
+        one of them may take over."""
+        self.is_founding: Callable[[], bool] = lambda: False
+        """Whether calls must wait, because servers are still joining the new cluster."""
+
+    def load(self, cls: type[ReplicatedBase]) -> None:
+        """Serve the object of this class. Raises SettingError if it is invalid, or another class has its name."""
+        declared = type_of(cls)
+        if self._types.setdefault(declared.name.encode(), declared) is not declared:
+            raise SettingError(f"two classes have the name {declared.name}: give one of them another, with name=")
+
+    def run(self, database: Database, args: list[bytes], shortage: bytes = b"") -> Result:
+        """Execute a command with the flag `runs_method` on a draft. Raises ScriptStopped.
+
+        `shortage` is the error for methods that do not free space, if there is no room."""
+        self.sha, self.text = b".".join(args[1:3])[:100].decode(errors="replace").encode(), args[3]
+        effects = Effects()
+        try:
+            declared, method = self._find(database, args)
+            call = _MethodCall(database, declared, method, args, effects, shortage, self.within_time_limit)
+            reply = replies.OK if args[3] == PROBE else replies.bulk(call.result())
+        except CommandFailed as failure:
+            reply = failure.reply
+        except CommandError as error:
+            reply = replies.error(b"RAISED " + encode_error(error, ""))
+        if effects.size_bytes > self._effect_bytes:
+            raise ScriptStopped(f"it writes more than {self._effect_bytes:,} bytes (script_effect_bytes)")
+        return Result(self.sha, reply, effects)
+
+    def _find(self, database: Database, args: list[bytes]) -> tuple[ObjectType, MethodSignature]:
+        """The class and the method of a call. Raises CommandFailed if this server cannot run it."""
+        declared, name = self._types.get(args[1]), args[2].decode(errors="replace")
+        schema = max(to_integer(args[4]) if len(args) > 4 else 0, stored_schema(database, args[1]))
+        if declared is None:
+            missing = f"the class {args[1].decode(errors='replace'):.100}: load it with tf-raft serve --objects"
+        elif declared.schema < schema:
+            missing = f"schema {schema} of {declared.name}, only {declared.schema}: upgrade it"
+        elif name not in declared.methods:
+            missing = f"the method {declared.name}.{name:.100}"
+        elif self.is_founding() and args[3] != PROBE:
+            raise CommandFailed(b"TRYAGAIN the cluster is new, and its servers are still joining")
+        else:
+            return declared, declared.methods[name]
+        probe = codec.encode([b"EVALMETHOD_RO", *args[1:3], PROBE, b"%d" % schema])
+        code = "TRYAGAIN" if args[3] != PROBE and self.may_find_server(probe) else "NOMETHOD"
+        raise CommandFailed(f"{code} the server does not have {missing}".encode())
+
+
+@record
+class _MethodCall:
+    """One call, with the words `args`. Its writes are executed on `database`, and recorded in `effects`."""
+
+    database: Database
+    declared: ObjectType
+    method: MethodSignature
+    args: list[bytes]
+    effects: Effects
+    shortage: bytes
+    within_time_limit: Callable[[Callable[[], Any]], Any]
+
+    def result(self) -> bytes:
+        """The encoded result. Raises CommandFailed or CommandError."""
+        method, marker = self.method, self._marker
+        if method.writes and self.args[0].upper() != b"EVALMETHOD":
+            raise CommandFailed(f"ERR {method.title} is a command: call it with EVALMETHOD".encode())
+        arguments = self._decode(self.args[3])
+        if marker and isinstance(earlier := self.database.get(marker), bytes):
+            return self._earlier_result(earlier, arguments)
+        state = ObjectState(self.database, self.declared)
+        if 0 < state.schema < self.declared.schema:
+            state = self._migrated(state)
+        result, writes = self._run(state, partial(self._call, state, arguments))
+        if writes and not method.writes:
+            raise CommandError(f"{method.title} changes a field: make it a @command instead of a @query")
+        if writes and not state.schema:
+            writes.append(state.schema_write())
+        if marker:
+            outcome = codec.encode([self.args[2], self.args[3], result])
+            writes.append([b"SET", marker, outcome, b"PX", b"%d" % REMEMBERED_MS])
+        if writes and self.shortage and state.added_bytes() >= 0:
+            raise CommandFailed(self.shortage)
+        self._write(writes)
+        return result
+
+    @property
+    def _marker(self) -> bytes:
+        """The key that remembers a call with an idempotency key, in the same entry as its writes; else empty."""
+        return b"%b%b:once:%b" % (PREFIX, self.args[1], self.args[5]) if self.method.writes and self.args[5:] else b""
+
+    def _earlier_result(self, outcome: bytes, arguments: dict[str, Any]) -> bytes:
+        name, encoded, result = codec.decode(outcome)
+        if name != self.args[2] or (encoded != self.args[3] and self._decode(encoded) != arguments):
+            key = self.args[5].decode(errors="backslashreplace")
+            raise CommandError(f"nothing was executed: once({key!r}) was already used for another call")
+        return result
+
+    def _decode(self, encoded: bytes) -> dict[str, Any]:
+        parameters, given = self.method.parameters, _ARGUMENTS.decode(encoded)
+        if unknown := given.keys() - parameters.keys():
+            raise TypeMismatch(f"{self.method.title} has no parameter {min(unknown)!r:.100} on the leader")
+        return {name: parameters[name].decode(data) for name, data in given.items()}
+
+    def _call(self, state: ObjectState, arguments: dict[str, Any]) -> bytes:
+        bound = BoundArguments(self.method.signature, arguments)
+        return self.method.result.encode(self.method.function(state.instance, *bound.args, **bound.kwargs))
+
+    def _migrated(self, old: ObjectState) -> ObjectState:
+        """Migrate the data. As the draft of a query is dropped, that becomes permanent only with the first command."""
+        _, writes = self._run(old, partial(old.instance.migrate, old))
+        if self.shortage and old.added_bytes() > 0:
+            raise CommandFailed(self.shortage)
+        self._write([*writes, old.schema_write()])
+        return ObjectState(self.database, self.declared)
+
+    def _run(self, state: ObjectState, work: Callable[[], T]) -> tuple[T, list[list[bytes]]]:
+        """The result of `work`, which is code of the user, and the commands for its changes."""
+
+        def attempt() -> tuple[T, list[list[bytes]]]:
+            try:
+                return work(), state.writes()
+            except Overdue:
+                raise
+            except BaseException as error:  # Even SystemExit must not end the node.
+                raise CommandFailed(b"RAISED " + encode_error(error, self.declared.cls.__module__)) from None
+
+        token = running.set(self.method.title)
+        try:
+            return cast(tuple[T, list[list[bytes]]], self.within_time_limit(attempt))
+        finally:
+            running.reset(token)
+
+    def _write(self, writes: list[list[bytes]]) -> None:
+        for words in writes:
+            self.effects.write(self.database, registry.run, words)

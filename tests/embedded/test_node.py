@@ -1,0 +1,271 @@
+"""Nodes in threads of this process."""
+
+import asyncio
+import gc
+import logging
+import resource
+import signal
+import socket
+import threading
+import time
+import urllib.request
+from contextlib import AsyncExitStack, ExitStack
+
+import pytest
+import redis
+
+from tests.support import certificates, people
+from tests.support.bank import Bank
+from tests.support.server_processes import Site, eventually
+from tfraft import (
+    CommandError,
+    EmbeddedNode,
+    ForeignData,
+    Overloaded,
+    Refused,
+    SettingError,
+    Unavailable,
+    aconnect,
+    command,
+    connect,
+    query,
+)
+
+pytestmark = pytest.mark.slow
+
+
+class Nodes(ExitStack):
+    """Starts nodes, and stops them at the end."""
+
+    def __init__(self, site):
+        super().__init__()
+        self.site = site
+
+    def members(self, count):
+        return {f"n{number}": self.site.address(f"n{number}") for number in range(1, count + 1)}
+
+    def new(self, name="n1", count=1, **settings):
+        return EmbeddedNode(name, self.members(count), data=self.site.data(name), **{"objects": [Bank], **settings})
+
+    def start(self, *args, **settings):
+        return self.enter_context(self.new(*args, **settings))
+
+    def three(self, **settings):
+        nodes = [self.start(name, 3, **settings) for name in self.members(3)]
+        eventually(
+            lambda: all(node.is_running and len(raft_of(node).configuration.ids) == 3 for node in nodes), "voters"
+        )
+        Bank.using(nodes[0]).deposit.blocking("ada", 100)
+        return nodes
+
+
+@pytest.fixture
+def nodes(tmp_path):
+    with Site(tmp_path) as site, Nodes(site) as nodes:
+        yield nodes
+
+
+def raft_of(node):
+    return node._thread._node.raft.state
+
+
+def leader_of(nodes):
+    eventually(lambda: any(node.is_leader for node in nodes), "a leader")
+    return next(node for node in nodes if node.is_leader)
+
+
+def test_data_and_idempotency_keys_survive_a_restart(nodes, tmp_path):
+    async def first_run():
+        async with Bank.node("n1", nodes.members(1), data=tmp_path / "n1") as bank:
+            await bank.deposit("ada", 100)
+            return await bank.once("p1").transfer("ada", "bob", 10)
+
+    receipt = asyncio.run(first_run())
+    with Bank.node("n1", nodes.members(1), data=tmp_path / "n1") as bank:
+        assert bank.once("p1").transfer.blocking("ada", "bob", 10) == receipt
+        assert bank.balances.blocking() == {"ada": 90, "bob": 10}
+
+
+def test_the_process_keeps_its_signals_collector_limits_and_threads(nodes):
+    def process():
+        handlers = [signal.getsignal(number) for number in signal.Signals]
+        limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+        return handlers, gc.get_threshold(), gc.get_freeze_count(), limit, logging.root.handlers[:]
+
+    before, threads = process(), set(threading.enumerate())
+    with nodes.new() as node:
+        Bank.using(node).deposit.blocking("ada", 1)
+        assert process() == before
+    eventually(lambda: set(threading.enumerate()) <= threads, "the end of the threads")
+
+
+def test_a_call_that_is_neither_awaited_nor_blocking_is_refused(nodes):
+    with Bank.connect(nodes.site.address("n1")) as bank, pytest.raises(TypeError, match=r"call deposit\.blocking"):
+        bank.deposit("ada", 1)
+
+
+def test_a_call_after_the_block_is_refused(nodes):
+    with Bank.connect(nodes.site.address("n1")) as bank:
+        pass
+    with pytest.raises(Unavailable, match="only inside the `with` block"):
+        bank.balances.blocking()
+
+
+def test_an_object_can_be_used_with_any_client_and_in_any_event_loop(nodes):
+    node, address = nodes.start(), nodes.site.address("n1")
+
+    async def deposit():
+        async with await aconnect(address) as client, Bank.connect(address) as bank:
+            await Bank.using(client).deposit("ada", 1)
+            await asyncio.gather(bank.deposit("ada", 1), Bank.using(node).deposit("ada", 1))
+
+    asyncio.run(deposit())
+    asyncio.run(deposit())
+    with connect(address, decode_responses=True) as client:
+        assert Bank.using(client).balances.blocking() == {"ada": 6}
+
+
+def test_entering_does_not_wait_for_the_other_servers(nodes):
+    node = nodes.start("n1", 3, timeout_s=0.2)
+    assert not node.is_running
+    with pytest.raises(Unavailable):
+        Bank.using(node).balances.blocking()
+
+
+def test_a_leader_keeps_its_term_while_the_host_blocks_its_loop_and_while_a_method_sleeps(nodes):
+    async def block():
+        async with AsyncExitStack() as stack:
+            three = [await stack.enter_async_context(nodes.new(name, 3)) for name in nodes.members(3)]
+            bank = Bank.using(leader_of(three))
+            await bank.deposit("ada", 1)
+            raft = raft_of(leader_of(three))
+            term = raft.current_term
+            time.sleep(2.5 * raft.config.election_timeout_s)  # noqa: ASYNC251 -- the subject of the test
+            await bank.dawdle(2.5 * raft.config.election_timeout_s, 1)
+            assert raft.current_term == term
+
+    asyncio.run(block())
+
+
+def test_a_leader_transfers_leadership_when_its_block_ends(nodes, caplog):
+    three = nodes.three()
+    with caplog.at_level(logging.INFO):
+        leader_of(three).__exit__()
+    assert "transfer" in [getattr(line, "fields", {}).get("kind") for line in caplog.records]
+    assert Bank.using(leader_of(three)).balances.blocking() == {"ada": 100}
+
+
+@pytest.mark.parametrize("pause_s", [0.0, 0.01])
+def test_a_method_that_never_ends_is_stopped_and_changes_nothing(nodes, pause_s):
+    bank = Bank.using(nodes.start(script_time_limit_s=0.2))
+    with pytest.raises(
+        CommandError, match=r"the method was stopped, and has changed nothing: it ran for more than 0.2"
+    ):
+        bank.dawdle.blocking(pause_s, 10**12)
+    assert bank.balances.blocking() == {}
+
+
+class NewBank(Bank, name="Bank", schema=2):
+    def migrate(self, old):
+        self.accounts["migrations"] = self.accounts.get("migrations", 0) + 1
+
+    @command
+    def double(self, account: str) -> int:
+        return self.deposit.blocking(account, self.accounts[account])
+
+    @query
+    def total(self) -> int:
+        return sum(self.accounts.values())
+
+
+def test_leadership_moves_to_the_server_with_the_newer_code_and_old_callers_continue(nodes):
+    three = nodes.three()
+    follower = next(node for node in three if node is not leader_of(three))
+    follower.__exit__()
+    upgraded = nodes.start(f"n{three.index(follower) + 1}", 3, objects=[NewBank])
+    assert NewBank.using(upgraded).total.blocking() == 101
+    assert NewBank.using(upgraded).double.blocking("ada") == 200
+    assert Bank.using(upgraded).balances.blocking() == {"ada": 200, "migrations": 1}
+    assert upgraded.is_leader
+
+
+def test_a_call_is_refused_if_no_server_has_the_class(nodes):
+    with pytest.raises(Refused, match="does not have the class Bank: load it with tf-raft serve --objects"):
+        Bank.using(nodes.start(objects=[])).balances.blocking()
+
+
+def test_a_cluster_of_an_older_version_refuses_calls_and_says_why(nodes):
+    bank = Bank.using(nodes.start(max_cluster_version=3))
+    with pytest.raises(Refused, match="cluster version 4"):
+        bank.balances.blocking()
+    with pytest.raises(Refused, match="cluster version 4"):
+        bank.close.blocking("ada")
+
+
+@pytest.mark.parametrize("limit", [{"max_memory_bytes": 1}, {"min_free_disk_bytes": 2**53}])
+def test_a_full_server_refuses_commands_and_answers_queries(nodes, limit):
+    bank = Bank.using(nodes.start(**limit))
+    with pytest.raises(Overloaded):
+        bank.deposit.blocking("ada", 1)
+    assert bank.balances.blocking() == {}
+
+
+def test_a_second_node_with_the_same_directory_stands_by_and_takes_over(nodes):
+    first, second = nodes.start(), nodes.start()
+    Bank.using(second).deposit.blocking("ada", 1)
+    assert (first.is_running, second.is_running) == (True, False)
+    first.__exit__()
+    assert Bank.using(second).balances.blocking() == {"ada": 1}
+
+
+def test_the_directory_of_another_running_server_is_refused(nodes):
+    nodes.start()
+    with pytest.raises(ForeignData, match="belongs to server n1"):
+        nodes.enter_context(EmbeddedNode("n2", nodes.members(2), data=nodes.site.data("n1")))
+
+
+def test_a_port_in_use_is_an_error_of_entering(nodes):
+    with socket.create_server(("127.0.0.1", 0)) as taken, pytest.raises(SettingError, match="cannot listen"):
+        nodes.start(listen=f"127.0.0.1:{taken.getsockname()[1]}")
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ({"name": "n9"}, "including 'n9'"),
+        ({"election_timout_s": 1}, "Did you mean election_timeout_s"),
+        ({"priority": "high"}, "priority must be an integer"),
+        ({"bootstrap": True}, "only for tf-raft serve"),
+        ({"listen": "0.0.0.0:7001"}, "Use TLS"),
+        ({"objects": [dict]}, "not a subclass of tfraft.Replicated"),
+    ],
+)
+def test_invalid_settings_are_refused_before_anything_starts(nodes, settings, message):
+    with pytest.raises(SettingError, match=message):
+        nodes.new(**settings)
+
+
+def test_the_redis_port_and_the_dashboard_can_be_enabled(nodes):
+    resp, http = nodes.site.address("resp"), nodes.site.address("http")
+    Bank.using(nodes.start(resp_listen=resp, http_listen=http)).deposit.blocking("ada", 1)
+    with redis.Redis.from_url(f"redis://{resp}") as client:
+        assert client.execute_command("EVALMETHOD", "Bank", "deposit", '{"account": "ada", "amount": 1}') == b"2"
+    with urllib.request.urlopen(f"http://{http}/metrics") as response:
+        assert b"tfraft_cluster_version" in response.read()
+
+
+def test_with_tls_and_users_a_reader_can_call_only_queries(nodes, tmp_path, monkeypatch):
+    people.cheap(monkeypatch)
+    users = {"users": people.users_file(tmp_path / "users.toml"), "user": "will", "password": "secret of will"}
+    ca = tmp_path / "n1-ca.crt"
+    for name in nodes.members(2):
+        certificates.of_server(tmp_path, name)
+        node = nodes.start(
+            name, 2, tls_ca=ca, tls_cert=tmp_path / f"{name}.crt", tls_key=tmp_path / f"{name}.key", **users
+        )
+    eventually(lambda: node.is_running, "the cluster")
+    Bank.using(node).deposit.blocking("ada", 1)
+    with Bank.connect(nodes.site.address("n1"), user="rita", password="secret of rita", tls_ca=ca) as bank:
+        assert bank.balances.blocking() == {"ada": 1}
+        with pytest.raises(Refused, match="requires the role write"):
+            bank.deposit.blocking("ada", 1)
