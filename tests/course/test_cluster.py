@@ -11,7 +11,9 @@ from tests.support.recorder import eventually, run
 from tfraft.clusters.cluster import NodeState
 from tfraft.core.requests import AnswerStatus
 from tfraft.course.cluster import TICK_S, StudentCluster
+from tfraft.course.final.live import WholeNodeCluster
 from tfraft.course.node import COMPACTED_AFTER, FILES, TimedCommand
+from tfraft.course.syllabus import NODE
 from tfraft.errors import OutcomeUnknown, SettingError
 
 PACE = 5.0
@@ -19,9 +21,9 @@ PACE = 5.0
 
 
 @asynccontextmanager
-async def cluster_of(folder, **codes):
-    """A cluster with the solutions, or with other code for some steps."""
-    files = {step: folder / f"{step}.py" for step in FILES}
+async def cluster_of(folder, steps=FILES, **codes):
+    """A cluster with the solutions of these steps, or with other code for some."""
+    files = {step: folder / f"{step}.py" for step in steps}
     for step, path in files.items():
         path.write_text(codes.get(step) or answer(step))
     async with StudentCluster(files, rng=Random(1)) as cluster:
@@ -39,6 +41,33 @@ def test_acknowledged_command_survives_the_loss_of_the_leader(tmp_path):
             assert await execute(cluster, "SET", "greeting", "hello wörld") == b"+OK\r\n"
             await cluster.kill_node(cluster.leader[0])
             assert await execute(cluster, "GET", "greeting") == b"$12\r\nhello w\xc3\xb6rld\r\n"
+
+    run(story())
+
+
+def test_first_two_steps_alone_keep_commands_when_all_nodes_restart(tmp_path):
+    async def story():
+        async with cluster_of(tmp_path, ("election", "log")) as cluster:
+            await asyncio.gather(*(execute(cluster, "INCR", "count") for _ in range(COMPACTED_AFTER + 1)))
+            for member in cluster.members:
+                await cluster.kill_node(member.server_id)
+                await cluster.start_node(member.server_id)
+            assert await execute(cluster, "INCR", "count") == b":22\r\n"
+
+    run(story())
+
+
+def test_whole_node_keeps_commands_when_all_nodes_restart():
+    async def story():
+        async with WholeNodeCluster(NODE.answer_file) as cluster:
+            await cluster.set_pace(PACE)
+            assert await execute(cluster, "set", "a", "b") == b"+OK\r\n"
+            for member in cluster.members:
+                await cluster.kill_node(member.server_id)
+                await cluster.start_node(member.server_id)
+            assert await execute(cluster, "APPEND", "a", "c") == b":2\r\n"
+            assert await execute(cluster, "GET", "a") == b"$2\r\nbc\r\n"
+            assert (await execute(cluster, "INCR", "a")).startswith(b"-ERR your node has only GET")
 
     run(story())
 

@@ -71,7 +71,8 @@ def test_typical_persistence_mistake_is_reported_with_its_rule_and_line(mistake,
 
 
 def test_initial_persistence_file_fails_only_by_the_first_rule_of_the_step(tmp_path):
-    report = checked(tmp_path, "persistence", STEPS["persistence"].start, 0)
+    start = STEPS["persistence"].start_with({step: answer(step) for step in ("election", "log")})
+    report = checked(tmp_path, "persistence", start, 0)
     assert report.failure.mistake.rule == rules.SAVES_TERM
 
 

@@ -10,6 +10,7 @@ election, log, persistence, snapshots, membership
 steps       these steps in their order
 final/      the sixth step, in which students write the whole node
 syllabus    all six steps, and the check for each
+carry       begins the file of a step with the student's code from earlier ones
 observers   record a run as sentences and as a trace
 check       checks a file with all of these, and explains the first mistake
 check_process

@@ -113,7 +113,13 @@ class StudentCluster(FaultInjection, Cluster):
                 heappush(self._in_flight, (self._now_s + TICK_S, number, sent))
             elif state is NodeState.RUNNING:
                 self._heard_at_s[sent.source] = self._now_s
-                self._call(sent.target, StudentNode.receive, sent)
+                self._deliver(sent)
+        self._run_timers()
+
+    def _deliver(self, sent: Sent) -> None:
+        self._call(sent.target, StudentNode.receive, sent)
+
+    def _run_timers(self) -> None:
         if self._heartbeat_at_s <= self._now_s:
             self._heartbeat_at_s = self._now_s + HEARTBEAT_S
             for server_id in self._roster.running:
@@ -265,6 +271,9 @@ class StudentCluster(FaultInjection, Cluster):
 
     def _start_node(self, server_id: ServerId) -> None:
         self._roster.set_state(server_id, NodeState.RUNNING)
+        self._boot(server_id)
+
+    def _boot(self, server_id: ServerId) -> None:
         self._restart_election_timer(server_id)
         self._call(server_id, StudentNode.restart)
 

@@ -1,8 +1,7 @@
 """A node of a running cluster whose Raft is the student's, with everything that the student's functions need.
 
-The functions are those of the last three steps: the file of step 3 includes those of the first two. They were written
-for a log that begins with entry 1, so `server.log` always does. For entries that a snapshot covers, it has only the
-term.
+The file of step 3 continues those of the first two, so its functions replace theirs. They were written for a log that
+begins with entry 1, so `server.log` always does. For entries that a snapshot covers, it has only the term.
 """
 
 import json
@@ -30,15 +29,16 @@ from tfraft.course.server import (
 )
 from tfraft.course.snapshots import SAVES_FIRST, SENDS_IF_NEEDED
 from tfraft.course.steps import STEPS
-from tfraft.course.student import Call, Student
+from tfraft.course.student import Broken, Call, Student
 from tfraft.course.student_api import Compactor, Durable, Me, Member, Received
 from tfraft.course.world import Sent
 from tfraft.record import record
 from tfraft.store import codec
 from tfraft.store.store import Store
 
-FILES: Final = ("persistence", "snapshots", "membership")
-"""The steps whose files have all functions."""
+FILES: Final = tuple(STEPS)
+"""The steps whose functions a node runs."""
+_FIXED_CLUSTER: Final = Path(__file__).with_name("files") / "fixed_cluster.py"
 COMPACTED_AFTER: Final = 20
 """The number of committed entries in the log at which a server takes a snapshot. Small, so that students see one."""
 _MAX_ENTRIES: Final = 100
@@ -47,14 +47,25 @@ _SERVERS: Final = "servers "
 
 
 class Functions:
-    """The student's functions, from the file of each step in `FILES`. Raises Broken if one cannot be loaded."""
+    """The student's functions, from the files of some steps. Raises Broken if one cannot be loaded."""
 
     def __init__(self, files: Mapping[str, Path]) -> None:
         self._students: dict[str, Student] = {}
+        self._load(_FIXED_CLUSTER, ("needs_snapshot", *STEPS["membership"].world.functions))
         for step in FILES:
-            student = Student(files[step], STEPS[step].world.functions)
+            if step in files:
+                self._load(files[step], STEPS[step].world.functions)
+
+    def _load(self, path: Path, functions: Sequence[str]) -> None:
+        student = Student(path, functions)
+        try:
             student.begin()
-            self._students |= dict.fromkeys(STEPS[step].world.functions, student)
+        except Broken as broken:
+            raise Broken(replace(broken.mistake, facts=f"{path.name}: {broken.mistake.facts}")) from None
+        self._students |= dict.fromkeys(functions, student)
+
+    def __contains__(self, name: str) -> bool:
+        return name in self._students
 
     def call(self, name: str, me: Me, *arguments: Any) -> Call:
         """Call a function. Raises Broken if it raises, or does not end."""
@@ -127,7 +138,9 @@ class StudentNode:
         server.disk, server.snapshot = old.disk, old.snapshot
         self.base_index = self._applied = 0
         self.leader_id, self.store = None, Store()
-        if server.disk is not None:
+        if "on_restart" not in self._functions:  # Before step 3, nothing is lost.
+            server.current_term, server.voted_for, server.log = old.current_term, old.voted_for, old.log
+        elif server.disk is not None:
             self._functions.call("on_restart", Durable(server), deepcopy(server.disk))
         server.log = list(map(_with_servers, server.log))
         if (last := server.snapshot) is not None:
@@ -165,9 +178,12 @@ class StudentNode:
     def write(self, command: str) -> int:
         """Append a command to the log of this leader, and return its index."""
         server, expected = self.server, self.server.last_index + 1
-        call = self._functions.call("on_client_request", Durable(server), command)
-        if server.last_index != expected or server.log[-1].command != command:
-            raise call.breaks(APPENDS_COMMAND, f"{server.server_id} has not appended {command!r} to its log", "log")
+        if "on_client_request" in self._functions:
+            call = self._functions.call("on_client_request", Durable(server), command)
+            if server.last_index != expected or server.log[-1].command != command:
+                raise call.breaks(APPENDS_COMMAND, f"{server.server_id} has not appended {command!r} to its log", "log")
+        else:
+            server.log.append(Entry(server.current_term, command))
         server.log[-1] = _with_servers(server.log[-1])
         text = f"{server.server_id} appends {described(server.log[-1])} as entry {expected}"
         self._use_latest()
@@ -337,7 +353,7 @@ class StudentNode:
                 self.store.advance(command.time_ms)
                 reply = self.store.apply(codec.encode(list(command.words)))
             self._on_applied(self._applied, entry, reply)
-        if self._applied - self.base_index >= COMPACTED_AFTER:
+        if self._applied - self.base_index >= COMPACTED_AFTER and "take_snapshot" in self._functions:
             self._compact()
 
     def _compact(self) -> None:

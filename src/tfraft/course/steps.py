@@ -1,9 +1,11 @@
 """The steps in which students write single functions of Raft, in their order."""
 
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
 from tfraft.course import election, log, membership, persistence, snapshots
+from tfraft.course.carry import carried
 from tfraft.course.election import Election
 from tfraft.course.log import Replication
 from tfraft.course.membership import Membership
@@ -24,13 +26,22 @@ class StepFiles:
 
     @property
     def start(self) -> str:
-        """The file that students begin with."""
+        """The file that students begin with if they have no code from earlier steps."""
+        return self.start_with({})
+
+    @property
+    def new_part(self) -> str:
+        """The task, and the functions that are new in this step."""
         return self._file("start").read_text(encoding="utf-8")
+
+    def start_with(self, codes: Mapping[str, str]) -> str:
+        """The file that a student begins with, who has this code for earlier steps."""
+        return carried(self.name, self.new_part, codes, {name: step.new_part for name, step in STEPS.items()})
 
     @property
     def answer(self) -> str:
-        """A solution."""
-        return self.answer_file.read_text(encoding="utf-8")
+        """A solution; empty in a package for a class."""
+        return self.answer_file.read_text(encoding="utf-8") if self.answer_file.exists() else ""
 
     @property
     def answer_file(self) -> Path:

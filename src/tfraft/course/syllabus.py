@@ -1,6 +1,6 @@
 """All steps of the course in their order, including the final one, and the check for each."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Final
 
@@ -36,6 +36,18 @@ def step_named(name: str) -> AnyStep:
     if name.lower() not in SYLLABUS:
         raise SettingError(f"there is no step {name!r}; the steps are {', '.join(SYLLABUS)}")
     return SYLLABUS[name.lower()]
+
+
+def files_to_run(own: Mapping[str, Path], solutions: Mapping[str, Path]) -> dict[str, Path]:
+    """The student's files of the first five steps, and solutions for missing ones. Raises SettingError if too few.
+
+    The solution of step 3 is left out, because it would replace the student's code of the first two steps."""
+    first = () if "persistence" in own else ("election", "log")
+    files = {step: solutions[step] for step in (*first, "snapshots", "membership") if step in solutions}
+    files |= {step: path for step, path in own.items() if step in STEPS}
+    if missing := [step for step in first if step not in files]:
+        raise SettingError(f"a cluster needs your code for {' and '.join(missing)}")
+    return files
 
 
 def seeds_of(step: AnyStep) -> int:

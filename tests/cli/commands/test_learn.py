@@ -10,6 +10,7 @@ from tests.course.solutions import answer, changed
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.course.steps import STEPS
+from tfraft.course.syllabus import SYLLABUS
 from tfraft.trace.step import read_header
 
 
@@ -89,3 +90,23 @@ def test_learn_run_executes_commands_with_the_code_of_the_student(folder):
     done = subprocess.run(command, input="SET a 1\nINCR a\n", capture_output=True, text=True, timeout=120)
     assert done.stdout == "OK\n2\n"
     assert "n1 n2 n3 run persistence.py with the store\n" in done.stderr
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("steps", [("election", "log"), ("node",)])
+def test_learn_run_uses_each_file_of_the_student(folder, steps):
+    for step in steps:
+        (folder / f"{step}.py").write_text(SYLLABUS[step].answer + f"open('{step}.ran', 'w').close()\n")
+    command = [sys.executable, "-m", "tfraft", "learn", "run"]
+    done = subprocess.run(command, input="SET a 1\nGET a\n", capture_output=True, text=True, timeout=120)
+    assert done.stdout == "OK\n1\n"
+    assert sorted(path.stem for path in folder.glob("*.ran")) == list(steps)
+
+
+@pytest.mark.process
+def test_new_carries_forward_the_file_that_has_passed_under_another_name(folder, capsys):
+    (folder / "mine.py").write_text(answer("election") + "# Zoë\n", encoding="utf-8-sig")
+    learn("check", "election", "mine.py", "--seeds", "1")
+    assert learn("new", "persistence") == 0
+    assert "Your code of mine.py is copied into it.\nThere is no log.py here" in capsys.readouterr().out
+    assert "# Zoë\n" in (folder / "persistence.py").read_text()

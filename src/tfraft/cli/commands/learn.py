@@ -3,7 +3,7 @@
 import asyncio
 import json
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Annotated, Any
@@ -19,11 +19,12 @@ from tfraft.cli.prompt.session_runner import SessionSettings, run_session
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.cli.state_files import state_dir
 from tfraft.clusters.cluster import Cluster
+from tfraft.course.carry import continued_by
 from tfraft.course.check import Report, explanation, wrapped
 from tfraft.course.check_process import check_apart
-from tfraft.course.node import FILES
-from tfraft.course.syllabus import SYLLABUS, AnyStep, seeds_of, step_named
+from tfraft.course.syllabus import NODE, SYLLABUS, AnyStep, files_to_run, seeds_of, step_named
 from tfraft.errors import SettingError
+from tfraft.user_text import text_of
 
 EPILOG = """
 \b
@@ -74,8 +75,8 @@ def command(
         raise SettingError("--trace is only for check   (tf-raft learn check STEP --trace FILE)")
     if what == "list" and step is None:
         return show_all(as_json=as_json)
-    if what == "run" and step is None:
-        return run(Path(), as_json=as_json)
+    if what == "run":
+        return run(None if step is None else step_named(step), as_json=as_json)
     if what not in ("new", "check", "hint", "answer"):
         names = "list, new, check, hint, answer or run"
         raise SettingError(f"expected {names}, not {what!r}   (tf-raft learn new election)")
@@ -116,21 +117,32 @@ def show_all(*, as_json: bool) -> int:
 
 
 def create(step: AnyStep, path: Path, *, as_json: bool) -> int:
-    """Create the student's file. Raises SettingError if it exists."""
+    """Create the student's file, with their code of the steps that it continues. Raises SettingError if it exists."""
+    own = _own_files(Path()) | _own_files(path.parent)
+    earlier = continued_by(step.name, own)
     try:
+        start = step.start_with({name: text_of(own[name].read_bytes()) for name in earlier if name in own})
         with path.open("x", encoding="utf-8") as file:
-            file.write(step.start)
+            file.write(start)
     except FileExistsError:
         raise SettingError(f"{path} exists already   (tf-raft learn new {step.name} OTHER.py)") from None
     except OSError as error:
         raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None
-    lines = [f"{path} explains the step. Fill in its functions, then: {_command('check', step, path)}"]
+    lines = [
+        f"Your code of {own[name]} is copied into it."
+        if name in own
+        else f"There is no {name}.py here, so it has empty functions for that step."
+        for name in earlier
+    ]
+    lines[:0] = [f"{path} explains the step. Fill in its functions, then: {_command('check', step, path)}"]
     print_result({"step": step.name, "file": str(path)}, lines, as_json=as_json)
     return ExitCode.OK
 
 
 def hint(step: AnyStep, *, as_json: bool) -> int:
     """Show the hints so far, and one more."""
+    if not step.hints:
+        raise SettingError("this package was made for a class, and has no hints")
     shown = min(_progress().get(step.name, {}).get("hints", 0) + 1, len(step.hints))
     _remember(step, "hints", shown)
     lines = [line for number, text in enumerate(step.hints[:shown], 1) for line in wrapped(f"{number}. ", text)]
@@ -144,6 +156,8 @@ def hint(step: AnyStep, *, as_json: bool) -> int:
 
 def answer(step: AnyStep, *, as_json: bool) -> int:
     """Show a solution."""
+    if not step.answer:
+        raise SettingError("this package was made for a class, and has no solutions")
     print_result({"step": step.name, "answer": step.answer}, step.answer.splitlines(), as_json=as_json)
     return ExitCode.OK
 
@@ -156,6 +170,7 @@ def check(step: AnyStep, path: Path, seeds: int, trace: Path | None, *, as_json:
     lines = [f"{'ok    ' if scene.title in report.passed else 'FAILED'}  {scene.title}" for scene in step.scenes]
     if report.failure is None:
         _remember(step, "finished", True)
+        _remember(step, "file", str(path.absolute()))
         lines += [f"ok      {report.seeds} random clusters", "", _praise(step)]
     else:
         if not report.failed:
@@ -229,6 +244,17 @@ def _progress() -> dict[str, dict[str, Any]]:
         return {}
 
 
+def _own_files(folder: Path) -> dict[str, Path]:
+    """The student's file for each step in a folder: the one with the step's name, or else the last that has passed."""
+    files = {}
+    for name in SYLLABUS:
+        passed = Path(str(_progress().get(name, {}).get("file", "")))
+        names = [f"{name}.py", *([passed.name] if passed.parent == folder.absolute() else [])]
+        if found := next((folder / one for one in names if (folder / one).is_file()), None):
+            files[name] = found
+    return files
+
+
 def _remember(step: AnyStep, name: str, value: Any) -> None:
     progress = _progress()
     progress.setdefault(step.name, {})[name] = value
@@ -240,41 +266,58 @@ def _remember(step: AnyStep, name: str, value: Any) -> None:
 
 
 class StudentMessages:
-    """The messages for a cluster with the student's code. `missing` are the files that do not exist."""
+    """The messages for a cluster with the student's code. `what` says which files it runs."""
 
-    def __init__(self, url: str, missing: Sequence[str]) -> None:
+    def __init__(self, url: str, what: Sequence[str]) -> None:
         self._url = url
-        self._missing = missing
+        self._what = what
 
     def greeting(self, cluster: Cluster, watcher: EventWatcher, started_s: float) -> Sequence[str]:
         return [*self.pipe_greeting(cluster), banner.HINT + "\n"]
 
     def pipe_greeting(self, cluster: Cluster) -> Sequence[str]:
         names = " ".join(member.server_id for member in cluster.members)
-        files = [f"{step}.py" for step in FILES if f"{step}.py" not in self._missing]
-        own = [f"{names} run {' '.join(files)} with the store"] if files else []
-        others = [f"missing    {' '.join(self._missing)} (the solution is used)"] if self._missing else []
-        return [*own, *others, *banner.dashboard_lines(self._url)]
+        return [f"{names} run {self._what[0]}", *self._what[1:], *banner.dashboard_lines(self._url)]
 
     def farewell(self, cluster: Cluster, running: int, took_s: float) -> str:
         return ""
 
 
-def run(folder: Path, *, as_json: bool) -> ExitCode:
-    """Run a cluster with the student's files in `folder`, until the user ends it."""
-    files = {step: folder / f"{step}.py" for step in FILES}
-    missing = [path.name for path in files.values() if not path.is_file()]
-    files = {step: path if path.is_file() else SYLLABUS[step].answer_file for step, path in files.items()}
+def run(step: AnyStep | None, *, as_json: bool) -> ExitCode:
+    """Run a cluster with the student's files, until the user ends it. The final step is a cluster of its own."""
+    own = _own_files(Path())
+    is_whole = step is NODE or list(own) == [NODE.name]
+    if step is not None and step.name not in own:
+        raise SettingError(f"{step.name}.py does not exist   (tf-raft learn new {step.name})")
+    solutions = {name: one.answer_file for name, one in SYLLABUS.items() if one.answer}
+    files = {} if is_whole else files_to_run(own, solutions)
+    what = [f"{own[NODE.name]}, with GET, SET and APPEND"] if is_whole else _what_runs(own, files)
 
     async def work(signals: Signals) -> ExitCode:
         # Imported only here: these take long to load, and the other actions do not need them.
         from tfraft.course.cluster import StudentCluster
+        from tfraft.course.final.live import WholeNodeCluster
         from tfraft.dashboard.page_server import Dashboard
 
-        cluster = StudentCluster(files)
+        cluster = WholeNodeCluster(own[NODE.name]) if is_whole else StudentCluster(files)
         async with Dashboard(cluster, None) as dashboard:
-            return await run_session(
-                cluster, StudentMessages(dashboard.url, missing), SessionSettings(as_json), signals
-            )
+            return await run_session(cluster, StudentMessages(dashboard.url, what), SessionSettings(as_json), signals)
 
     return asyncio.run(run_until_signal(work))
+
+
+def _what_runs(own: Mapping[str, Path], files: Mapping[str, Path]) -> list[str]:
+    lines = [f"{' '.join(str(own[name]) for name in own if name in files) or 'the solutions'} with the store"]
+    if missing := [f"{name}.py" for name in files if name not in own]:
+        lines.append(f"missing    {' '.join(missing)} (the solution is used)")
+    if missing := [f"{name}.py" for name in ("persistence", "snapshots", "membership") if name not in files]:
+        lines.append(f"missing    {' '.join(missing)} (the cluster does without)")
+    if later := own.get("persistence"):
+        lines += [
+            f"changed    {own[name]} is newer than {later}, whose copy of its functions runs"
+            for name in continued_by("persistence", own)
+            if name in own and own[name].stat().st_mtime > later.stat().st_mtime
+        ]
+    if NODE.name in own:
+        lines.append(f"also       {own[NODE.name]} is a cluster of its own: tf-raft learn run node")
+    return lines

@@ -1,0 +1,83 @@
+"""Carries a student's code forward: the file of a later step begins with their own code from earlier steps."""
+
+import ast
+import re
+from collections.abc import Collection, Mapping
+from typing import Final
+
+_NOTES: Final = {"node": "# Adapt it: me no longer has the log, term_at(), request_votes() and the like.\n"}
+_FUTURE: Final = re.compile(r"^from __future__ import [\w, ]+(?:#.*)?\n", re.MULTILINE)
+
+
+def continued_by(step: str, written: Collection[str]) -> list[str]:
+    """The earlier steps whose code a step begins with, if the student has written these."""
+    if step == "node":
+        return ["persistence"] if "persistence" in written else [one for one in ("election", "log") if one in written]
+    return ["election", "log"] if step == "persistence" else []
+
+
+def carried(step: str, start: str, codes: Mapping[str, str], starts: Mapping[str, str]) -> str:
+    """The starter of a step, followed by the student's code for earlier steps, or else by their starters.
+
+    If two files define the same name differently, the later one gets its step as a suffix."""
+    taken = _definitions(_parsed(start))
+    parts, futures = [start], {}
+    for name in continued_by(step, codes):
+        code = codes[name] if name in codes else starts[name]
+        definitions = _definitions(_parsed(code))
+        different = {one for one, text in definitions.items() if taken.get(one, text) != text}
+        # A definition that is the same in both files differs, too, if it uses one that differs.
+        for _ in definitions if different else ():
+            uses = re.compile(rf"\b({'|'.join(different)})\b")
+            different |= {one for one, text in definitions.items() if one in taken and uses.search(text)}
+        code = _without_docstring(_renamed(code, different, f"_{name}"))
+        taken = definitions | taken
+        futures |= dict.fromkeys(_FUTURE.findall(code))
+        parts.append(f"# --- From {name}.py ---\n{_NOTES.get(step, '')}\n\n{_FUTURE.sub('', code).strip()}\n")
+    if futures:  # Python accepts them only at the beginning.
+        parts[0] = start.replace('"""\n\n', f'"""\n\n{"".join(futures)}\n', 1)
+    return "\n\n".join(parts)
+
+
+def _parsed(code: str) -> ast.Module:
+    """The syntax tree; an empty one for code with errors, which is carried forward as it is."""
+    try:
+        return ast.parse(code)
+    except (SyntaxError, ValueError):
+        return ast.Module([], [])
+
+
+def _definitions(tree: ast.Module) -> dict[str, str]:
+    """The code of each function, class and variable of a file, by its name."""
+    definitions = {}
+    for statement in tree.body:
+        if isinstance(statement, ast.FunctionDef | ast.ClassDef):
+            definitions[statement.name] = ast.unparse(statement)
+        elif isinstance(statement, ast.Assign | ast.AnnAssign):
+            names = (node for node in ast.walk(statement) if isinstance(node, ast.Name))
+            definitions |= {name.id: ast.unparse(statement) for name in names if isinstance(name.ctx, ast.Store)}
+    return definitions
+
+
+def _renamed(code: str, names: set[str], suffix: str) -> str:
+    """The code with a suffix for these names. Attributes, strings and comments stay as they are."""
+    tree = _parsed(code)
+    lines = [line.encode() for line in code.split("\n")]
+    ends = []
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Name | ast.arg):
+            name = node.id if isinstance(node, ast.Name) else node.arg
+            if name in names and lines[node.lineno - 1].startswith(name.encode(), node.col_offset):
+                ends.append((node.lineno - 1, node.col_offset + len(name.encode())))
+        elif isinstance(node, ast.FunctionDef | ast.ClassDef | ast.Global):
+            defined = set(node.names) if isinstance(node, ast.Global) else {node.name} if node in tree.body else set()
+            found = (re.search(rb"\b%s\b" % name.encode(), lines[node.lineno - 1]) for name in defined & names)
+            ends += [(node.lineno - 1, match.end()) for match in found if match]
+    for row, end in sorted(ends, reverse=True):
+        lines[row] = lines[row][:end] + suffix.encode() + lines[row][end:]
+    return b"\n".join(lines).decode()
+
+
+def _without_docstring(code: str) -> str:
+    tree = _parsed(code)
+    return code if ast.get_docstring(tree) is None else "\n".join(code.split("\n")[tree.body[0].end_lineno :])

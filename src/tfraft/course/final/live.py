@@ -1,0 +1,136 @@
+"""A running cluster of a student's whole nodes, for the prompt and the dashboard. It has their three commands."""
+
+import asyncio
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Any, Final
+
+from tfraft.core.configuration import ServerId
+from tfraft.core.requests import Answer, AnswerStatus, Consistency
+from tfraft.course.cluster import StudentCluster, explained
+from tfraft.course.final.program import CLIENTS, FileProgram
+from tfraft.course.final.scenes import RETRY_MS
+from tfraft.course.server import LEADER
+from tfraft.course.student import Broken
+from tfraft.course.world import Sent
+from tfraft.errors import OutcomeUnknown, SettingError
+from tfraft.record import record
+from tfraft.store import replies
+
+_WORDS: Final = {"GET": 2, "SET": 3, "APPEND": 3}
+_SLOWDOWN: Final = 4
+"""The student's timers are made for a network that is faster than this one, which people should be able to watch."""
+
+
+@record
+class OwnMessage:
+    """A message of the student's design, and the term of its sender."""
+
+    term: int
+    text: str
+
+
+class WholeNodeCluster(StudentCluster):
+    """Three nodes that run a student's file of the final step. Raises SettingError if it cannot be loaded."""
+
+    def __init__(self, path: Path) -> None:
+        super().__init__({})
+        self._program = FileProgram(path)
+        self._program.begin(self._founders, self._rng.getrandbits(32))
+        try:
+            self._program.call(self._founders[0], 0, "on_start", None)
+        except Broken as broken:
+            raise SettingError(explained(broken)) from broken
+        self._timers: dict[ServerId, dict[Any, float]] = {}
+        self._values: dict[int, Any] = {}
+        """The latest messages, by their numbers."""
+        self._numbers = dict.fromkeys(CLIENTS, 0)
+        self._idle: asyncio.Queue[str] = asyncio.Queue()
+        for client in CLIENTS:
+            self._idle.put_nowait(client)
+        self._answers: dict[tuple[str, int], asyncio.Future[int | str | None]] = {}
+
+    def _boot(self, server_id: ServerId) -> None:
+        self._timers[server_id] = {}
+        node = self._nodes[server_id]
+        self._turn(server_id, "on_start", node.server.disk)
+        node.report_action("Restart", f"{server_id} starts in term {node.server.current_term}", "§3.8")
+
+    def _deliver(self, sent: Sent) -> None:
+        if sent.number in self._values:
+            self._turn(sent.target, "on_message", sent.source, self._values[sent.number])
+            self._nodes[sent.target].report_action("Receive", "", "", sent)
+
+    def _run_timers(self) -> None:
+        for server_id in self._roster.running:
+            timers = self._timers[server_id]
+            for name in list(timers):
+                if name in timers and timers[name] <= self._now_s:
+                    del timers[name]
+                    self._turn(server_id, "on_timer", name)
+
+    def _turn(self, server_id: ServerId, function: str, *arguments: Any) -> None:
+        """Call a function of the student, and carry out what it has done."""
+        node, now_ms = self._nodes[server_id], int(1000 * self._now_s / _SLOWDOWN)
+        turn = self._call(server_id, lambda _: self._program.call(server_id, now_ms, function, *arguments))
+        if turn is None:
+            return
+        server = node.server
+        if (server.role, server.current_term) != (turn.role, turn.term):
+            server.role, server.current_term = turn.role, turn.term
+            node.leader_id = server_id if turn.role == LEADER else None
+            action = {LEADER: "BecomeLeader", "candidate": "Timeout"}.get(turn.role, "UpdateTerm")
+            node.report_action(action, f"{server_id} is a {turn.role} in term {turn.term}", "§3.4")
+        for kind, subject, value in turn.effects:
+            if kind == "send":
+                self._post(server, subject, OwnMessage(turn.term, f"{value!r:.200}"))  # type: ignore[arg-type]
+                self._values[self._messages] = value
+                self._values.pop(self._messages - 10_000, None)
+            elif kind == "answer":
+                if future := self._answers.pop((subject, value[0]), None):
+                    future.set_result(value[1])
+            elif kind == "save":
+                server.disk = value
+            elif value is None:
+                self._timers[server_id].pop(subject, None)
+            else:
+                self._timers[server_id][subject] = self._now_s + _SLOWDOWN * value / 1000
+
+    async def execute(
+        self,
+        args: Sequence[bytes],
+        timeout_s: float = 10.0,
+        consistency: Consistency = Consistency.LINEARIZABLE,
+        max_staleness_s: float = 0.0,
+    ) -> bytes:
+        """Send a command to the leader, again and again until it answers."""
+        verb, *words = (word.decode(errors="surrogateescape") for word in args)
+        if _WORDS.get(verb.upper()) != len(args):
+            return b"-ERR your node has only GET key, SET key value and APPEND key text\r\n"
+        client = await self._idle.get()
+        self._numbers[client] = number = self._numbers[client] + 1
+        future = self._answers[client, number] = asyncio.get_running_loop().create_future()
+        try:
+            async with asyncio.timeout(timeout_s):
+                while not future.done():
+                    if leader := self._leading():
+                        self._turn(leader.server.server_id, "on_request", client, number, (verb.upper(), *words))
+                    await asyncio.wait([future], timeout=RETRY_MS / 1000)
+        except TimeoutError:
+            reason = self._roster.describe_missing() or self._faults.description() or "your node has not answered"
+            raise OutcomeUnknown(f"no answer in time: {reason}. The command may still take effect.") from None
+        finally:
+            self._answers.pop((client, number), None)
+            self._idle.put_nowait(client)
+        result = future.result()
+        if isinstance(result, str):
+            return replies.OK if verb.upper() == "SET" else replies.bulk(result.encode(errors="surrogateescape"))
+        return replies.NIL if result is None else replies.integer(result)
+
+    async def add(
+        self, server_id: ServerId | None = None, timeout_s: float = 10.0, *, learner: bool = False
+    ) -> tuple[ServerId, Answer]:
+        raise SettingError("the final step has no membership changes")
+
+    async def _change(self, change: Callable[[set[ServerId]], set[ServerId]], timeout_s: float) -> Answer:
+        return Answer(AnswerStatus.REFUSED, reason="the final step has no membership changes")
