@@ -5,8 +5,10 @@ from hashlib import sha1
 import pytest
 
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
+from tests.support.script_lab import Leader
 from tfraft.core.requests import ClientQuery, ClientRequest
 from tfraft.resp.reading_scripts import cannot_write
+from tfraft.resp.script_questions import answer_script
 from tfraft.store import codec
 from tfraft.store.commands import scripts
 
@@ -142,3 +144,42 @@ async def test_eval_stores_a_script_again_that_was_removed_through_another_serve
         one.gateway.release()
         await client.expect(b"$-1\r\n+OK\r\n")
         assert one.gateway.store.script_text(sha_of(GET).encode()) == GET.encode()
+
+
+# --- Functions ---
+
+LIBRARY = "#!lua name=a\nredis.register_function{function_name='f', flags={%s}, callback=function() return 1 end}"
+
+
+@pytest.mark.parametrize(("flags", "kind"), [("'no-writes'", ClientQuery), ("", ClientRequest)])
+@on_both_loops
+async def test_fcall_is_a_query_if_the_function_cannot_write(flags, kind):
+    async with lab() as one:
+        Leader(one.gateway.store).run("FUNCTION", "LOAD", LIBRARY % flags)
+        client = await one.client()
+        await client.replies_to(request("FCALL", "f", "0"))
+        assert [type(asked) for asked in one.gateway.asked] == [kind]
+
+
+@on_both_loops
+async def test_fcall_is_sent_as_a_write_if_the_function_was_replaced_through_another_server():
+    async with lab() as one:
+        leader, client = Leader(one.gateway.store), await one.client()
+        leader.run("FUNCTION", "LOAD", LIBRARY % "'no-writes'")
+        one.gateway.holds = True
+        client.send(request("FCALL", "f", "0"))
+        await one.asked(1)
+        leader.run("FUNCTION", "LOAD", "REPLACE", LIBRARY % "")
+        one.gateway.release()
+        assert one.gateway.asked[-1] == ClientRequest(codec.encode([b"FCALL", b"f", b"0"]))
+        one.gateway.release()
+
+
+@pytest.mark.parametrize(
+    ("line", "reply"),
+    [("WAIT 5 0", b":1\r\n"), ("PUBSUB NUMSUB a", b"*2\r\n$1\r\na\r\n:0\r\n"), ("INFO clients", b"="), ("WAIT", b"-")],
+)
+@on_both_loops
+async def test_a_script_gets_answers_about_the_server_at_once(line, reply):
+    async with lab() as one:
+        assert answer_script(one.server.state, line.encode().split()).startswith(reply)

@@ -79,3 +79,12 @@ async def test_commands_of_the_cluster_version_work_while_a_later_one_is_missing
         one.gateway.upgrade = UpgradeInProgress(Limit(2))
         client = await one.client()
         await client.ask(requests("SELECT 1\nLPUSH jobs a"), b"+OK\r\n:1\r\n")
+
+
+@on_both_loops
+async def test_functions_can_be_listed_and_flushed_before_the_cluster_has_them():
+    async with lab() as one:
+        one.gateway.upgrade = UpgradeInProgress(Limit(3))
+        client = await one.client()
+        expected = b"+OK\r\n*0\r\n-ERR FUNCTION LOAD needs version 4\r\n"
+        await client.ask(requests("FUNCTION FLUSH\nFUNCTION LIST\nFUNCTION LOAD code"), expected)

@@ -55,6 +55,8 @@ def test_an_unknown_subcommand_returns_the_error_of_redis(words: list[bytes], er
 
 FAILING_EXAMPLES = {"SCRIPT KILL", "RESTORE", "EVALMETHOD", "EVALMETHOD_RO"}
 """No script is running, a value for RESTORE is binary, and no class is loaded."""
+FAILING_EXAMPLES |= {"FCALL", "FCALL_RO", *(f"FUNCTION {name}" for name in ("LOAD", "RESTORE", "DELETE", "KILL"))}
+"""Only a node can load a library."""
 
 
 EVERY_COMMAND = pytest.mark.parametrize("command", COMMANDS.values(), ids=list(map(bytes.decode, COMMANDS)))

@@ -21,6 +21,7 @@ MAX_COMMANDS: Final = 128
 MAX_WORDS: Final = 32
 MAX_WORD_BYTES: Final = 128
 """Longer commands are abbreviated, as in Redis."""
+_SHA_BYTES: Final = 40
 _MAX_DEPTH: Final = 8
 """Servers nest at most four internal commands."""
 _FAST: Final = frozenset((b"SET", *(name for name, command in registry.COMMANDS.items() if "fast" in command.flags)))
@@ -84,7 +85,8 @@ def _describe(words: list[bytes], thresholds: float, depth: int = 0) -> tuple[st
     if command is None or not command.takes(len(words) - 1) or depth > _MAX_DEPTH:
         return "", []
     if command.name == "TF.EFFECTS":  # The writes of a script that the leader has run.
-        return "EVALSHA", [b"EVALSHA", words[1]]
+        name = b"EVALSHA" if len(words[1]) == _SHA_BYTES else b"FCALL"
+        return name.decode(), [name, words[1]]
     if command.wraps is None:
         name = command.name.encode().removeprefix(AS_TWIN)
         if name not in registry.COMMANDS:

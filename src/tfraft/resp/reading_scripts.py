@@ -1,4 +1,4 @@
-"""Keeps scripts that cannot write out of the log, although the client has called them with EVAL or EVALSHA.
+"""Keeps scripts that cannot write out of the log, although the client has called them with EVAL, EVALSHA or FCALL.
 
 A script cannot write if it has the flag `no-writes`, or if its text shows that it calls only commands that read. Once
 it is stored, it is sent as a linearizable EVALSHA_RO. The decision must be made beforehand: a write that the leader
@@ -14,8 +14,9 @@ from tfraft.store import codec, registry
 from tfraft.store.command import Command
 from tfraft.store.failures import CommandFailed
 from tfraft.store.scripting.shebang import parse_shebang
-from tfraft.store.scripting.stored import MAX_UNLOADED, sha_of
+from tfraft.store.scripting.stored import MAX_UNLOADED, NOT_READ_ONLY, sha_of
 from tfraft.store.selection import in_database
+from tfraft.store.store import Store
 
 _WAY_TO_COMMANDS: Final = re.compile(
     rb"""\bredis\.p?call\s*\(\s*(['"])(?P<name>\w+)\1\s*[,)]"""
@@ -23,6 +24,9 @@ _WAY_TO_COMMANDS: Final = re.compile(
     rb"|\b(redis|_G|getfenv|load|loadstring)\b"
 )
 """Matches wherever a script could reach the table `redis`. A match in a comment or a string errs on the safe side."""
+
+_OUTDATED: Final = {"EVAL": (b"-NOSCRIPT",), "EVALSHA": (), "FCALL": (b"-" + NOT_READ_ONLY,)}
+"""The errors of a read which show that this server has missed a change. The command is then sent as a write."""
 
 _known: Final[dict[bytes, bool]] = {}
 """The results of `cannot_write`, by SHA-1."""
@@ -44,26 +48,34 @@ def _is_read(name: bytes) -> bool:
     return name.upper() == b"TIME" if command is None else not command.writes
 
 
-def send_as_read(client: ClientState, command: Command, args: list[bytes]) -> bool:
-    """Execute a write as a read, if it calls a script that cannot write. Otherwise, return False without any effect."""
-    gateway, queue = client.server.gateway, client.replies
-    if command.name not in ("EVAL", "EVALSHA") or gateway.upgrade is not None:
-        return False
-    sha = sha_of(args[1]) if command.name == "EVAL" else args[1].lower()
-    text = gateway.store.script_text(sha)
-    if text is None or queue.open_writes or client.tracking is not None:
-        return False
+def _read_for(store: Store, command: Command, name: bytes) -> list[bytes] | None:
+    """The first two words of the read that can replace a call; None if it may write."""
+    if command.name == "FCALL":
+        return [b"FCALL_RO", name] if b"no-writes" in store.function_flags(name) else None
+    sha = sha_of(name) if command.name == "EVAL" else name.lower()
+    text = store.script_text(sha)
+    if text is None:
+        return None
     if sha not in _known:
         if len(_known) >= 2 * MAX_UNLOADED:
             _known.clear()
         _known[sha] = cannot_write(text)
-    if not _known[sha]:
+    return [b"EVALSHA_RO", sha] if _known[sha] else None
+
+
+def send_as_read(client: ClientState, command: Command, args: list[bytes]) -> bool:
+    """Execute a write as a read, if it calls a script that cannot write. Otherwise, return False without any effect."""
+    gateway, queue = client.server.gateway, client.replies
+    if command.name not in _OUTDATED or gateway.upgrade is not None or queue.open_writes or client.tracking is not None:
+        return False
+    read = _read_for(gateway.store, command, args[1])
+    if read is None:
         return False
     client.record_command(command.name, args)
     slot, original = client.slot(), in_database(client.database, args)
 
     def on_answer(answer: Answer) -> None:
-        if command.name == "EVAL" and answer.response.startswith(b"-NOSCRIPT"):  # This server has missed its removal.
+        if answer.response.startswith(_OUTDATED[command.name]):
             queue.open_writes += 1
             gateway.write([codec.encode(original)], slot.on_write)
             queue.open_reads -= 1
@@ -72,5 +84,5 @@ def send_as_read(client: ClientState, command: Command, args: list[bytes]) -> bo
             slot.on_read(answer)
 
     queue.open_reads += 1
-    gateway.read(codec.encode(in_database(client.database, [b"EVALSHA_RO", sha, *args[2:]])), on_answer)
+    gateway.read(codec.encode(in_database(client.database, read + args[2:])), on_answer)
     return True

@@ -40,6 +40,12 @@ _OPERATIONS: Final = {
 commands in lower case."""
 _COMMAND: Final = re.compile(rb"(?<=redis\.call\(')\w+")
 _NO_SCRIPT: Final = b"-NOSCRIPT No matching script. Please use EVAL.\r\n"
+_WITHOUT_FUNCTIONS: Final = {
+    "FUNCTION FLUSH": replies.OK,
+    "FUNCTION LIST": replies.array([]),
+    "FUNCTION KILL": b"-NOTBUSY No scripts in execution right now.\r\n",
+}
+"""The replies while the cluster has no functions. Tools send these commands before they start."""
 
 
 class VersionLimit(Protocol):
@@ -75,6 +81,8 @@ class UpgradeInProgress:
         error = self.objection(command.name, command.version_for(args))
         if not error:
             return command, args
+        if command.name in _WITHOUT_FUNCTIONS:
+            return _WITHOUT_FUNCTIONS[command.name]
         if self._limit.allowed > 1:
             return replies.error(error)
         operation = None

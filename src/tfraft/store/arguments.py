@@ -125,3 +125,9 @@ def parse_multi_pop(words: list[bytes], start: bytes, end: bytes) -> MultiPop:
     if len(options) > 2:
         raise BadSyntax
     return MultiPop(words[1:keys_end], side == start, count)
+
+
+def wrong_subcommand(args: list[bytes]) -> CommandFailed:
+    """The error for a subcommand with invalid options."""
+    shown = args[1].partition(b"\0")[0][:128], args[0].upper()
+    return CommandFailed(b"ERR unknown subcommand or wrong number of arguments for '%b'. Try %b HELP." % shown)

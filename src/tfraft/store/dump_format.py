@@ -19,6 +19,8 @@ from tfraft.store.types.values import MAX_VALUE_BYTES, HashValue, SetValue, Valu
 _VERSION: Final = 8
 _CHECKSUM_BYTES: Final = 8
 _FOOTER_BYTES: Final = 2 + _CHECKSUM_BYTES
+_LIBRARY: Final = 245
+_FIRST_WITH_LIBRARIES: Final = 10
 _POLYNOMIAL: Final = 0x95AC9329AC4BC9B5
 
 _MAX_EXPANDED_BYTES: Final = 64 * 1024 * 1024
@@ -47,6 +49,21 @@ def dump(value: Value) -> bytes | None:
             return None
     content += pack("<H", _VERSION)
     return content + pack("<Q", checksum(content))
+
+
+def dump_libraries(codes: Iterable[bytes]) -> bytes:
+    """The payload of FUNCTION DUMP for libraries with this code."""
+    content = b"".join(b"%c" % _LIBRARY + _string(code) for code in codes) + pack("<H", _FIRST_WITH_LIBRARIES)
+    return content + pack("<Q", checksum(content))
+
+
+def restore_libraries(payload: bytes) -> Iterable[bytes]:
+    """The code of each library in an intact payload. Raises BadFormat if it has something else."""
+    reader = _Reader(payload[:-_FOOTER_BYTES])
+    while not reader.is_at_end():
+        if reader.byte() != _LIBRARY:
+            raise BadFormat("not a library")
+        yield reader.string()
 
 
 def is_intact(payload: bytes) -> bool:

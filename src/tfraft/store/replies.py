@@ -70,6 +70,11 @@ def array(members: Sequence[bytes]) -> bytes:
     return b"".join((b"*%d\r\n" % len(members), *members))
 
 
+def named(fields: dict[bytes, bytes]) -> bytes:
+    """A map from these names to encoded replies."""
+    return b"%%%d\r\n%b" % (len(fields), b"".join(bulk(name) + value for name, value in fields.items()))
+
+
 def integers(numbers: Iterable[int]) -> bytes:
     """An array of integers."""
     return array([*map(integer, numbers)])

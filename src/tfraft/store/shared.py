@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 from tfraft.record import record
 from tfraft.store.changes import ChangeFeed
 from tfraft.store.deliveries import Deliveries
+from tfraft.store.libraries import Libraries
 from tfraft.store.wait_queues import WaitQueues
 from tfraft.store.waiters import Waiters
 from tfraft.version import CLUSTER_VERSION
@@ -44,6 +45,7 @@ class Shared:
         "feed",
         "first",
         "is_extended",
+        "libraries",
         "run_script",
         "scripts",
         "taken",
@@ -59,6 +61,7 @@ class Shared:
         """The databases that have been used, by the number in SELECT."""
         self.scripts: dict[bytes, Script] = {}
         """The cached scripts by their SHA-1 in hexadecimal; the least recently used one comes first."""
+        self.libraries = Libraries()
         self.taken: dict[bytes, Taken] = {}
         """What TF.WAIT has taken for clients, by ticket, until it is confirmed. The earliest deadline comes first."""
         self.waiters = Waiters()

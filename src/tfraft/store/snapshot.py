@@ -12,6 +12,7 @@ nothing else. Version 4 adds the other types and more kinds of rows:
     SHA-1 · extension · nil     a cached script, with code 100 or, if it was stored by SCRIPT LOAD, 101
     ticket · extension · deadline  what was taken for a waiting client, with code 102 (see `Taken`)
     ticket · extension · position  from cluster version 3 on: a `Waiter` with code 103, or a `Delivery` with code 104
+    name · extension · nil      from cluster version 4 on: a `Library` of functions, with code 110
 
 Its header contains the versions of the buckets for each database, not only for the first one.
 """
@@ -26,6 +27,8 @@ from tfraft.errors import CorruptState
 from tfraft.store.buckets import Frozen, free_buckets
 from tfraft.store.database import Database
 from tfraft.store.deliveries import Delivery
+from tfraft.store.failures import CommandFailed
+from tfraft.store.libraries import APPEND, decode_library, encode_library
 from tfraft.store.shared import Script, Shared, Taken
 from tfraft.store.snapshot_pieces import PIECE_BYTES
 from tfraft.store.types.chunked_value import ChunkedValue
@@ -51,6 +54,7 @@ _LOADED_SCRIPT: Final = 101
 _TAKEN: Final = 102
 _WAITER: Final = 103
 _DELIVERY: Final = 104
+_LIBRARY: Final = 110
 
 _encode: Final = msgspec.msgpack.Encoder().encode
 _decode_taken: Final = msgspec.msgpack.Decoder(tuple[int, list[bytes], bytes]).decode
@@ -66,6 +70,7 @@ class FrozenState:
     def __init__(self, shared: Shared) -> None:
         self._databases = [(number, database.freeze()) for number, database in shared.in_order()]
         self._scripts = list(shared.scripts.items())
+        self._libraries = shared.libraries
         self._taken = list(shared.taken.items())
         self._waiters = list(shared.waiters.by_ticket.items())
         self._deliveries = list(shared.deliveries.by_ticket.items())
@@ -97,6 +102,8 @@ class FrozenState:
         for name, script in self._scripts:
             code = _LOADED_SCRIPT if script.is_loaded else _SCRIPT
             yield len(name) + len(script.text), (name, Ext(code, script.text), None)
+        for name, library in self._libraries.by_name.items():
+            yield len(name) + len(library.code), (name, Ext(_LIBRARY, encode_library(library)), None)
         for ticket, taken in self._taken:
             data = _encode((taken.database, taken.words, taken.reply))
             yield len(ticket) + len(data), (ticket, Ext(_TAKEN, data), taken.deadline_ms)
@@ -178,6 +185,9 @@ def _add_extension(database: Database, key: bytes, content: Ext, deadline_ms: in
         if content.code == _TAKEN:
             database.shared.taken[key] = Taken(deadline_ms or 0, *_decode_taken(content.data))
             return
+        if content.code == _LIBRARY:
+            database.shared.libraries = database.shared.libraries.joined([decode_library(content.data)], APPEND)
+            return
         if content.code == _WAITER:
             database.shared.waiters.add(key, _decode_waiter(content.data))
             return
@@ -195,7 +205,7 @@ def _add_extension(database: Database, key: bytes, content: Ext, deadline_ms: in
             value = kind()
             database.put(key, value, deadline_ms)
         value.add_part(bytes(content.data))
-    except (ValueError, msgspec.MsgspecError) as error:
+    except (ValueError, CommandFailed, msgspec.MsgspecError) as error:
         raise CorruptState(f"the snapshot of the state is damaged: {error} in {key[:40]!r}") from error
 
 

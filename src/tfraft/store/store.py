@@ -182,6 +182,11 @@ class Store:
         script = self._shared.scripts.get(sha)
         return None if script is None else script.text
 
+    def function_flags(self, name: bytes) -> list[bytes]:
+        """The flags of the function with this name, such as `no-writes`; empty if there is none."""
+        found = self._shared.libraries.by_function.get(name.lower())
+        return [] if found is None else found[1].flags
+
     @staticmethod
     def is_read(args: list[bytes]) -> bool:
         """Whether `query` can answer the command, so that it need not go through the log.
@@ -384,6 +389,8 @@ class Store:
             digest.update(_ENCODER.encode((ticket, item.deadline_ms, item.database, item.words, item.reply)))
         for pair in chain(shared.waiters.by_ticket.items(), shared.deliveries.by_ticket.items()):
             digest.update(_ENCODER.encode(pair))
+        for library in shared.libraries.by_name.values():
+            digest.update(_ENCODER.encode(library))
         return digest.hexdigest()
 
 

@@ -31,5 +31,5 @@ def test_lua_has_no_debug_library():
 
 def test_the_libraries_of_scripts_in_old_logs_are_unchanged():
     """Their instructions and their memory decide where such a script was stopped. Changes belong into draft.lua."""
-    sources = b"".join(source for name, source in sorted(runtime._SOURCES.items()) if name != "draft")
+    sources = b"".join(source for name, source in sorted(runtime._SOURCES.items()) if name not in runtime._NEWER)
     assert sha256(sources).hexdigest() == "8f5d574ff7649256f549f63b4be5342af052c1c360d46d1757345c5b7fe1def7"

@@ -1,4 +1,4 @@
-"""Commands for features that do not exist here: functions, modules and latency monitoring.
+"""Commands for features that do not exist here: modules and latency monitoring.
 
 Tools query or clear these before they start. They get the replies of a Redis that has no entries. Commands that would
 create entries do not exist.
@@ -8,48 +8,12 @@ from tfraft.resp.commands.declaration import Declarations
 from tfraft.resp.state import ClientState
 from tfraft.security.rank import Rank
 from tfraft.store import replies
-from tfraft.store.failures import CommandFailed
 
 command = Declarations("server")
-command.container("FUNCTION", "A container for function commands. Functions are not supported.")
 command.container("LATENCY", "A container for latency commands. Latencies are not recorded.")
 command.container("MODULE", "A container for module commands. Modules are not supported.")
 
 _EMPTY = replies.array([])
-
-
-@command(
-    "FUNCTION FLUSH [ASYNC | SYNC]",
-    arity=-2,
-    max_args=2,
-    flags="write noscript",
-    rank=Rank.READ,
-    categories="@scripting",
-)
-def function_flush(client: ClientState, args: list[bytes]) -> bytes:
-    """No effect: functions are not supported."""
-    if len(args) > 2 and args[2].upper() not in (b"SYNC", b"ASYNC"):
-        raise CommandFailed(b"ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
-    return replies.OK
-
-
-@command("FUNCTION KILL", arity=2, flags="noscript allow_busy", rank=Rank.READ, categories="@scripting")
-def function_kill(client: ClientState, args: list[bytes]) -> bytes:
-    """Return an error, since functions are not supported."""
-    raise CommandFailed(b"NOTBUSY No scripts in execution right now.")
-
-
-@command(
-    "FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE]",
-    arity=-2,
-    max_args=4,
-    flags="noscript",
-    rank=Rank.READ,
-    categories="@scripting",
-)
-def function_list(client: ClientState, args: list[bytes]) -> bytes:
-    """Return an empty list."""
-    return _EMPTY
 
 
 @command("LATENCY HISTORY event", arity=3, flags="admin noscript loading stale", rank=Rank.READ)

@@ -6,6 +6,7 @@ from tfraft.store.commands import (
     databases,
     digest,
     expiry,
+    functions,
     geo,
     hash_expiry,
     hashes,
@@ -39,7 +40,7 @@ for _module in (
     *(hashes, hash_expiry, sets, lists),
     *(sorted_sets, sorted_set_ranges, sorted_set_algebra),
     *(streams, stream_reads, stream_groups, stream_info),
-    *(geo, hyperloglogs, scripts, methods),
+    *(geo, hyperloglogs, scripts, functions, methods),
     *(transactions, waiting, serving, digest, locks),
 ):
     registry.register(_module.command)

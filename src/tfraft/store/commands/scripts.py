@@ -27,12 +27,13 @@ def is_installed() -> bool:
     return find_spec("lupa") is not None
 
 
-def _lacks_lua(args: list[bytes]) -> bool:
+def lacks_lua(args: list[bytes]) -> bool:
     """Without Lua, no server should have to execute the command, so the error is the reply to a query."""
     return not is_installed()
 
 
-def _declared_keys(args: list[bytes]) -> list[bytes]:
+def declared_keys(args: list[bytes]) -> list[bytes]:
+    """The keys in a call of a script or a function."""
     return counted_keys(args, 2)
 
 
@@ -44,8 +45,8 @@ def _declared_keys(args: list[bytes]) -> list[bytes]:
     keys=None,
     access="RW access update",
     example="\"return redis.call('GET', KEYS[1])\" 1 greeting",
-    find_keys=_declared_keys,
-    is_read=_lacks_lua,
+    find_keys=declared_keys,
+    is_read=lacks_lua,
 )
 def eval_(database: Database, args: list[bytes]) -> bytes:
     """Run a script in Lua."""
@@ -60,8 +61,8 @@ def eval_(database: Database, args: list[bytes]) -> bytes:
     keys=None,
     access="RW access update",
     example="d3c21d0c2b9ca22f82737626a27bcaf5d288f99f 1 greeting",
-    find_keys=_declared_keys,
-    is_read=_lacks_lua,
+    find_keys=declared_keys,
+    is_read=lacks_lua,
 )
 def evalsha(database: Database, args: list[bytes]) -> bytes:
     """Run a stored script."""
@@ -75,7 +76,7 @@ def evalsha(database: Database, args: list[bytes]) -> bytes:
     flags="readonly noscript stale skip_monitor no_mandatory_keys movablekeys uses_time runs_lua",
     keys=None,
     example="\"return redis.call('GET', KEYS[1])\" 1 greeting",
-    find_keys=_declared_keys,
+    find_keys=declared_keys,
 )
 def eval_ro(database: Database, args: list[bytes]) -> bytes:
     """Run a script that only reads."""
@@ -89,7 +90,7 @@ def eval_ro(database: Database, args: list[bytes]) -> bytes:
     flags="readonly noscript stale skip_monitor no_mandatory_keys movablekeys uses_time runs_lua",
     keys=None,
     example="d3c21d0c2b9ca22f82737626a27bcaf5d288f99f 1 greeting",
-    find_keys=_declared_keys,
+    find_keys=declared_keys,
 )
 def evalsha_ro(database: Database, args: list[bytes]) -> bytes:
     """Run a stored script that only reads."""
@@ -123,7 +124,7 @@ def interpreter_of(shared: Shared) -> Interpreter:
     flags="noscript stale may_replicate runs_lua",
     keys=None,
     example="\"return redis.call('GET', KEYS[1])\"",
-    is_read=_lacks_lua,
+    is_read=lacks_lua,
 )
 def script_load(database: Database, args: list[bytes]) -> bytes:
     """Store a script and return its SHA-1."""

@@ -8,7 +8,7 @@ from typing import Final
 
 from tfraft.record import record
 from tfraft.store import redis70, replies
-from tfraft.store.arguments import to_integer
+from tfraft.store.arguments import to_integer, wrong_subcommand
 from tfraft.store.command import AFTER_SUBCOMMAND, AS_TWIN, Declarations, is_twin
 from tfraft.store.commands.streams import entry_reply, stream_at, stream_for_change
 from tfraft.store.database import Database
@@ -53,12 +53,6 @@ def note_consumer(database: Database, group: ConsumerGroup, consumer: bytes) -> 
     """Add a consumer without giving it new entries, or note that it is still there."""
     note = group.note_delivery if redis70.applies(database) else group.note_attempt  # 7.0 has only one time.
     note(consumer, database.time_ms)
-
-
-def wrong_subcommand(args: list[bytes]) -> CommandFailed:
-    """The error for a subcommand with invalid options."""
-    shown = c_string(args[1])[:128], args[0].upper()
-    return CommandFailed(b"ERR unknown subcommand or wrong number of arguments for '%b'. Try %b HELP." % shown)
 
 
 # --- XGROUP ---

@@ -4,9 +4,9 @@ from itertools import islice
 from typing import Final
 
 from tfraft.store import redis70, replies
-from tfraft.store.arguments import to_integer
+from tfraft.store.arguments import to_integer, wrong_subcommand
 from tfraft.store.command import AFTER_SUBCOMMAND, Declarations
-from tfraft.store.commands.stream_groups import named_group, wrong_subcommand
+from tfraft.store.commands.stream_groups import named_group
 from tfraft.store.commands.streams import STEP, entries_reply, entry_reply, existing_stream
 from tfraft.store.database import Database
 from tfraft.store.types.consumer_group import NEVER, UNKNOWN, ConsumerGroup
@@ -32,7 +32,7 @@ def xinfo_stream(database: Database, args: list[bytes]) -> bytes:
     options = args[3:]
     if not options:
         first, last = value.entries_between(0, MAX_ID, 1), value.entries_backwards(0, MAX_ID, 1)
-        return _map(
+        return replies.named(
             {
                 **_about(value),
                 b"groups": replies.integer(len(value.groups)),
@@ -46,7 +46,7 @@ def xinfo_stream(database: Database, args: list[bytes]) -> bytes:
     limit = None if not count else count if count > 0 else _USUAL_COUNT
     groups = [_full_group(database, value, name, limit) for name in sorted(value.groups)]
     entries = entries_reply(value.entries_between(0, MAX_ID, limit))
-    return _map({**_about(value), b"entries": entries, b"groups": replies.array(groups)})
+    return replies.named({**_about(value), b"entries": entries, b"groups": replies.array(groups)})
 
 
 def _about(value: StreamValue) -> dict[bytes, bytes]:
@@ -79,7 +79,7 @@ def _full_group(database: Database, value: StreamValue, name: bytes, limit: int 
         for entry_id, consumer, delivered_ms, deliveries in islice(group.pending, limit)
     ]
     consumers = [_full_consumer(database, group, each, limit) for each in sorted(group.consumers)]
-    return _map(
+    return replies.named(
         {
             b"name": replies.bulk(name),
             **_progress(database, value, group),
@@ -95,7 +95,7 @@ def _full_consumer(database: Database, group: ConsumerGroup, name: bytes, limit:
         b"*3\r\n%b:%d\r\n:%d\r\n" % (id_reply(each[0]), each[2], each[3])
         for each in islice(group.all_pending_of(name), limit)
     ]
-    return _map(
+    return replies.named(
         {
             b"name": replies.bulk(name),
             b"seen-time": replies.integer(group.consumers[name]),
@@ -112,7 +112,7 @@ def xinfo_groups(database: Database, args: list[bytes]) -> bytes:
     value = existing_stream(database, args[2])
     return replies.array(
         [
-            _map(
+            replies.named(
                 {
                     b"name": replies.bulk(name),
                     b"consumers": replies.integer(len(group.consumers)),
@@ -148,7 +148,7 @@ def _consumer(database: Database, group: ConsumerGroup, name: bytes) -> bytes:
     if not redis70.applies(database):
         active_ms = group.active_ms(name)
         fields[b"inactive"] = replies.integer(NEVER if active_ms == NEVER else max(database.time_ms - active_ms, 0))
-    return _map(fields)
+    return replies.named(fields)
 
 
 @command("XINFO HELP", since=2, arity=2, flags="loading stale", keys=None)
@@ -165,8 +165,3 @@ def xinfo_help(database: Database, args: list[bytes]) -> bytes:
         b"HELP",
         redis70.help_of_help(database),
     )
-
-
-def _map(fields: dict[bytes, bytes]) -> bytes:
-    """A map from these names to replies."""
-    return b"%%%d\r\n%b" % (len(fields), b"".join(replies.bulk(name) + value for name, value in fields.items()))

@@ -2,8 +2,8 @@
 
 Lua replaces the frame of a function that ends with `return f(…)` with that of `f` if `f` is written in Lua, as our
 libraries are. Errors in `return redis.call(…)` would then have no line number. So scripts are changed to make ordinary
-calls, which use the same operands. Their inner functions keep tail calls, because they may recurse without limit. Our
-libraries have no line numbers, so that Lua does not add theirs to errors.
+calls, which use the same operands. Their inner functions keep other tail calls, because they may recurse without limit.
+Our libraries have no line numbers, so that Lua does not add theirs to errors.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -15,6 +15,8 @@ _HEADER: Final = b"\x1bLuaQ\x00\x01\x04\x08\x04\x08\x00"
 _INT: Final = Struct("<i")
 _SIZE: Final = Struct("<Q")
 _OPCODES: Final = 0x3F
+_GET_GLOBAL: Final = 5
+_GET_TABLE: Final = 6
 _CALL: Final = 28
 _TAIL_CALL: Final = 29
 _SET_LIST: Final = 34
@@ -97,10 +99,16 @@ def in_all_functions(instructions: Sequence[int], is_outermost: bool) -> Iterato
 
 
 def in_outermost_function(instructions: Sequence[int], is_outermost: bool) -> Iterator[int]:
-    """Replace the tail calls of a script itself."""
+    """Replace the tail calls of a script itself, and in its functions those of global ones, such as redis.call."""
+    with_globals: set[int] = set()  # The registers that have a global variable, or a field of one.
     is_operand = False  # If the operand C of SETLIST is 0, the next word is a number, and not an instruction.
     for word in instructions:
-        yield _without_tail_call(word) if is_outermost and not is_operand else word
+        opcode, target, source = word & _OPCODES, word >> 6 & 0xFF, word >> 23
+        yield _without_tail_call(word) if (is_outermost or target in with_globals) and not is_operand else word
+        if opcode == _GET_GLOBAL:
+            with_globals.add(target)
+        elif opcode != _GET_TABLE or source != target:
+            with_globals.discard(target)
         is_operand = not is_operand and word & (_OPCODES | _OPERAND_C) == _SET_LIST
 
 

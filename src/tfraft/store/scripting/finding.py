@@ -17,14 +17,17 @@ FIRST_VERSION: Final = 3
 Replace = Callable[[list[bytes]], list[bytes]]
 
 _start_of: Final = itemgetter(slice(5))
-_is_plain: Final = re.compile(rb"[\x91-\x9f]\xc4..[^VCF]", re.DOTALL | re.IGNORECASE).match
-"""Matches the start of most encoded commands, by the second letter of their names, but never EVAL…, SCRIPT or TF.…"""
+_is_plain: Final = re.compile(rb"[\x91-\x9f]\xc4..[^VCFU]", re.DOTALL | re.IGNORECASE).match
+"""Matches the start of most encoded commands, by the second letter of their names, but never EVAL…, SCRIPT, FCALL…,
+FUNCTION or TF.…"""
+_NAMES: Final = (b"eval", b"fcall", b"\6script", b"\10function")
+"""The length of a word precedes it."""
 
 
 def _may_have_script(command: bytes) -> bool:
     """Whether an encoded command contains the name of a command for scripts. Much faster than decoding it."""
     text = command.lower()
-    return text.find(b"eval") >= 0 or text.find(b"\6script") >= 0  # The length of a word precedes it.
+    return any(text.find(name) >= 0 for name in _NAMES)
 
 
 def contains_script(command: bytes) -> bool:

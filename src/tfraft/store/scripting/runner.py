@@ -10,11 +10,13 @@ from tfraft.store.command import Command
 from tfraft.store.database import Database
 from tfraft.store.draft import MEMBER_BYTES, held_bytes
 from tfraft.store.failures import CommandFailed
+from tfraft.store.libraries import Library, encode_library
 from tfraft.store.scripting.calls import FORBIDDEN, ONLY_READS, WRONG_COUNT, Own, ScriptCalls
 from tfraft.store.scripting.effects import Effects
+from tfraft.store.scripting.functions import parse_function_call, parse_installation
 from tfraft.store.scripting.runtime import LuaFunction, OutOfMemory, Runtime, reply_of
 from tfraft.store.scripting.shebang import Flags, parse_shebang
-from tfraft.store.scripting.stored import parse_call, sha_of
+from tfraft.store.scripting.stored import Call, parse_call, sha_of
 
 _KEPT_SHARE: Final = 8
 """Compiled scripts are forgotten when they take more than one eighth of the memory."""
@@ -57,9 +59,11 @@ class ScriptRunner(ScriptCalls):
         self.ask_server: Callable[[list[bytes]], bytes] = lambda words: FORBIDDEN
         """Returns the reply to a command about this server, such as INFO."""
         self.sha = self.text = b""
-        """The script that runs, or ran last."""
+        """The script that runs, or ran last. A function or a library has its name in place of a SHA-1."""
         self._has_runtime = False
         self._compiled: dict[bytes, tuple[Flags, LuaFunction]] = {}
+        self._libraries: dict[bytes, tuple[bytes, dict[bytes, LuaFunction]]] = {}
+        """The code and the functions of each library that the interpreter has loaded."""
 
     def run(self, database: Database, args: list[bytes], shortage: bytes = b"") -> Result:
         """Execute a command with the flag `runs_lua` on a draft. Raises ScriptStopped.
@@ -67,7 +71,7 @@ class ScriptRunner(ScriptCalls):
         `shortage` is the error for commands that add data, if there is no room for them."""
         self.sha = self.text = b""
         self._database, self._effects, self._shortage, self._added_bytes = database, Effects(), shortage, 0
-        self._deadline = self.clock() + self.limits.time_s
+        self._deadline, self._timeout = self.clock() + self.limits.time_s, ""
         draws = database.shared.first.draws
         try:
             reply = self._reply_to(args)
@@ -80,7 +84,15 @@ class ScriptRunner(ScriptCalls):
 
     def _reply_to(self, args: list[bytes]) -> bytes:
         try:
-            return self._load(args[2]) if args[0].upper() == b"SCRIPT" else self._evaluate(args)
+            match args[0].upper():
+                case b"SCRIPT":
+                    return self._load(args[2])
+                case b"FUNCTION":
+                    return self._install(args)
+                case b"FCALL" | b"FCALL_RO":
+                    return self._call_function(args)
+                case _:
+                    return self._evaluate(args)
         except CommandFailed as failure:
             return failure.reply
         except PackageMissing as error:
@@ -95,9 +107,11 @@ class ScriptRunner(ScriptCalls):
         return replies.bulk(self.sha)
 
     def _evaluate(self, args: list[bytes]) -> bytes:
+        call = parse_call(self._database.shared, args)
+        return self._start(call, *self._compile(call.sha, call.script.text), args[3:])
+
+    def _start(self, call: Call, flags: Flags, function: LuaFunction, arguments: list[bytes]) -> bytes:
         database = self._database
-        call = parse_call(database.shared, args)
-        flags, function = self._compile(call.sha, call.script.text)
         self.begin(database, call.may_write(flags))
         if flags.allows_oom:
             self._shortage = b""
@@ -105,7 +119,7 @@ class ScriptRunner(ScriptCalls):
             raise CommandFailed(self._shortage)
         if not call.only_reads and not call.script.is_loaded:
             self._keep(*(() if call.sha in database.shared.scripts else (call.script.text, b"USED")))
-        reply = reply_of(call.sha, self.runtime.run(function, call.key_count, args[3:]))
+        reply = reply_of(call.sha, self.runtime.run(function, call.key_count, arguments))
         if reply.startswith(b",") or b"\n," in reply:  # replies.lua gives doubles the 17 digits of Redis 7.0.
             return replies.with_lines(reply, lambda line: replies.double(float(line[1:])) if line[:1] == b"," else line)
         return reply
@@ -113,16 +127,43 @@ class ScriptRunner(ScriptCalls):
     def _keep(self, *words: bytes) -> None:
         self._effects.write(self._database.shared.first, registry.run, [b"TF.KEEP", self.sha, *words])
 
+    # --- Functions ---
+
+    def _install(self, args: list[bytes]) -> bytes:
+        shared = self._database.shared
+        wanted = parse_installation(shared.libraries, args)
+        self._timeout = "FUNCTION LOAD timeout: "
+        added = [self._load_library(name, code) for name, code in wanted.codes.items()]
+        words = [b"TF.LIBRARIES", wanted.policy, *map(encode_library, added)]
+        reply = self._effects.write(shared.first, registry.run, words)
+        return replies.bulk(self.sha) if reply == replies.OK and args[1].upper() == b"LOAD" else reply
+
+    def _call_function(self, args: list[bytes]) -> bytes:
+        call, library, flags = parse_function_call(self._database.shared.libraries, args)
+        if library.name not in self._libraries or self._libraries[library.name][0] != library.code:
+            self._load_library(library.name, library.code)
+        self.sha, self.text = call.sha, library.code
+        return self._start(call, flags, self._libraries[library.name][1][call.sha], args[3:])
+
+    def _load_library(self, name: bytes, code: bytes) -> Library:
+        self.sha, self.text = name, code
+        functions = self._started_runtime().load_library(code)
+        self._libraries[name] = code, {function.name: script for function, script in functions}
+        return Library(name, code, [function for function, _ in functions])
+
     # --- The interpreter ---
+
+    def _started_runtime(self) -> Runtime:
+        if not self._has_runtime:
+            self.runtime = Runtime(self.limits.memory_bytes, self.functions() | {"must_stop": self._must_stop})
+            self._has_runtime = True
+        return self.runtime
 
     def _compile(self, sha: bytes, text: bytes) -> tuple[Flags, LuaFunction]:
         self.sha, self.text = sha, text
         if sha not in self._compiled:
             flags, code = parse_shebang(text)
-            if not self._has_runtime:
-                self.runtime = Runtime(self.limits.memory_bytes, self.functions() | {"must_stop": self._must_stop})
-                self._has_runtime = True
-            self._compiled[sha] = flags, self.runtime.compile(code)
+            self._compiled[sha] = flags, self._started_runtime().compile(code)
         return self._compiled[sha]
 
     def _free_memory(self) -> None:
@@ -136,6 +177,7 @@ class ScriptRunner(ScriptCalls):
             self.runtime.collect_garbage()
         if was_interrupted or self.runtime.used_bytes() > most_bytes:
             self._compiled.clear()
+            self._libraries.clear()
             self.runtime.close()
             self._has_runtime = False
 
@@ -144,7 +186,8 @@ class ScriptRunner(ScriptCalls):
     def _must_stop(self) -> bool:
         """Called by Lua at intervals."""
         if self.clock() > self._deadline:
-            self._fail(ScriptStopped(f"it ran for more than {self.limits.time_s:g} s (script_time_limit_s)"))
+            reason = f"it ran for more than {self.limits.time_s:g} s (script_time_limit_s)"
+            self._fail(ScriptStopped(self._timeout + reason))
         return self.failure is not None
 
     def _fail(self, error: BaseException) -> None:

@@ -1,8 +1,8 @@
 """A Lua 5.1 interpreter with the libraries of Redis, which runs one script at a time.
 
 The libraries are the files in the directory `lua`. Scripts in old logs were stopped after a number of instructions,
-including those of the libraries, so these files must never change (see `compat/scripts.py`). The exception is
-draft.lua, which only new scripts get: it has all changes since.
+including those of the libraries, so these files must never change (see `compat/scripts.py`). The exceptions are
+draft.lua, which has all changes since, and functions.lua: only new scripts get them.
 """
 
 import struct
@@ -15,6 +15,7 @@ from typing import Any, ClassVar, Final
 from tfraft.errors import PackageMissing
 from tfraft.store import replies
 from tfraft.store.failures import CommandFailed
+from tfraft.store.libraries import LibraryFunction
 from tfraft.store.scripting.bytecode import in_outermost_function, without_lines, without_tail_calls
 
 MAX_SEARCH_STEPS: Final = 10_000_000
@@ -29,7 +30,8 @@ _DIRECT_ARGUMENTS: Final = 1000
 
 _BASE: Final = ("support", "patterns", "replies", "sandbox")
 _LIBRARIES: Final = ("bit", "struct", "cmsgpack", "cjson")
-_SOURCES: Final = {name: get_data(__package__, f"lua/{name}.lua") for name in (*_BASE, *_LIBRARIES, "redis", "draft")}
+_NEWER: Final = ("draft", "functions")
+_SOURCES: Final = {name: get_data(__package__, f"lua/{name}.lua") for name in (*_BASE, *_LIBRARIES, "redis", *_NEWER)}
 """The files in the directory `lua`. They are read when the process starts: an upgrade may replace them while it runs,
 and scripts would then have other results than on the other servers."""
 _FLOATS: Final = {4: struct.Struct(">f"), 8: struct.Struct(">d")}
@@ -50,7 +52,7 @@ class Runtime:
 
     _COUNTS: ClassVar = {"instructions": 100, "calls": 1 << 53}
     """After this many instructions or commands, the libraries call `lib.exhaust`."""
-    _ADDITIONS: ClassVar[tuple[str, ...]] = ("draft",)
+    _ADDITIONS: ClassVar[tuple[str, ...]] = _NEWER
     _change_calls = staticmethod(in_outermost_function)
 
     def __init__(self, memory_bytes: int, host: dict[str, LuaFunction]) -> None:
@@ -83,7 +85,8 @@ class Runtime:
             "search_steps": MAX_SEARCH_STEPS,
             "memory_kib": (total_bytes - _RESERVE_BYTES) // _KIB,
         }
-        functions = _set_up(lua, host | _HELPERS, limits, self._ADDITIONS)
+        self._shared = lua.table()
+        functions = _set_up(lua, self._shared, host | _HELPERS, limits, self._ADDITIONS)
         self._run, self._compile, self._load, self._add_arguments, self._collect = functions
 
     def close(self) -> None:
@@ -92,10 +95,29 @@ class Runtime:
 
     def compile(self, text: bytes) -> LuaFunction:
         """Compile a script. Raises CommandFailed if it is not valid, or OutOfMemory."""
+        return self._compile_with(self._compile, text, b"ERR Error compiling script (new function): ")
+
+    def load_library(self, text: bytes) -> list[tuple[LibraryFunction, LuaFunction]]:
+        """Run the code of a library, and return its functions, each with a script for `run` that calls it.
+
+        Raises CommandFailed if the code is not valid or fails, or OutOfMemory."""
+        without_first_line = text[text.index(b"\n") :]
+        code = self._compile_with(
+            self._shared[b"compile_library"], without_first_line, b"ERR Error compiling function: "
+        )
+        script, registered = self._protected(self._shared[b"registering"], code)
+        if (failure := self.run(script, 0, [])) is not None:
+            raise CommandFailed(b"ERR Error registering functions: " + failure[1])
+        rows = [registered[place + 1] for place in range(len(registered))]
+        if not rows:
+            raise CommandFailed(b"ERR No functions registered")
+        return [(LibraryFunction(row[1], row[2], row[3].split()), row[4]) for row in rows]
+
+    def _compile_with(self, compile_: LuaFunction, text: bytes, error: bytes) -> LuaFunction:
         self.reserve(len(text))
-        bytecode = self._protected(self._compile, text)
+        bytecode = self._protected(compile_, text)
         if type(bytecode) is tuple:
-            raise CommandFailed(b"ERR Error compiling script (new function): " + bytecode[1])
+            raise CommandFailed(error + bytecode[1])
         self.reserve(len(bytecode))
         script: LuaFunction = self._protected(self._load, without_tail_calls(bytecode, self._change_calls))
         return script
@@ -172,12 +194,12 @@ def _library(name: str) -> bytes:
 
 
 def _set_up(
-    lua: Any, host: dict[str, LuaFunction], limits: dict[str, int], additions: tuple[str, ...]
+    lua: Any, shared: Any, host: dict[str, LuaFunction], limits: dict[str, int], additions: tuple[str, ...]
 ) -> tuple[LuaFunction, ...]:
-    """Load the libraries. Returns the functions to run, compile and load scripts, to add arguments, and to collect
-    garbage."""
+    """Load the libraries, which fill the table `shared`. Returns the functions to run, compile and load scripts, to add
+    arguments, and to collect garbage."""
     load_library, collect = lua.execute(_LOADER)
-    shared, host_table, limits_table = lua.table(), _table(lua, host), _table(lua, limits)
+    host_table, limits_table = _table(lua, host), _table(lua, limits)
 
     def library(name: str) -> Any:
         return load_library(_library(name), shared, host_table, limits_table)

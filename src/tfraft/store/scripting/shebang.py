@@ -17,6 +17,11 @@ class Flags:
     may_write: bool
     allows_oom: bool = False
 
+    @classmethod
+    def of(cls, names: list[bytes]) -> "Flags":
+        """The flags of a script or a function that declares these."""
+        return cls(is_declared=True, may_write=b"no-writes" not in names, allows_oom=b"allow-oom" in names)
+
 
 _NONE: Final = Flags(is_declared=False, may_write=True)
 
@@ -39,4 +44,4 @@ def parse_shebang(text: bytes) -> tuple[Flags, bytes]:
     for flag in flags:
         if flag not in _KNOWN:
             raise CommandFailed(b"ERR Unexpected flag in script shebang: " + flag)
-    return Flags(is_declared=True, may_write=b"no-writes" not in flags, allows_oom=b"allow-oom" in flags), b"\n" + code
+    return Flags.of(flags), b"\n" + code

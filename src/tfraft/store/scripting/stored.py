@@ -15,6 +15,7 @@ from tfraft.store.shared import Script, Shared
 MAX_UNLOADED: Final = 500
 """Maximum number of scripts that were not stored by SCRIPT LOAD, as in Redis since 7.4."""
 
+NOT_READ_ONLY: Final = b"ERR Can not execute a script with write flag using *_ro command."
 _NO_SCRIPT: Final = b"NOSCRIPT No matching script. Please use EVAL."
 _SHA_BYTES: Final = 40
 
@@ -31,7 +32,7 @@ class Call:
     def may_write(self, flags: Flags) -> bool:
         """Whether the script, which has these flags, may write. Raises CommandFailed if they forbid the call."""
         if self.only_reads and flags.is_declared and flags.may_write:
-            raise CommandFailed(b"ERR Can not execute a script with write flag using *_ro command.")
+            raise CommandFailed(NOT_READ_ONLY)
         return flags.may_write and not self.only_reads
 
 
@@ -43,14 +44,19 @@ def parse_call(shared: Shared, args: list[bytes]) -> Call:
     if len(sha) != _SHA_BYTES:
         raise CommandFailed(_NO_SCRIPT)
     script = shared.scripts.get(sha) or (None if by_sha else Script(args[1], is_loaded=False))
-    count = to_integer(args[2])
+    count = checked_key_count(to_integer(args[2]), args)
+    if script is None:
+        raise CommandFailed(_NO_SCRIPT)
+    return Call(sha, script, count, name.endswith(b"_RO"))
+
+
+def checked_key_count(count: int, args: list[bytes]) -> int:
+    """The number of keys in the call `args`. Raises CommandFailed if it is impossible."""
     if count < 0:
         raise CommandFailed(b"ERR Number of keys can't be negative")
     if count > len(args) - 3:
         raise CommandFailed(b"ERR Number of keys can't be greater than number of args")
-    if script is None:
-        raise CommandFailed(_NO_SCRIPT)
-    return Call(sha, script, count, name.endswith(b"_RO"))
+    return count
 
 
 def sha_of(text: bytes) -> bytes:

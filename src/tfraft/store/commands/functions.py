@@ -1,0 +1,175 @@
+"""FUNCTION and FCALL: named functions in Lua, which are loaded as libraries.
+
+The commands with the flag `runs_lua` are executed on a draft, and not by their handlers (see `scripting/functions.py`).
+"""
+
+from typing import Final
+
+import msgspec
+
+from tfraft.store import dump_format, replies
+from tfraft.store.arguments import wrong_subcommand
+from tfraft.store.command import Declarations
+from tfraft.store.commands.scripts import declared_keys, lacks_lua
+from tfraft.store.database import Database
+from tfraft.store.failures import CommandFailed
+from tfraft.store.glob import compile_glob
+from tfraft.store.libraries import Libraries, Library, LibraryFunction, decode_library
+
+command = Declarations("script")
+
+_NEEDS_A_NODE: Final = b"-ERR functions run only on a server of a cluster\r\n"
+_ENGINE: Final = b"LUA"
+
+
+@command(
+    "FCALL function numkeys [key …] [arg …]",
+    since=4,
+    arity=-3,
+    flags="noscript stale skip_monitor no_mandatory_keys movablekeys may_replicate uses_time runs_lua",
+    keys=None,
+    access="RW access update",
+    example="greet 1 greeting",
+    find_keys=declared_keys,
+    is_read=lacks_lua,
+)
+def fcall(database: Database, args: list[bytes]) -> bytes:
+    """Call a function of a library."""
+    return _NEEDS_A_NODE
+
+
+@command(
+    "FCALL_RO function numkeys [key …] [arg …]",
+    since=4,
+    arity=-3,
+    flags="readonly noscript stale skip_monitor no_mandatory_keys movablekeys uses_time runs_lua",
+    keys=None,
+    example="greet 1 greeting",
+    find_keys=declared_keys,
+)
+def fcall_ro(database: Database, args: list[bytes]) -> bytes:
+    """Call a function that has the flag no-writes."""
+    return _NEEDS_A_NODE
+
+
+@command(
+    "FUNCTION LOAD [REPLACE] code",
+    since=4,
+    arity=-3,
+    flags="write denyoom noscript runs_lua",
+    keys=None,
+    example="\"#!lua name=greetings\\nredis.register_function('greet', function(keys) return 'hello' end)\"",
+    is_read=lacks_lua,
+)
+def function_load(database: Database, args: list[bytes]) -> bytes:
+    """Store a library of functions, and return its name."""
+    return _NEEDS_A_NODE
+
+
+@command(
+    "FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE]", since=4, arity=-2, flags="noscript", keys=None, example="WITHCODE"
+)
+def function_list(database: Database, args: list[bytes]) -> bytes:
+    """Return the libraries and their functions."""
+    pattern, with_code = None, False
+    words = iter(args[2:])
+    for word in words:
+        if word.upper() == b"WITHCODE" and not with_code:
+            with_code = True
+        elif word.upper() != b"LIBRARYNAME" or pattern is not None:
+            raise CommandFailed(b"ERR Unknown argument " + word)
+        elif (pattern := next(words, None)) is None:
+            raise CommandFailed(b"ERR library name argument was not given")
+    glob, libraries = compile_glob(b"*" if pattern is None else pattern.lower()), database.shared.libraries.by_name
+    return replies.array([_library(one, with_code) for name, one in libraries.items() if glob.matches(name.lower())])
+
+
+def _library(library: Library, with_code: bool) -> bytes:
+    fields = {
+        b"library_name": replies.bulk(library.name),
+        b"engine": replies.bulk(_ENGINE),
+        b"functions": replies.array([*map(_function, library.functions)]),
+    }
+    return replies.named(fields | {b"library_code": replies.bulk(library.code)} if with_code else fields)
+
+
+def _function(function: LibraryFunction) -> bytes:
+    flags = b"~%d\r\n%b" % (len(function.flags), b"".join(map(replies.simple, function.flags)))
+    description = replies.bulk_or_nil(function.description)
+    return replies.named({b"name": replies.bulk(function.name), b"description": description, b"flags": flags})
+
+
+@command("FUNCTION DELETE library", since=4, arity=3, flags="write noscript", keys=None, example="greetings")
+def function_delete(database: Database, args: list[bytes]) -> bytes:
+    """Remove a library."""
+    shared = database.shared
+    if args[2] not in shared.libraries.by_name:
+        raise CommandFailed(b"ERR Library not found")
+    shared.libraries = Libraries(shared.libraries.without(args[2]))
+    return replies.OK
+
+
+@command("FUNCTION FLUSH [ASYNC | SYNC]", since=4, arity=-2, flags="write noscript", keys=None)
+def function_flush(database: Database, args: list[bytes]) -> bytes:
+    """Remove all libraries."""
+    if len(args) > 3:
+        raise wrong_subcommand(args)
+    if len(args) == 3 and args[2].upper() not in (b"SYNC", b"ASYNC"):
+        raise CommandFailed(b"ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
+    database.shared.libraries = Libraries()
+    return replies.OK
+
+
+@command("FUNCTION DUMP", since=4, arity=2, flags="noscript", keys=None)
+def function_dump(database: Database, args: list[bytes]) -> bytes:
+    """Return all libraries in a binary format, for FUNCTION RESTORE here or in Redis."""
+    return replies.bulk(dump_format.dump_libraries(one.code for one in database.shared.libraries.by_name.values()))
+
+
+@command(
+    "FUNCTION RESTORE payload [FLUSH | APPEND | REPLACE]",
+    since=4,
+    arity=-3,
+    flags="write denyoom noscript runs_lua",
+    keys=None,
+    example="payload REPLACE",
+    is_read=lacks_lua,
+)
+def function_restore(database: Database, args: list[bytes]) -> bytes:
+    """Add the libraries in a reply of FUNCTION DUMP."""
+    return _NEEDS_A_NODE
+
+
+@command("FUNCTION STATS", since=4, arity=2, flags="noscript allow_busy", keys=None)
+def function_stats(database: Database, args: list[bytes]) -> bytes:
+    """Return the numbers of libraries and functions."""
+    libraries = database.shared.libraries
+    counts = {b"libraries_count": len(libraries.by_name), b"functions_count": len(libraries.by_function)}
+    engine = replies.named({name: replies.integer(count) for name, count in counts.items()})
+    return replies.named({b"running_script": replies.NIL, b"engines": replies.named({_ENGINE: engine})})
+
+
+@command("FUNCTION KILL", since=4, arity=2, flags="noscript allow_busy", keys=None)
+def function_kill(database: Database, args: list[bytes]) -> bytes:
+    """Return an error: a function that runs for too long is stopped anyway."""
+    raise CommandFailed(b"NOTBUSY No scripts in execution right now.")
+
+
+@command("FUNCTION HELP", since=4, arity=2, flags="loading stale", keys=None)
+def function_help(database: Database, args: list[bytes]) -> bytes:
+    """List the FUNCTION commands."""
+    members = [one for one in command.commands if one.name.startswith("FUNCTION ")]
+    lines = [line for one in members for line in (one.usage.removeprefix("FUNCTION "), "    " + one.summary)]
+    return replies.subcommands(args[0], *map(str.encode, lines))
+
+
+@command("TF.LIBRARIES (FLUSH | APPEND | REPLACE) [library …]", since=4, arity=-2, flags="write", keys=None)
+def tf_libraries(database: Database, args: list[bytes]) -> bytes:
+    """Store libraries whose code the leader has run."""
+    try:
+        added = [*map(decode_library, args[2:])]
+    except msgspec.MsgspecError:
+        raise CommandFailed(b"ERR the arguments must be encoded libraries") from None
+    shared = database.shared
+    shared.libraries, shared.is_extended = shared.libraries.joined(added, args[1]), True
+    return replies.OK
