@@ -8,7 +8,7 @@ from tests.properties.test_replicas import OTHERS, RARE_WRITES, READS, WAITING, 
 from tests.support.script_lab import Leader
 from tfraft.store import Store, codec, draft
 from tfraft.store.transactions import together
-from tfraft.store.types import chunks
+from tfraft.store.types import chunks, member_index, sorted_set_value
 
 CALL_ALL = "local all = {} for i, words in ipairs(cmsgpack.unpack(ARGV[1])) do all[i] = redis.pcall(unpack(words)) end "
 
@@ -17,6 +17,8 @@ CALL_ALL = "local all = {} for i, words in ipairs(cmsgpack.unpack(ARGV[1])) do a
 def small_is_large(monkeypatch):
     monkeypatch.setattr(draft, "OVERLAID_FROM", 3)
     monkeypatch.setattr(chunks, "MAX_ITEMS", 4)
+    monkeypatch.setattr(member_index, "INDEXED_FROM", 4)
+    monkeypatch.setattr(sorted_set_value, "MAX_PACKED", 3)
 
 
 def any_command(chance):

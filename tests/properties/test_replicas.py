@@ -10,7 +10,7 @@ from tfraft.store import Store, codec, scanning, snapshot, snapshot_pieces
 from tfraft.store.commands.scripts import is_installed
 from tfraft.store.fingerprint import Fingerprint
 from tfraft.store.transactions import replies_in
-from tfraft.store.types import chunked_value, chunks, moments, score_table
+from tfraft.store.types import chunked_value, chunks, member_index, moments, score_table, sorted_set_value
 
 WRITES = """
 SET <string> <number>|SET <string> <member> PX <time>|SET <string> <member> IFEQ <member> GET|SET <any> <member> NX
@@ -224,7 +224,8 @@ def small_limits(monkeypatch):
     """Values count as large from a few members on, and snapshots have many pieces."""
     monkeypatch.setattr(chunks, "MAX_ITEMS", 4)
     monkeypatch.setattr(moments, "LARGE", 8)
-    monkeypatch.setattr(scanning, "LARGE", 8)
+    monkeypatch.setattr(member_index, "INDEXED_FROM", 6)
+    monkeypatch.setattr(sorted_set_value, "MAX_PACKED", 5)
     monkeypatch.setattr(scanning, "SMALL", 4)
     monkeypatch.setattr(score_table, "_LARGE", 8)
     monkeypatch.setattr(snapshot, "PIECE_BYTES", 16)

@@ -8,7 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tfraft.store import Store, codec
-from tfraft.store.scanning import LARGE, SMALL
+from tfraft.store.scanning import SMALL
+from tfraft.store.types.member_index import INDEXED_FROM
 
 Run = Callable[[str], bytes]
 
@@ -163,14 +164,13 @@ def test_invalid_arguments_return_the_error_of_redis(run: Run, words: str, error
 
 @KINDS
 def test_a_very_large_collection_is_scanned_in_the_same_parts_while_it_changes(kind: str) -> None:
-    """The sorted members are cached between calls, and sorted again after a change."""
-    names = [b"%d" % number for number in range(LARGE + 100)]
+    names = [b"%d" % number for number in range(INDEXED_FROM + 100)]
     still, changing = Collection(kind), Collection(kind)
     still.add(names)
     changing.add(names)
     parts = still.scan_all()
     assert Counter(name for part in parts for name in part) == Counter(names)
-    assert (len(parts), parts) == (64, still.scan_all())
+    assert (len(parts), parts) == (1010, still.scan_all())
 
     cursor, seen = b"0", []
     for number, part in enumerate(parts):

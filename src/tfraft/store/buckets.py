@@ -94,6 +94,8 @@ def free_flushed(buckets: list[Bucket]) -> Iterator[None]:
 
 def free_members(members: HashValue | SetValue) -> Iterator[None]:
     """Free the memory of an unused hash or set, several thousand members per step."""
+    if members.index is not None:
+        yield from members.index.dissolve()
     while members:
         for _ in range(min(FREED_AT_ONCE, len(members))):
             members.popitem()

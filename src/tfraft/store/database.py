@@ -85,7 +85,6 @@ class Database:
         "expiring",
         "free",
         "number",
-        "scanned",
         "shared",
         "swaps",
         "time_ms",
@@ -127,8 +126,6 @@ class Database:
         """The number of commands applied from the log since this server started with this state."""
         self.expired = 0
         """The number of keys that have expired since this server started with this state."""
-        self.scanned: tuple[tuple[bytes, int], list[list[bytes]]] | None = None
-        """The sorted members of a large hash or set from the last scan, with its key and version."""
 
     def __len__(self) -> int:
         return sum(self._sizes)
@@ -145,10 +142,11 @@ class Database:
     def for_change(self, key: bytes, names: Collection[bytes] | None = None) -> Value | None:
         """The value of `key`, or None. It may be modified in place, followed by `put_back`.
 
-        If `names` is given, only these members of a hash or a set may be modified. For a large value, this is much
-        faster during a snapshot."""
+        Of a hash or a set, only the members `names` may be modified, until the next call for this key."""
         place = crc32(key) & _MASK
         value = self._buckets[place].values.get(key)
+        if names is not None and isinstance(value, dict):
+            value.will_change(names)
         if self._frozen[place].values.get(key) is not value or value is None or isinstance(value, bytes):
             return value
         if isinstance(value, ChunkedValue):

@@ -66,7 +66,10 @@ class DraftDatabase(Database):
         value = self.get(key)
         if isinstance(value, dict) and len(value) >= OVERLAID_FROM and self._is_real(key, value):
             self._own(crc32(key) % BUCKETS).values[key] = overlay_of(value)
-        return super().for_change(key)
+        value = super().for_change(key)
+        if names is not None and isinstance(value, dict):
+            value.will_change(names)
+        return value
 
     def put(self, key: bytes, value: Value, deadline_ms: int | None = None, event: bytes = b"set") -> None:
         self._count(key, self.get(key), value)

@@ -1,6 +1,6 @@
 """Random members of hashes, sets and sorted sets. For a command from the log, all servers choose the same ones."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection
 from itertools import islice
 from typing import Final
 
@@ -9,6 +9,8 @@ from tfraft.store.arguments import to_integer
 from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.numbers import MAX_INTEGER
+from tfraft.store.types.member_index import MemberIndex
+from tfraft.store.types.values import NamedMembers
 
 MAX_REPEATED: Final = 100_000
 """Limit for members with repetition: otherwise, a short command could exhaust the memory or take hours. Redis has no
@@ -30,15 +32,31 @@ def parse_sample(words: list[bytes], option: bytes = b"") -> int:
     return count
 
 
+def index_of(database: Database, names: Collection[bytes]) -> MemberIndex | None:
+    """The index of a large hash or set. Before cluster version 4, choices and scans followed the order of its dict."""
+    return names.indexed() if isinstance(names, NamedMembers) and database.shared.version >= 4 else None
+
+
+def _names_at(database: Database, names: Collection[bytes], ranks: list[int]) -> list[bytes]:
+    index = index_of(database, names)
+    if index is not None:
+        return list(index.at(ranks))
+    if len(ranks) == 1:
+        return [next(islice(names, ranks[0], None))]
+    every = list(names)
+    return [every[rank] for rank in ranks]
+
+
 def one_of(database: Database, names: Collection[bytes]) -> bytes:
-    """A random name from a collection that is not empty. Takes about 5 ns per name."""
-    return next(islice(names, database.chance(len(names)), None))
+    """A random name from a collection that is not empty."""
+    return _names_at(database, names, [database.chance(len(names))])[0]
 
 
 def several_of(database: Database, names: Collection[bytes], count: int) -> list[bytes]:
     """`count` different names, or all of them if there are fewer."""
-    every = list(names)
-    return every if count >= len(every) else [every[place] for place in distinct_places(database, len(every), count)]
+    if count >= len(names):
+        return list(names)
+    return _names_at(database, names, distinct_places(database, len(names), count))
 
 
 def distinct_places(database: Database, size: int, count: int) -> list[int]:
@@ -53,14 +71,22 @@ def distinct_places(database: Database, size: int, count: int) -> list[int]:
 
 def repeatedly_of(database: Database, names: Collection[bytes], count: int) -> list[bytes]:
     """`count` random names, possibly with repetition."""
-    every = list(names)
-    return [every[database.chance(len(every))] for _ in range(count if every else 0)]
+    return _names_at(database, names, [database.chance(len(names)) for _ in range(count if names else 0)])
 
 
-def sample_of(database: Database, names: Collection[bytes], count: int, sizes: Iterable[int]) -> list[bytes]:
-    """`count` different names or, if it is negative, names with repetition. `sizes` are those of the members."""
+def sample_of(database: Database, names: Collection[bytes], count: int, size_of: Callable[[bytes], int]) -> list[bytes]:
+    """`count` different names or, if it is negative, names with repetition. `size_of` returns that of a member."""
     if count >= 0:
         return several_of(database, names, count)
-    if names and (-count > MAX_REPEATED or -count * max(sizes) > replies.MAX_TOGETHER_BYTES):
+    if names and -count > MAX_REPEATED:
         raise CommandFailed(OUT_OF_RANGE)
-    return repeatedly_of(database, names, -count)
+    if index_of(database, names) is None:
+        _check_size(-count * max(map(size_of, names), default=0))
+    chosen = repeatedly_of(database, names, -count)
+    _check_size(sum(map(size_of, chosen)))
+    return chosen
+
+
+def _check_size(size_bytes: int) -> None:
+    if size_bytes > replies.MAX_TOGETHER_BYTES:
+        raise CommandFailed(OUT_OF_RANGE)

@@ -18,17 +18,16 @@ from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.glob import Glob, read_glob
 from tfraft.store.numbers import parse_integer
-from tfraft.store.types.score_table import PARTS, ScoreTable
+from tfraft.store.sampling import index_of
+from tfraft.store.types.member_index import PARTS, MemberIndex
+from tfraft.store.types.score_table import ScoreTable
 
 SMALL: Final = 128
 """Up to this many members are returned at once. Redis does the same for values in a compact encoding."""
 _MAX_CALLS: Final = 64
-"""Maximum number of calls for a scan. Each call checks all members, at 0.1 µs each, and so returns at least about 1/64
-of them, even if COUNT is lower."""
-LARGE: Final = 10_000
-"""Values with at least this many members are divided into these parts only once, until something changes."""
+"""Maximum number of calls for a scan without an index. Each checks all members, at 0.1 µs each, and so returns at least
+about 1/64 of them, even if COUNT is lower."""
 _CHECKSUMS: Final = 1 << 32
-_PART: Final = _CHECKSUMS // _MAX_CALLS
 _CURSORS: Final = 1 << 64
 _USUAL_COUNT: Final = 10
 # The syntax of C's strtoul, except leading spaces, which Redis rejects. Redis ignores what follows a zero byte.
@@ -106,9 +105,9 @@ def scan_members(
     # As in Redis, the options are not parsed without members.
     options = parse_scan_options(args[3:], takes_novalues=takes_novalues) if members else ScanOptions()
     if isinstance(members, ScoreTable):
-        next_cursor, names = _next_part_of_scores(members, cursor, options.count)
-    elif len(members) >= max(LARGE, _MAX_CALLS * options.count) and cursor % _PART == 0:
-        next_cursor, names = _next_sorted_part(database, args[1], members, cursor)
+        next_cursor, names = _next_indexed_part(members, cursor, options.count)
+    elif (index := index_of(database, members)) is not None:
+        next_cursor, names = _next_indexed_part(index, cursor, options.count)
     else:
         next_cursor, names = _next_part(members, cursor, options.count)
     names = options.matching(names)
@@ -116,30 +115,12 @@ def scan_members(
     return replies.array([replies.bulk(b"%d" % next_cursor), replies.bulks(words)])
 
 
-def _next_sorted_part(database: Database, key: bytes, members: Members, cursor: int) -> tuple[int, Iterable[bytes]]:
-    """Like `_next_part`, for large values. Uses the parts stored by the previous call if the value has not changed."""
-    now = key, database.version_of(key)
-    if database.scanned is None or database.scanned[0] != now:
-        parts: list[list[bytes]] = [[] for _ in range(_MAX_CALLS)]
-        for name, checksum in zip(members, map(crc32, members), strict=True):
-            parts[checksum // _PART].append(name)
-        database.scanned = now, parts
-    number = cursor // _PART
-    if number >= _MAX_CALLS:
-        return 0, ()
-    names = database.scanned[1][number]
-    if number == _MAX_CALLS - 1:
-        database.scanned = None  # The scan is complete.
-        return 0, names
-    return cursor + _PART, names
-
-
-def _next_part_of_scores(scores: ScoreTable, cursor: int, count: int) -> tuple[int, Iterable[bytes]]:
+def _next_indexed_part(names: ScoreTable | MemberIndex, cursor: int, count: int) -> tuple[int, Iterable[bytes]]:
     """Like `_next_part`, without checking all members."""
-    if len(scores) <= max(SMALL, count):
-        return 0, scores
-    end = cursor + -(-_CHECKSUMS // min(len(scores) // count, PARTS))
-    return (end if end < _CHECKSUMS else 0), scores.between(cursor, end)
+    if len(names) <= max(SMALL, count):
+        return 0, names.between(0, _CHECKSUMS)
+    end = cursor + -(-_CHECKSUMS // min(len(names) // count, PARTS))
+    return (end if end < _CHECKSUMS else 0), names.between(cursor, end)
 
 
 def _next_part(members: Members, cursor: int, count: int) -> tuple[int, Iterable[bytes]]:

@@ -195,7 +195,7 @@ def _add_extension(database: Database, key: bytes, content: Ext, deadline_ms: in
             database.shared.deliveries.put(key, _decode_delivery(content.data))
             return
         if content.code == DeadlinesByField.code and isinstance(value, HashValue):
-            fields = value if isinstance(value, ExpiringHashValue) else ExpiringHashValue(value)
+            fields = value if isinstance(value, ExpiringHashValue) else ExpiringHashValue(value).with_index_of(value)
             fields.deadlines.add_part(bytes(content.data))
             database.put_expiring(key, fields)
             return
@@ -218,9 +218,9 @@ def _add_members(
         database.put(key, value, deadline_ms)
     match content, value:
         case (dict(), HashValue()) if content:
-            value.update(content)
+            value.add_new(content)
         case (list(), SetValue()) if content:
-            value.update(dict.fromkeys(content))
+            value.add_new(dict.fromkeys(content))
         case _:
             # An empty hash or set cannot exist.
             raise CorruptState(

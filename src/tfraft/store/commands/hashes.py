@@ -241,7 +241,7 @@ def hrandfield(database: Database, args: list[bytes]) -> bytes:
         return replies.bulk(one_of(database, fields)) if fields else replies.NIL
     count = parse_sample(args[2:], b"WITHVALUES")
     fields = hash_at(database, args[1])
-    names = sample_of(database, fields, count, (len(name) + len(value) for name, value in fields.items()))
+    names = sample_of(database, fields, count, lambda name: len(name) + len(fields[name]))
     if len(args) == 3:
         return replies.bulks(names)
     if is_twin(args):

@@ -170,7 +170,7 @@ def srandmember(database: Database, args: list[bytes]) -> bytes:
     members = _set_at(database, args[1])
     if count is None:
         return replies.bulk(one_of(database, members)) if members else replies.NIL
-    return replies.bulks(sample_of(database, members, count, map(len, members)))
+    return replies.bulks(sample_of(database, members, count, len))
 
 
 @command(

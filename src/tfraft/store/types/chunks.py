@@ -6,10 +6,10 @@ snapshot of a list with a million items costs a copy of 2,000 pointers, and not 
 """
 
 from bisect import bisect_left, bisect_right, insort
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import accumulate, chain, islice
 from operator import itemgetter
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final, Generic, TypeVar, cast
 
 MAX_ITEMS: Final = 1024
 """A chunk that exceeds this size is split in halves."""
@@ -71,14 +71,14 @@ class Chunks(Generic[T]):
         if start >= self._size:
             return iter(())
         chunk, place = self._locate(start)
-        return chain(islice(self._chunks[chunk], place, None), self._items_after(chunk))
+        return self._forwards(chunk, place)
 
     def items_before(self, end: int) -> Iterator[T]:
         """The items before index `end`, backwards. The sequence must not change meanwhile."""
         if end <= 0:
             return iter(())
         chunk, place = self._locate(end - 1)
-        return chain(reversed(self._chunks[chunk][: place + 1]), self._items_ahead_of(chunk))
+        return self._backwards(chunk, place + 1)
 
     # --- Changes at the ends and at an index ---
 
@@ -223,7 +223,7 @@ class Chunks(Generic[T]):
         if chunk == len(self._chunks):
             return iter(())
         items: Any = self._chunks[chunk]
-        return chain(islice(items, bisect_left(items, item), None), self._items_after(chunk))
+        return self._forwards(chunk, bisect_left(items, item))
 
     def ending_before(self, item: T) -> Iterator[T]:
         """The items of a sorted sequence that are less than `item`, backwards. It must not change meanwhile."""
@@ -231,7 +231,7 @@ class Chunks(Generic[T]):
         if chunk == len(self._chunks):
             return reversed(self)
         items: Any = self._chunks[chunk]
-        return chain(reversed(items[: bisect_left(items, item)]), self._items_ahead_of(chunk))
+        return self._backwards(chunk, bisect_left(items, item))
 
     def index_of(self, item: T) -> int:
         """The number of items in a sorted sequence that are less than `item`: its index, if it is there."""
@@ -252,19 +252,30 @@ class Chunks(Generic[T]):
         """The items in pieces, which must not be changed."""
         return iter(self._chunks)
 
+    def append_packing(self, item: T, pack: Callable[[Sequence[T]], Sequence[T] | None]) -> None:
+        """Like `append`. A chunk that is then full is replaced with the result of `pack`, if any: the same items in a
+        form that needs less memory, and has an `owner` of None. The first chunk stays, as it changes often."""
+        self.append(item)
+        if len(self._chunks[-1]) == MAX_ITEMS and len(self._chunks) > 1:
+            self._chunks[-1] = cast(_Chunk[T], pack(self._chunks[-1]) or self._chunks[-1])
+
     def dissolve(self) -> Iterator[None]:
         """Free the memory of a sequence that is not used any more, in steps of several thousand items."""
         while self._chunks:
             del self._chunks[-4:]
             yield
 
-    def _items_after(self, number: int) -> Iterator[T]:
-        """The items of all chunks after this one."""
-        return chain.from_iterable(map(self._chunks.__getitem__, range(number + 1, len(self._chunks))))
+    def _forwards(self, number: int, place: int) -> Iterator[T]:
+        """The items from this place in a chunk on."""
+        chunks = self._chunks
+        first = map(chunks[number].__getitem__, range(place, len(chunks[number])))
+        return chain(first, chain.from_iterable(map(chunks.__getitem__, range(number + 1, len(chunks)))))
 
-    def _items_ahead_of(self, number: int) -> Iterator[T]:
-        """The items of all chunks before this one, backwards."""
-        return chain.from_iterable(reversed(self._chunks[earlier]) for earlier in range(number - 1, -1, -1))
+    def _backwards(self, number: int, place: int) -> Iterator[T]:
+        """The items before this place in a chunk, backwards."""
+        chunks = self._chunks
+        first = map(chunks[number].__getitem__, range(place - 1, -1, -1))
+        return chain(first, chain.from_iterable(reversed(chunks[earlier]) for earlier in range(number - 1, -1, -1)))
 
     def _own(self, number: int) -> _Chunk[T]:
         """The chunk, copied first if it belongs to another sequence, too."""

@@ -41,7 +41,7 @@ class ExpiringHashValue(HashValue):
         return super().pop(name, default)
 
     def copy(self) -> "ExpiringHashValue":
-        return ExpiringHashValue(self, self.deadlines.copy())
+        return ExpiringHashValue(self, self.deadlines.copy()).with_index_of(self)
 
     def deadline_of(self, name: bytes) -> int | None:
         """When a field expires; None if it has no deadline."""

@@ -70,6 +70,9 @@ class _ExpiringHashOverlay(ExpiringHashValue, _HashOverlay):
 
 def overlay_of(value: HashValue | SetValue) -> HashValue | SetValue:
     """A value that behaves like a copy of `value`, as long as that does not change."""
+    value.indexed()  # Otherwise each overlay would build the index.
     if isinstance(value, ExpiringHashValue):
-        return _ExpiringHashOverlay(value, value.deadlines.copy())
-    return _HashOverlay(value) if isinstance(value, HashValue) else _SetOverlay(value)
+        return _ExpiringHashOverlay(value, value.deadlines.copy()).with_index_of(value, is_draft=True)
+    if isinstance(value, HashValue):
+        return _HashOverlay(value).with_index_of(value, is_draft=True)
+    return _SetOverlay(value).with_index_of(value, is_draft=True)

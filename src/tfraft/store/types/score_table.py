@@ -9,8 +9,8 @@ from itertools import chain
 from typing import Final
 from zlib import crc32
 
-PARTS: Final = 1024
-_SHIFT: Final = 22  # A checksum has 32 bits, and the number of a part is the first 10 of them.
+from tfraft.store.types.member_index import PARTS, SHIFT
+
 _LARGE: Final = 10_000
 """A table is divided when it exceeds this size, which takes about 3 ms."""
 
@@ -47,14 +47,14 @@ class ScoreTable(Mapping[bytes, float]):
         return _Items(self)
 
     def __getitem__(self, member: bytes) -> float:
-        return self._parts[crc32(member) >> _SHIFT if len(self._parts) > 1 else 0][member]
+        return self._parts[crc32(member) >> SHIFT if len(self._parts) > 1 else 0][member]
 
     def __contains__(self, member: object) -> bool:
         return isinstance(member, bytes) and self.score(member) is not None
 
     def score(self, member: bytes) -> float | None:
         """The score of a member, or None. Faster than `get`."""
-        return self._parts[crc32(member) >> _SHIFT if len(self._parts) > 1 else 0].get(member)
+        return self._parts[crc32(member) >> SHIFT if len(self._parts) > 1 else 0].get(member)
 
     def put(self, member: bytes, score: float) -> float | None:
         """Set the score of a member, and return the previous one, if any."""
@@ -82,7 +82,7 @@ class ScoreTable(Mapping[bytes, float]):
 
     def between(self, first: int, end: int) -> Iterable[bytes]:
         """The members with checksums from `first` to before `end`."""
-        parts = self._parts if len(self._parts) == 1 else self._parts[first >> _SHIFT : ((end - 1) >> _SHIFT) + 1]
+        parts = self._parts if len(self._parts) == 1 else self._parts[first >> SHIFT : ((end - 1) >> SHIFT) + 1]
         return (member for member in chain.from_iterable(parts) if first <= crc32(member) < end)
 
     def dissolve(self) -> Iterator[None]:
@@ -92,7 +92,7 @@ class ScoreTable(Mapping[bytes, float]):
             yield
 
     def _part_for_change(self, member: bytes) -> dict[bytes, float]:
-        number = crc32(member) >> _SHIFT if len(self._parts) > 1 else 0
+        number = crc32(member) >> SHIFT if len(self._parts) > 1 else 0
         if not self._owned[number]:
             self._parts[number] = self._parts[number].copy()
             self._owned[number] = 1
@@ -103,5 +103,5 @@ class ScoreTable(Mapping[bytes, float]):
             return
         parts: list[dict[bytes, float]] = [{} for _ in range(PARTS)]
         for member, score in self._parts[0].items():
-            parts[crc32(member) >> _SHIFT][member] = score
+            parts[crc32(member) >> SHIFT][member] = score
         self._parts, self._owned = parts, bytearray(b"\1" * PARTS)

@@ -1,7 +1,14 @@
-"""A ZSET: members with scores, sorted by score and then by member (see `chunks`)."""
+"""A ZSET: members with scores, sorted by score and then by member (see `chunks`).
 
+A small set is *packed*: its members are one string in MessagePack, as in a snapshot, and each command decodes it. Rate
+limiters have millions of such sets, and the tables of each would take 900 bytes, and 170 more for each member.
+"""
+
+from bisect import insort
 from collections.abc import Iterator
+from functools import lru_cache
 from itertools import chain
+from operator import itemgetter
 from typing import Final, Self
 
 import msgspec
@@ -17,28 +24,25 @@ _encode: Final = msgspec.msgpack.Encoder().encode
 _decode: Final = msgspec.msgpack.Decoder(list[Place]).decode
 _MAX_LISTED: Final = 128
 _MAX_LISTED_BYTES: Final = 64
+MAX_PACKED: Final = 128
+_MAX_PACKED_BYTES: Final = 8 * 1024
+_member_of: Final = itemgetter(1)
 
 
-class SortedSetValue(ChunkedValue):
-    """A ZSET. `scores` contains the score of each member, and `order` the same in sorted order: do not change them
-    directly. Scores are never NaN."""
+class _Tables:
+    """The members of a sorted set, by their names and in their order."""
 
     __slots__ = ("order", "scores")
 
-    type_name = b"zset"
-    code = 2
+    def __init__(self, scores: ScoreTable, order: Chunks[Place]) -> None:
+        self.scores, self.order = scores, order
 
-    def __init__(self, scores: dict[bytes, float] | None = None) -> None:
-        # Adding 0.0 turns -0.0 into 0.0, as in Redis.
-        self.scores = ScoreTable({member: score + 0.0 for member, score in (scores or {}).items()})
-        self.order: Chunks[Place] = Chunks(sorted((score, member) for member, score in self.scores.items()))
-
-    def __len__(self) -> int:
-        return len(self.order)
+    @classmethod
+    def of(cls, places: list[Place]) -> "_Tables":
+        """The tables for sorted `places`."""
+        return cls(ScoreTable({member: score for score, member in places}), Chunks(places))
 
     def put(self, member: bytes, score: float) -> float | None:
-        """Set the score of a member, which is added if it is not there. Returns the previous score, if any."""
-        score += 0.0  # As in `__init__`.
         before = self.scores.put(member, score)
         if before is None:
             self.order.add((score, member))
@@ -48,33 +52,100 @@ class SortedSetValue(ChunkedValue):
             self.order.add((score, place[1]))  # The same string as in `scores`, to save memory.
         return before
 
+
+@lru_cache(16)
+def _tables_of(packed: bytes) -> _Tables:
+    """The tables of a packed set, only for reading. A command often needs them several times."""
+    return _Tables.of(_decode(packed))
+
+
+class SortedSetValue(ChunkedValue):
+    """A ZSET. `scores` contains the score of each member, and `order` the same in sorted order: do not change them
+    directly, and do not keep them while the set changes. Scores are never NaN."""
+
+    __slots__ = ("_members", "_packed_count")
+
+    type_name = b"zset"
+    code = 2
+
+    def __init__(self, scores: dict[bytes, float] | None = None) -> None:
+        self._members: bytes | _Tables
+        # Adding 0.0 turns -0.0 into 0.0, as in Redis.
+        self._keep(sorted((score + 0.0, member) for member, score in scores.items()) if scores else [])
+
+    def _keep(self, places: list[Place]) -> None:
+        """Replace all members with these sorted ones."""
+        self._packed_count = len(places)
+        packed = _encode(places) if len(places) <= MAX_PACKED else None
+        self._members = packed if packed is not None and len(packed) <= _MAX_PACKED_BYTES else _Tables.of(places)
+
+    def __len__(self) -> int:
+        return self._packed_count if isinstance(self._members, bytes) else len(self._members.order)
+
+    @property
+    def scores(self) -> ScoreTable:
+        """The score of each member."""
+        return (_tables_of(self._members) if isinstance(self._members, bytes) else self._members).scores
+
+    @property
+    def order(self) -> Chunks[Place]:
+        """The scores and the members, sorted."""
+        return (_tables_of(self._members) if isinstance(self._members, bytes) else self._members).order
+
+    def put(self, member: bytes, score: float) -> float | None:
+        """Set the score of a member, which is added if it is not there. Returns the previous score, if any."""
+        score += 0.0  # As in `__init__`.
+        if not isinstance(self._members, bytes):
+            return self._members.put(member, score)
+        places = _decode(self._members)
+        before = _take(places, member) if member in self._members else None
+        insort(places, (score, member))
+        self._keep(places)
+        return before
+
     def remove(self, member: bytes) -> bool:
         """Remove a member, and return whether it was there."""
-        score = self.scores.remove(member)
-        return score is not None and self.order.discard((score, member))
+        members = self._members
+        if not isinstance(members, bytes):
+            score = members.scores.remove(member)
+            return score is not None and members.order.discard((score, member))
+        if member not in members or _take(places := _decode(members), member) is None:
+            return False
+        self._keep(places)
+        return True
 
     def delete(self, start: int, end: int) -> list[Place]:
         """Remove the members with the ranks from `start` to before `end`, and return them in order."""
-        removed = [place for chunk in self.order.delete(start, end) for place in chunk]
+        members = self._members
+        if isinstance(members, bytes):
+            places = _decode(members)
+            self._keep(places[:start] + places[max(start, end) :])
+            return places[start:end]
+        removed = [place for chunk in members.order.delete(start, end) for place in chunk]
         for _, member in removed:
-            self.scores.remove(member)
+            members.scores.remove(member)
         return removed
 
     def discard(self, start: int, end: int) -> Iterator[None]:
         """Remove the members with the ranks from `start` to before `end`. The result frees their memory in steps."""
-        removed = self.order.delete(start, end)
-        if end - start > len(self.order):
-            old, self.scores = self.scores, ScoreTable({member: score for score, member in self.order})
+        members = self._members
+        if isinstance(members, bytes):
+            self.delete(start, end)
+            return iter(())
+        removed = members.order.delete(start, end)
+        if end - start > len(members.order):
+            old, members.scores = members.scores, ScoreTable({member: score for score, member in members.order})
         else:
             old = ScoreTable()
             for chunk in removed:
                 for _, member in chunk:
-                    self.scores.remove(member)
+                    members.scores.remove(member)
         return chain(old.dissolve(), release(removed))
 
     def copy(self) -> Self:
-        copy = type(self)()
-        copy.scores, copy.order = self.scores.copy(), self.order.copy()
+        copy, members = type(self)(), self._members
+        copy._members = members if isinstance(members, bytes) else _Tables(members.scores.copy(), members.order.copy())
+        copy._packed_count = self._packed_count
         return copy
 
     def encoding(self) -> bytes:
@@ -86,12 +157,18 @@ class SortedSetValue(ChunkedValue):
 
     def parts(self) -> Iterator[bytes]:
         """Scores and members in order."""
+        if isinstance(self._members, bytes):
+            return iter([self._members] if self else [])
         return map(_encode, divide(self.order, _size))
 
     def add_part(self, part: bytes) -> None:
         places = _decode(part)
         if not places or any(score != score for score, _ in places):
             raise ValueError("no members, or no score")
+        if not self:
+            scores = {member: score for score, member in places}
+            self._keep(sorted((score + 0.0, member) for member, score in scores.items()))
+            return
         for score, member in places:
             self.put(member, score)
 
@@ -100,7 +177,14 @@ class SortedSetValue(ChunkedValue):
         return iter(_decode(part))
 
     def dissolve(self) -> Iterator[None]:
-        return chain(self.order.dissolve(), self.scores.dissolve())
+        members = self._members
+        return iter(()) if isinstance(members, bytes) else chain(members.order.dissolve(), members.scores.dissolve())
+
+
+def _take(places: list[Place], member: bytes) -> float | None:
+    """Remove a member from `places`, and return its score; None if it is not there."""
+    members = [*map(_member_of, places)]
+    return places.pop(members.index(member))[0] if member in members else None
 
 
 def _size(place: Place) -> int:

@@ -13,13 +13,13 @@ import msgspec
 from tfraft.store.types.chunked_value import ChunkedValue, divide
 from tfraft.store.types.chunks import Chunks
 from tfraft.store.types.consumer_group import UNKNOWN, ConsumerGroup, Pending
+from tfraft.store.types.packed_entries import ID_BYTES, pack
 
 Entry = tuple[int, bytes]
 """An ID, and the fields with their values as a RESP array of strings, so that replies are created quickly."""
 
 _MOST_CALLED: Final = 100
 """Maximum number of clients of a group that are called at once."""
-_ID_BYTES: Final = 16
 _STREAM, _ENTRIES, _GROUP, _CONSUMERS, _PENDING, _ACTIVE = range(6)
 _encode: Final = msgspec.msgpack.Encoder().encode
 _decode: Final = msgspec.msgpack.Decoder(tuple[int, bytes, msgspec.Raw]).decode
@@ -67,7 +67,7 @@ class StreamValue(ChunkedValue):
 
     def append(self, entry_id: int, fields: bytes) -> None:
         """Add an entry. Its ID must be higher than `last_id`."""
-        self.entries.append((entry_id, fields))
+        self.entries.append_packing((entry_id, fields), pack)
         self.last_id = entry_id
         self.entries_added += 1
 
@@ -169,7 +169,8 @@ class StreamValue(ChunkedValue):
             [(last_id, max_deleted_id, self.entries_added)] = _decode_stream(rows)
             self.last_id, self.max_deleted_id = _unpacked(last_id), _unpacked(max_deleted_id)
         elif kind == _ENTRIES:
-            self.entries.extend((_unpacked(entry_id), fields) for entry_id, fields in _decode_entries(rows))
+            for entry_id, fields in _decode_entries(rows):
+                self.entries.append_packing((_unpacked(entry_id), fields), pack)
         elif kind == _GROUP:
             [(last_id, entries_read)] = _decode_group(rows)
             self.groups[name] = ConsumerGroup(_unpacked(last_id), entries_read)
@@ -194,7 +195,7 @@ class StreamValue(ChunkedValue):
 
 
 def _packed(entry_id: int) -> bytes:
-    return entry_id.to_bytes(_ID_BYTES, "big")
+    return entry_id.to_bytes(ID_BYTES, "big")
 
 
 def _unpacked(data: bytes) -> int:
@@ -202,7 +203,7 @@ def _unpacked(data: bytes) -> int:
 
 
 def _entry_bytes(entry: Entry) -> int:
-    return _ID_BYTES + len(entry[1])
+    return ID_BYTES + len(entry[1])
 
 
 def _consumer_bytes(consumer: tuple[bytes, int]) -> int:
@@ -210,4 +211,4 @@ def _consumer_bytes(consumer: tuple[bytes, int]) -> int:
 
 
 def _pending_bytes(pending: Pending) -> int:
-    return _ID_BYTES + 18 + len(pending[1])
+    return ID_BYTES + 18 + len(pending[1])

@@ -1,0 +1,40 @@
+"""A full chunk of the entries of a stream, in a quarter of the memory that a list of tuples needs."""
+
+from array import array
+from collections.abc import Iterator, Sequence
+from itertools import accumulate
+from typing import Any, Final
+
+ID_BYTES: Final = 16
+MAX_PACKED_BYTES: Final = 512 * 1024
+"""Chunks with more are not packed: their entries are so long that it would save little."""
+
+
+class PackedEntries(Sequence[tuple[int, bytes]]):
+    """Entries that cannot be changed. No sequence is their `owner`, so `Chunks` copies them to a list before that."""
+
+    __slots__ = ("_data", "_starts")
+
+    owner = None
+
+    def __init__(self, entries: Sequence[tuple[int, bytes]]) -> None:
+        rows = [entry_id.to_bytes(ID_BYTES) + fields for entry_id, fields in entries]
+        self._data = b"".join(rows)
+        self._starts = array("I", accumulate(map(len, rows), initial=0))
+
+    def __len__(self) -> int:
+        return len(self._starts) - 1
+
+    def __getitem__(self, place: Any) -> Any:
+        """The entry at `place`, which is no slice."""
+        place %= len(self)
+        start, data = self._starts[place], self._data
+        return int.from_bytes(data[start : start + ID_BYTES]), data[start + ID_BYTES : self._starts[place + 1]]
+
+    def __iter__(self) -> Iterator[tuple[int, bytes]]:
+        return map(self.__getitem__, range(len(self)))
+
+
+def pack(entries: Sequence[tuple[int, bytes]]) -> PackedEntries | None:
+    """The entries in packed form; None if they are too long."""
+    return PackedEntries(entries) if sum(len(fields) for _, fields in entries) <= MAX_PACKED_BYTES else None
