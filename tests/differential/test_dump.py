@@ -46,6 +46,49 @@ def test_redis_restores_a_value_dumped_by_our_store(pair, name):
     pair.compare_states()
 
 
+FAR = b"4102444800000"
+GROUPS = [
+    b"XGROUP CREATE k workers 0",
+    b"XGROUP CREATE k late $",
+    b"XGROUP CREATECONSUMER k late idle",
+    b"XREADGROUP GROUP workers ada COUNT 150 STREAMS k >",
+    b"XCLAIM k workers bob 0 7-1 RETRYCOUNT 9",
+    b"XDEL k 3-1 200-1",
+    b"XTRIM k MINID 2",
+]
+STEPS = {
+    **{
+        f"item of {size}": [b"RPUSH k a b c", b"LSET k 0 " + b"x" * size] for size in (125, 126, *range(16_376, 16_381))
+    },
+    "item of 2 MiB": [b"RPUSH k a b c", b"LSET k 0 " + b"x" * (2**21 - 6)],
+    "hash with deadlines": [b"HSET k a 1 b 2 c 3", b"HPEXPIREAT k %b FIELDS 2 a c" % FAR],
+    "large hash with deadlines": [b"HSET k a 1 c 3 b " + b"x" * 100, b"HPEXPIREAT k %b FIELDS 2 a c" % FAR],
+    "empty stream": [b"XADD k MAXLEN 0 5-5 f v"],
+    "stream": [b"XADD k 1-9 f v", b"XADD k 2-0 g 1 g " + b"x" * 16_378, b"XADD k 18446744073709551615-7 f -5"],
+    "stream with groups": [*(b"XADD k %d-1 f%d %d" % (n, n % 7 == 0, n) for n in range(1, 300)), *GROUPS],
+}
+
+
+def contents(call, key):
+    """All that DUMP should carry."""
+    match call([b"TYPE", key]).text:
+        case b"list":
+            return call([b"LRANGE", key, b"0", b"-1"])
+        case b"hash":
+            return call([b"HMGET", key, b"a", b"b", b"c"]), call([b"HPEXPIRETIME", key, *b"FIELDS 3 a b c".split()])
+        case _:
+            return call([b"XINFO", b"STREAM", key, b"FULL", b"COUNT", b"0"]).members[6:]  # Not the radix tree.
+
+
+@pytest.mark.parametrize("name", STEPS)
+def test_a_value_of_redis_is_the_same_after_a_way_through_our_store(pair, name):
+    pair.redis.call_all(line.split() for line in STEPS[name])
+    assert pair.ours.run([b"RESTORE", b"k", b"0", pair.redis.call([b"DUMP", b"k"]).text]).text == b"OK"
+    pair.redis.call([b"CONFIG", b"SET", b"sanitize-dump-payload", b"yes"])
+    assert pair.redis.call([b"RESTORE", b"copy", b"0", pair.ours.run([b"DUMP", b"k"]).text]).text == b"OK"
+    assert contents(pair.redis.call, b"copy") == contents(pair.redis.call, b"k")
+
+
 OPTIONS = [
     "0",
     "-1",

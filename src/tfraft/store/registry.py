@@ -118,7 +118,7 @@ def check_limits(args: list[bytes], max_value_bytes: int = MAX_VALUE_BYTES) -> N
     for position, arg in enumerate(args):
         if position in key_positions:
             _check_length("a key", len(arg), MAX_KEY_BYTES)
-        else:
+        elif command is None or command.name != "RESTORE":  # Its payload holds all members of a value.
             _check_length("a value", len(arg), max_value_bytes)
     _check_length("a command", sum(map(len, args)), max(MAX_COMMAND_BYTES, 2 * max_value_bytes))
 

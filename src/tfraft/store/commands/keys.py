@@ -13,6 +13,7 @@ from tfraft.store.glob import read_glob
 from tfraft.store.numbers import MAX_INTEGER
 from tfraft.store.scanning import ScanOptions, parse_cursor, parse_scan_options
 from tfraft.store.selection import parse_database
+from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.values import type_name
 
 command = Declarations("key")
@@ -149,11 +150,11 @@ def copy(database: Database, args: list[bytes]) -> bytes:
 
 @command("DUMP key", since=2, arity=2, flags="readonly", example="greeting")
 def dump(database: Database, args: list[bytes]) -> bytes:
-    """Return a value in the format of RESTORE, also for a Redis. Deadlines and streams are not supported."""
+    """Return a value in the format of RESTORE, also for a Redis. The time to live of the key is not included."""
     value = database.get(args[1])
     if value is None:
         return replies.NIL
-    payload = dump_format.dump(value)
+    payload = dump_format.dump(value, is_complete=database.shared.version >= dump_format.COMPLETE_SINCE)
     if payload is None:
         raise CommandFailed(b"ERR DUMP does not support streams")
     return replies.bulk(payload)
@@ -179,20 +180,32 @@ def restore(database: Database, args: list[bytes]) -> bytes:
         raise CommandFailed(b"ERR Invalid TTL value, must be >= 0")
     if not dump_format.is_intact(payload):
         raise CommandFailed(b"ERR DUMP payload version or checksum are wrong")
+    is_complete = database.shared.version >= dump_format.COMPLETE_SINCE
     try:
-        value = dump_format.restore(payload)
+        value = dump_format.restore(payload, is_complete=is_complete)
     except ValueError:
         raise CommandFailed(b"ERR Bad data format") from None
     if time_ms and b"ABSTTL" not in options:
         time_ms = min(time_ms + database.time_ms, MAX_INTEGER)
-    if isinstance(value, bytes | dict):
-        database.put(key, value, time_ms or None, b"restore")
+    if isinstance(value, ExpiringHashValue):
+        _restore_expiring(database, key, value, time_ms or None)
+    elif isinstance(value, bytes | dict):
+        (database.put_existing if is_complete else database.put)(key, value, time_ms or None, b"restore")
     else:
         database.shared.deliveries.forget_key((database.number, key))
         database.create(key, value, b"restore")
         if time_ms:
             database.set_deadline(key, time_ms)
     return replies.OK
+
+
+def _restore_expiring(database: Database, key: bytes, fields: ExpiringHashValue, deadline_ms: int | None) -> None:
+    fields.remove_first(fields.expired(database.time_ms))
+    if fields:
+        database.shared.is_extended = True
+        database.put_existing(key, fields, deadline_ms, b"restore")
+    else:
+        database.remove(key)
 
 
 def _parse_restore_options(words: list[bytes]) -> set[bytes]:

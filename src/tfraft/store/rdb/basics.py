@@ -1,0 +1,150 @@
+"""Lengths, times and strings, of which all values consist."""
+
+from collections.abc import Iterable
+from struct import pack
+from typing import Final
+
+from tfraft.store.types.values import MAX_VALUE_BYTES
+
+_MAX_EXPANDED_BYTES: Final = 64 * 1024 * 1024
+"""Compressed strings can be 88 times as long as their data. This limits the memory for all of them together."""
+_SHORT: Final = 64
+_SHORT_LENGTHS: Final = [bytes((number,)) for number in range(_SHORT)]
+
+
+class BadFormat(ValueError):
+    """The content is damaged, or of an unknown type."""
+
+
+def length(number: int) -> bytes:
+    """A number from 0 to 2⁶⁴ - 1."""
+    if number < _SHORT:
+        return _SHORT_LENGTHS[number]
+    if number < 1 << 14:
+        return pack(">H", 1 << 14 | number)
+    return pack(">BI", 0x80, number) if number < 1 << 32 else pack(">BQ", 0x81, number)
+
+
+def time(time_ms: int) -> bytes:
+    """A time in milliseconds."""
+    return pack("<q", time_ms)
+
+
+def string(text: bytes) -> bytes:
+    """A string with its length."""
+    return length(len(text)) + text
+
+
+def strings(count: int, texts: Iterable[bytes]) -> bytes:
+    """The number of items, and the strings of which they consist."""
+    short = _SHORT_LENGTHS  # Without calls for short strings, this is three times faster.
+    return length(count) + b"".join([short[len(text)] + text if len(text) < _SHORT else string(text) for text in texts])
+
+
+class PayloadReader:
+    """Reads numbers and strings from `data`. Raises BadFormat at its end."""
+
+    def __init__(self, data: bytes, *, is_strict: bool = True) -> None:
+        self.is_strict = is_strict
+        """False for the rules before cluster version 4, which accept some damaged values and misread a few others."""
+        self._data = data
+        self._place = 0
+        self._left_to_expand = _MAX_EXPANDED_BYTES
+
+    def is_at_end(self) -> bool:
+        return self._place == len(self._data)
+
+    def check(self, condition: bool, problem: str) -> None:
+        """Raise BadFormat unless the condition holds, or the reader is not strict."""
+        if self.is_strict and not condition:
+            raise BadFormat(problem)
+
+    def expand_by(self, size_bytes: int) -> None:
+        """Count memory that the value needs in addition to its payload. Raises BadFormat if there is too much."""
+        self._left_to_expand -= size_bytes
+        if self._left_to_expand < 0:
+            raise BadFormat("too large")
+
+    def take(self, count: int) -> bytes:
+        start = self._place
+        self._place += count
+        if self._place > len(self._data):
+            raise BadFormat("incomplete")
+        return self._data[start : self._place]
+
+    def byte(self) -> int:
+        return self.take(1)[0]
+
+    def number(self, size: int, is_signed: bool = False) -> int:
+        """A little-endian number."""
+        return int.from_bytes(self.take(size), "little", signed=is_signed)
+
+    def time(self) -> int:
+        return self.number(8, is_signed=True)
+
+    def length(self) -> int:
+        first = self.byte()
+        match first >> 6:
+            case 0:
+                return first
+            case 1:
+                return (first & 63) << 8 | self.byte()
+            case _ if first in (0x80, 0x81):
+                return int.from_bytes(self.take(4 if first == 0x80 else 8))
+            case _:
+                raise BadFormat("not a length")
+
+    def string(self) -> bytes:
+        first = self._data[self._place : self._place + 1]
+        if first < b"\x40":
+            return self.take(self.byte())
+        match first:
+            case b"\xc0" | b"\xc1" | b"\xc2":
+                return b"%d" % self.number(1 << self.byte() - 0xC0, is_signed=True)
+            case b"\xc3":
+                self.byte()
+                compressed_bytes, expanded_bytes = self.length(), self.length()
+                self.expand_by(expanded_bytes)
+                if expanded_bytes > MAX_VALUE_BYTES:
+                    raise BadFormat("too large")
+                return _expanded(self.take(compressed_bytes), expanded_bytes)
+            case _:
+                return self.take(self.length())
+
+    def strings(self, per_item: int = 1) -> list[bytes]:
+        """Strings after the number of items."""
+        count, texts = self.length() * per_item, []
+        data, place, end = self._data, self._place, len(self._data)
+        for _ in range(count):
+            if place < end and (size := data[place]) < _SHORT:  # Without calls, this is four times faster.
+                texts.append(data[place + 1 : (place := place + 1 + size)])
+            else:
+                self._place = place
+                texts.append(self.string())
+                place = self._place
+        self.take(place - self._place)
+        return texts
+
+
+def _expanded(data: bytes, size: int) -> bytes:
+    """Data in the format of LZF: literal bytes, and references to what came before."""
+    text, place, end = bytearray(), 0, len(data)
+    while place < end and len(text) <= size:
+        code = data[place]
+        if code < 32:
+            text += data[place + 1 : (place := place + code + 2)]
+            continue
+        count = (code >> 5) + 2
+        place += 3 if count == 9 else 2
+        if place > end:
+            break
+        if count == 9:
+            count += data[place - 2]
+        start = len(text) - ((code & 31) << 8 | data[place - 1]) - 1
+        if start < 0:
+            raise BadFormat("a reference to before the beginning")
+        repeated = text[start : start + count]
+        text += repeated if len(repeated) == count else (repeated * (count // len(repeated) + 1))[:count]
+    if place > end or len(text) != size:
+        raise BadFormat("another size than announced")
+    return bytes(text)
