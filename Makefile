@@ -97,7 +97,7 @@ mutants: $(DEV_READY) ## insert small bugs in core/ and node/, and list those th
 	@$(BIN)/python -m tests.mutants $(ARGS)
 
 faults: $(DEV_READY) ## run the long campaign of kill -9 against real processes
-	@$(BIN)/python -m pytest tests/process -m campaign --timeout=0 $(ARGS)
+	@$(BIN)/python -m pytest tests/process tests/move -m campaign --timeout=0 $(ARGS)
 
 chaos: $(DEV_READY) ## run the long campaign of all faults against real servers; some need root
 	@$(BIN)/python -m pytest tests/chaos -m campaign --timeout=0 $(ARGS)

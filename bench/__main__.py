@@ -3,7 +3,7 @@
 import asyncio
 import sys
 
-from bench import client, failover, memory, round_trips, snapshot, startup, throughput, transfer, wal, watching
+from bench import client, failover, memory, moving, round_trips, snapshot, startup, throughput, transfer, wal, watching
 
 MEASUREMENTS = {
     "throughput": lambda: asyncio.run(throughput.main(2.0)),
@@ -16,6 +16,7 @@ MEASUREMENTS = {
     "snapshot": lambda: snapshot.main(1_000_000),
     "watching": lambda: watching.main(5, 2.0),
     "memory": lambda: memory.main(100_000),
+    "moving": lambda: moving.main(1_000_000),
 }
 
 if __name__ == "__main__":

@@ -94,7 +94,7 @@ class TfRaft(System):
     def start(self) -> None:
         ports = free_ports(6)
         self.resp_ports = ports[3:]
-        first = f"127.0.0.1:{ports[0]}"
+        first = self.address = f"127.0.0.1:{ports[0]}"
         for place, (port, resp_port) in enumerate(zip(ports[:3], self.resp_ports, strict=True), 1):
             how = ["--bootstrap"] if place == 1 else ["--join", first]
             data = str(self.directory / f"n{place}")

@@ -20,6 +20,7 @@ TREE: Final = {
             "docs/backup",
             "docs/upgrades",
             "docs/redis",
+            "docs/move",
             "docs/queues",
             "docs/client",
             "docs/library",

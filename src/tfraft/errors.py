@@ -13,6 +13,7 @@
     │   │   └── Outvoted        a state that differs from that of the majority, with the same log
     │   ├── DataLocked          in use by another process
     │   └── ForeignData         from another cluster, another server or a newer version
+    ├── MoveFailed              the source or the target of an import or an export refuses what it needs
     ├── PackageMissing          a command needs a Python package that is not installed
     ├── StorageFailed           a write or a sync failed while the node was running; the node stops
     ├── Refused                 the request was not executed, and never will be; it is safe to repeat it
@@ -82,6 +83,10 @@ class DataLocked(DataError):
 
 class ForeignData(DataError):
     """The data belong to another cluster or server, or to a newer version."""
+
+
+class MoveFailed(TfRaftError):
+    """The source or the target has refused a command, without which an import or an export cannot continue."""
 
 
 class PackageMissing(TfRaftError):

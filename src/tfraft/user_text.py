@@ -14,6 +14,11 @@ _MARKS: Final = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", cod
 UTF16_MARKS: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 
 
+def has_byte_order_mark(data: bytes) -> bool:
+    """Whether `as_utf8` would change `data`."""
+    return data.startswith(tuple(_MARKS))
+
+
 def text_of(data: bytes) -> str:
     """The text in `data`, with LF as line ending. Raises ValueError, naming the line, for unsupported encodings."""
     utf8 = as_utf8(data)

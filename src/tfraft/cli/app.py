@@ -26,6 +26,7 @@ from tfraft.version import __version__
 logger = logging.getLogger(__name__)
 
 _COMPLETE: Final = "_TF_RAFT_COMPLETE"
+_LOGIN_IN_URL: Final = re.compile(r"(?<=[?&]password=).+|(?<=://).+(?=@)")
 
 app = typer.Typer(
     cls=CommandGroup,
@@ -59,6 +60,8 @@ def _code_of(args: list[str]) -> int:
         _answer_failure(args, CommandError(_usage_error(error, args)))
         return _failed(_usage_error(error, args), ExitCode.USAGE)
     except TfRaftError as error:
+        if (text := _without_passwords(str(error), args)) != str(error):
+            error.args = (text,)
         _answer_failure(args, error)
         return _failed(str(error), exit_code_of(error))
     except BrokenPipeError:
@@ -77,6 +80,13 @@ def _failed(text: str, code: ExitCode) -> ExitCode:
     return code
 
 
+def _without_passwords(text: str, args: Sequence[str]) -> str:
+    """A message that may quote the arguments, without the passwords of URLs among them."""
+    for found in filter(None, map(_LOGIN_IN_URL.search, args)):
+        text = text.replace(found[0], "***").replace(repr(found[0])[1:-1], "***")
+    return text
+
+
 def _answer_failure(args: Sequence[str], error: TfRaftError) -> None:
     """Print the error as JSON, if the user has asked for that, even if the command could not start."""
     command = load(args[0]) if args and args[0] in SUMMARIES else None
@@ -91,7 +101,7 @@ def _answer_failure(args: Sequence[str], error: TfRaftError) -> None:
 
 def _usage_error(error: typer.TyperException, args: Sequence[str]) -> str:
     """An error of the argument parser in our format: on one line, with suggestions as a question."""
-    message = " ".join(error.format_message().split())
+    message = " ".join(_without_passwords(error.format_message(), args).split())
     if options := re.search(r" \(Possible options: ([^)]*)\)", message):
         message = f"{message[: options.start()]}. Did you mean {options[1].replace(', ', ' or ')}?"
     message = message.replace("', '", "' or '")

@@ -8,6 +8,7 @@ from tfraft.errors import (
     AddressUnavailable,
     CommandError,
     DataError,
+    MoveFailed,
     Refused,
     SettingError,
     Unavailable,
@@ -57,6 +58,8 @@ def exit_code_of(error: Exception) -> ExitCode:
             return ExitCode.USAGE
         case DataError():
             return ExitCode.DATA_REFUSED
+        case MoveFailed():
+            return ExitCode.COMMAND_FAILED
         case Refused() | Unavailable():
             return ExitCode.NO_CLUSTER
         case _:

@@ -28,7 +28,7 @@ WORDS: Final = frozenset(
 )
 """Parameters with these metavars take keywords, which are accepted in any case."""
 
-PATHS: Final = frozenset({"DIR", "FILE", "FILE|URL", "HISTORY", "TRACE"})
+PATHS: Final = frozenset({"DIR", "FILE", "FILE|URL", "HISTORY", "PROGRAM", "SOURCE", "TARGET", "TRACE"})
 """Parameters with these metavars take paths."""
 
 

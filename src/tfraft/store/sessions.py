@@ -298,6 +298,14 @@ class Sessions:
         return False
 
 
+def machine_pieces(pieces: Iterable[bytes]) -> Iterable[bytes]:
+    """The part of a snapshot of `Sessions` that belongs to the state machine."""
+    reader = StreamReader(pieces)
+    reader.header(_SNAPSHOT_KIND, _SNAPSHOT_FORMAT, _HEAD, oldest=1)
+    deque(reader.rows(_ROWS), maxlen=0)
+    return reader.rest()
+
+
 @runtime_checkable
 class RestoresInSteps(Protocol):
     """A state machine that can restore a snapshot in small steps, between which the server does other work."""

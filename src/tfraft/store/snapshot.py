@@ -54,7 +54,7 @@ _LOADED_SCRIPT: Final = 101
 _TAKEN: Final = 102
 _WAITER: Final = 103
 _DELIVERY: Final = 104
-_LIBRARY: Final = 110
+LIBRARY: Final = 110
 
 _encode: Final = msgspec.msgpack.Encoder().encode
 _decode_taken: Final = msgspec.msgpack.Decoder(tuple[int, list[bytes], bytes]).decode
@@ -103,7 +103,7 @@ class FrozenState:
             code = _LOADED_SCRIPT if script.is_loaded else _SCRIPT
             yield len(name) + len(script.text), (name, Ext(code, script.text), None)
         for name, library in self._libraries.by_name.items():
-            yield len(name) + len(library.code), (name, Ext(_LIBRARY, encode_library(library)), None)
+            yield len(name) + len(library.code), (name, Ext(LIBRARY, encode_library(library)), None)
         for ticket, taken in self._taken:
             data = _encode((taken.database, taken.words, taken.reply))
             yield len(ticket) + len(data), (ticket, Ext(_TAKEN, data), taken.deadline_ms)
@@ -185,7 +185,7 @@ def _add_extension(database: Database, key: bytes, content: Ext, deadline_ms: in
         if content.code == _TAKEN:
             database.shared.taken[key] = Taken(deadline_ms or 0, *_decode_taken(content.data))
             return
-        if content.code == _LIBRARY:
+        if content.code == LIBRARY:
             database.shared.libraries = database.shared.libraries.joined([decode_library(content.data)], APPEND)
             return
         if content.code == _WAITER:

@@ -394,5 +394,13 @@ class Store:
         return digest.hexdigest()
 
 
+def rows_in(pieces: Iterable[bytes]) -> Iterator[Row]:
+    """The rows of a snapshot of a store, one by one. Raises the same errors as `Store.restore`."""
+    reader = StreamReader(pieces)
+    reader.header(_SNAPSHOT_KIND, VERSION, _HEAD, oldest=OLD_VERSION)
+    yield from reader.rows(_ROWS[reader.version])
+    reader.end()
+
+
 def _refusal(error: CommandError | PackageMissing) -> bytes:
     return replies.error(b"ERR " + str(error).encode())

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from functools import cache
 from importlib import import_module
 from inspect import getdoc
+from keyword import iskeyword
 from typing import Any, Final
 
 import typer
@@ -32,6 +33,8 @@ SUMMARIES: Final = {
     "backup": "Back up a running cluster, without interrupting it.",
     "restore": "Create the first server of a new cluster from a backup.",
     "recover": "Turn a surviving server into a new cluster.",
+    "import": "Copy the data of a Redis or a file to a running cluster.",
+    "export": "Copy the data of a running cluster to a Redis or a file.",
     "log": VERBS["LOG"].summary,
     "doctor": VERBS["DOCTOR"].summary,
     "cert": "Create certificates for servers or clients.",
@@ -55,7 +58,7 @@ def load(name: str) -> Any:
     if name in _VERBS:
         app.command(name, help=summary, epilog=epilog_of(_VERBS[name]))(command_of(_VERBS[name]))
     else:
-        module = import_module(f"{__package__}.{name}")
+        module = import_module(f"{__package__}.{name}{'_' * iskeyword(name)}")
         if isinstance(module.command, typer.Typer):
             app.add_typer(module.command, name=name, help=summary)
         else:

@@ -1,0 +1,64 @@
+"""The command `import`: copies a Redis, an RDB file or a file of commands to a running cluster."""
+
+from functools import partial
+from typing import Annotated
+
+import typer
+
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.cli import moving
+from tfraft.cli.options import LOCAL_SERVER, AsJson, Connect, Timeout, checked_timeout, with_credential_options
+from tfraft.clusters.addresses import addresses_in
+from tfraft.clusters.move.directions import MoveSettings, import_data
+
+Source = Annotated[
+    str,
+    typer.Argument(
+        metavar="SOURCE", help="A redis:// or rediss:// URL, an RDB file, a file of commands, or - for standard input."
+    ),
+]
+RedisServer = Annotated[
+    str | None,
+    typer.Option(
+        "--redis-server",
+        metavar="PROGRAM",
+        envvar="TFRAFT_REDIS_SERVER",
+        help="The program that reads an RDB file; by default redis-server or valkey-server.",
+    ),
+]
+EPILOG = f"""
+\b
+Examples:
+  tf-raft import redis://10.0.0.9:6379 --connect 10.0.0.1:7001
+  tf-raft import rediss://ada@cache.example:6380 --redis-password-file ./password --flush
+  tf-raft import ./dump.rdb
+{moving.EXIT_CODES}"""
+
+
+@with_credential_options
+def command(
+    credentials: Credentials,
+    source: Source,
+    connect: Connect = LOCAL_SERVER,
+    replace: moving.Replace = False,
+    flush: moving.Flush = False,
+    redis_password_file: moving.RedisPasswordFile = None,
+    redis_tls_ca: moving.RedisTlsCa = None,
+    redis_tls_cert: moving.RedisTlsCert = None,
+    redis_tls_key: moving.RedisTlsKey = None,
+    redis_server: RedisServer = None,
+    timeout_s: Timeout = 60.0,
+    as_json: AsJson = False,
+) -> int:
+    """Carries all databases, types, expiry times and function libraries of Redis 6.2 to 8 or Valkey, and then compares
+    the cluster with the source. Stop the writers of the source first. After an interruption, repeat the command with
+    --flush or --replace."""
+    settings = MoveSettings(
+        addresses_in(connect),
+        credentials,
+        checked_timeout(timeout_s),
+        moving.existing_data(replace=replace, flush=flush),
+        moving.redis_options(redis_password_file, redis_tls_ca, redis_tls_cert, redis_tls_key),
+        redis_server,
+    )
+    return moving.run_move(partial(import_data, source, settings), is_import=True, as_json=as_json)

@@ -1,0 +1,215 @@
+"""What the commands `import` and `export` share: their options, their progress, and their result."""
+
+import os
+import signal
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from typing import Annotated, Any, Final
+
+import typer
+
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.output.results import print_result
+from tfraft.cli.passwords import password_of
+from tfraft.clusters.move.directions import Moved
+from tfraft.clusters.move.transfer import ExistingData, MoveObserver
+from tfraft.errors import SettingError, TfRaftError
+from tfraft.terminal.escapes import safe
+from tfraft.terminal.streams import print_to_stderr
+
+
+def _file_option(name: str, help_: str) -> Any:
+    return typer.Option(f"--{name}", metavar="FILE", envvar=f"TFRAFT_{name.replace('-', '_').upper()}", help=help_)
+
+
+Replace = Annotated[
+    bool,
+    typer.Option("--replace", help="If the target has data, overwrite keys of the same name, and keep the others."),
+]
+Flush = Annotated[bool, typer.Option("--flush", help="If the target has data, delete all of it first.")]
+RedisPasswordFile = Annotated[
+    str | None, _file_option("redis-password-file", "A file with the password of the Redis. Also: REDISCLI_AUTH.")
+]
+RedisTlsCa = Annotated[
+    str | None, _file_option("redis-tls-ca", "The authority that signed the certificate of the Redis.")
+]
+RedisTlsCert = Annotated[
+    str | None, _file_option("redis-tls-cert", "The client certificate, if the Redis requires one.")
+]
+RedisTlsKey = Annotated[str | None, _file_option("redis-tls-key", "The private key of that certificate.")]
+
+EXIT_CODES: Final = """
+\b
+Exit codes:
+  0 success    2 wrong arguments    3 no answer, or a refused login
+  4 something was not carried, or differs    7 the target has data, or the file is invalid
+"""
+
+_SIGNALS: Final = {
+    signal.SIGINT: ExitCode.INTERRUPTED,
+    signal.SIGTERM: ExitCode.TERMINATED,
+    signal.SIGHUP: ExitCode.HANGUP,
+}
+_MAX_LISTED: Final = 1000
+_MAX_SHOWN_DIFFERENCES: Final = 20
+_REPEAT: Final = "run the command again with --flush or --replace"
+
+
+def existing_data(*, replace: bool, flush: bool) -> ExistingData:
+    """What these options say about data in the target."""
+    if replace and flush:
+        raise SettingError("use either --replace or --flush")
+    return ExistingData.REPLACE if replace else ExistingData.FLUSH if flush else ExistingData.REFUSE
+
+
+def redis_options(password_file: str | None, ca: str | None, cert: str | None, key: str | None) -> dict[str, Any]:
+    """The arguments for a connection of redis-py."""
+    password = password_of("Redis", password_file) if password_file else os.environb.get(b"REDISCLI_AUTH")
+    files = {"ssl_ca_certs": ca, "ssl_certfile": cert, "ssl_keyfile": key}
+    for path in filter(None, files.values()):
+        if not os.access(path, os.R_OK):
+            raise SettingError(f"{path} cannot be read")
+    return {name: value for name, value in {"password": password, **files}.items() if value}
+
+
+class MoveDisplay:
+    """Shows progress and problems on standard error: on a terminal in one line, and otherwise every five seconds."""
+
+    def __init__(self) -> None:
+        self._is_terminal = sys.stderr is not None and sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
+        self._phase = ""
+        self._shown_at = 0.0
+        self.has_written = False
+        self.missing = self.differences = 0
+        self.listed: list[dict[str, str]] = []
+        """The first problems, for JSON."""
+
+    def begin_writing(self) -> None:
+        self.has_written = True
+
+    def progress(self, phase: str, done: int, total: int | None) -> None:
+        now = time.monotonic()
+        if phase == self._phase and now - self._shown_at < (0.1 if self._is_terminal else 5.0):
+            return
+        self._phase, self._shown_at = phase, now
+        if total:
+            text = f"{done:,} of {max(total, done):,} {phase} ({100 * done // max(total, done)} %)"
+        else:
+            text = phase if total is None and not done else f"{done:,} {phase}"
+        if self._is_terminal:
+            self.replace_line(text)
+        else:
+            print_to_stderr(text)
+
+    def not_carried(self, what: str, reason: str) -> None:
+        self.missing += 1
+        self._list(what, reason, f"not carried: {what}: {reason}")
+
+    def differs(self, what: str) -> None:
+        self.differences += 1
+        if self.differences <= _MAX_SHOWN_DIFFERENCES:
+            self._list(what, "differs", f"differs: {what}")
+
+    def replace_line(self, text: str = "") -> None:
+        """Replace the line with the progress on a terminal."""
+        if self._is_terminal:
+            with suppress(OSError):
+                print(f"\r\x1b[K{text}", end="", file=sys.stderr, flush=True)
+
+    def _list(self, what: str, reason: str, line: str) -> None:
+        self.replace_line()
+        print_to_stderr(safe(line))
+        if len(self.listed) < _MAX_LISTED:
+            self.listed.append({"what": what, "reason": reason})
+
+
+class _Signalled(BaseException):
+    def __init__(self, code: ExitCode) -> None:
+        self.code = code
+
+
+@contextmanager
+def _raising_at_signals() -> Iterator[None]:
+    """Let signals raise an exception, so that temporary files and processes are removed."""
+
+    def on_signal(number: int, frame: object) -> None:
+        raise _Signalled(_SIGNALS[signal.Signals(number)])
+
+    # A signal that is ignored, as under nohup, stays so.
+    before = {one: signal.signal(one, on_signal) for one in _SIGNALS if signal.getsignal(one) is not signal.SIG_IGN}
+    try:
+        yield
+    finally:
+        for number, handler in before.items():
+            signal.signal(number, handler)
+
+
+def run_move(
+    move: Callable[[MoveObserver], Moved], *, is_import: bool, as_json: bool, to_stderr: bool = False
+) -> ExitCode:
+    """Run an import or an export, and print its result."""
+    display, began_at = MoveDisplay(), time.monotonic()
+    try:
+        try:
+            with _raising_at_signals():
+                moved = move(display)
+        finally:
+            display.replace_line()
+    except _Signalled as signalled:
+        state = f"the target is incomplete: {_REPEAT}" if display.has_written else "nothing was changed"
+        print_to_stderr(f"interrupted; {state}")
+        return signalled.code
+    except TfRaftError as error:
+        if display.has_written:
+            error.args = (f"{str(error).rstrip('.')}. The target may be incomplete: {_REPEAT}",)
+        raise
+    sentences = _sentences(moved, display, time.monotonic() - began_at, is_import=is_import)
+    is_ok = not display.missing and not display.differences
+    if to_stderr:
+        print_to_stderr("\n".join(map(safe, sentences)))
+    else:
+        print_result(_facts(moved, display), sentences, as_json=as_json, ok=is_ok)
+    return ExitCode.OK if is_ok else ExitCode.COMMAND_FAILED
+
+
+def _counted(number: int, singular: str, plural: str = "") -> str:
+    return f"{number:,} {singular if number == 1 else plural or singular + 's'}"
+
+
+def _sentences(moved: Moved, display: MoveDisplay, seconds: float, *, is_import: bool) -> list[str]:
+    what = _counted(moved.keys, "key") if moved.commands is None else _counted(moved.commands, "command")
+    if moved.libraries:
+        what += f" and {_counted(moved.libraries, 'function library', 'function libraries')}"
+    done = f"imported {what} from {moved.place}" if is_import else f"exported {what} to {moved.place}"
+    sentences = [f"{done} in {seconds:.1f} s{', and verified them' * (moved.is_verified and not display.differences)}"]
+    if display.missing:
+        sentences.append(
+            f"{display.missing:,} could not be carried, and {'is' if display.missing == 1 else 'are'} listed above"
+        )
+    if display.differences:
+        cause = "the source or the target was written to" if is_import else "the target was written to, or evicts keys"
+        sentences.append(
+            f"the verification has found {_counted(display.differences, 'difference')}, probably because {cause}: "
+            f"stop the writers, and {_REPEAT}"
+        )
+    elif moved.source_has_changed:
+        sentences.append("warning: the source was written to meanwhile, so its latest writes may be missing")
+    return sentences
+
+
+def _facts(moved: Moved, display: MoveDisplay) -> dict[str, Any]:
+    return {
+        "place": moved.place,
+        **(
+            {"keys": moved.keys, "libraries": moved.libraries}
+            if moved.commands is None
+            else {"commands": moved.commands}
+        ),
+        "verified": moved.is_verified and not display.differences,
+        "source_has_changed": moved.source_has_changed,
+        "not_carried": display.missing,
+        "differences": display.differences,
+        "problems": display.listed,
+    }

@@ -1,0 +1,6 @@
+"""Moves data from a Redis or a file into a cluster, and back: `tf-raft import` and `tf-raft export`.
+
+A source (`redis_source`, `snapshot_source`) divides its data into small `parts`. Each has the commands that write it,
+and those that read it back. `transfer` goes through the source twice: first it sends the writes to the target, then the
+reads. So memory does not depend on the size of the data or of a key, and the formats of Redis versions do not matter.
+"""

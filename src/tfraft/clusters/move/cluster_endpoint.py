@@ -1,0 +1,97 @@
+"""A cluster as the target of an import. Each batch is one entry of the log, and is executed exactly once, also if the
+leader fails."""
+
+import asyncio
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.client.background import BackgroundLoop
+from tfraft.client.conversion import result_in, value_of
+from tfraft.clusters.move.endpoint import Endpoint, Replies
+from tfraft.clusters.move.parts import Words
+from tfraft.clusters.remote.cluster import RemoteCluster
+from tfraft.errors import CommandError, MoveFailed, OutcomeUnknown, Overloaded, Refused, TfRaftError, Unavailable
+from tfraft.store import codec
+from tfraft.store.registry import SHORT_BYTES, check_limits
+from tfraft.store.selection import in_database
+from tfraft.store.transactions import replies_in, together, transaction
+
+
+class ClusterEndpoint(Endpoint):
+    """A connection to a cluster, on the thread of `loop`: the next batch is prepared while the cluster works."""
+
+    name = "the cluster"
+
+    def __init__(self, cluster: RemoteCluster, loop: BackgroundLoop, timeout_s: float) -> None:
+        self.cluster, self.loop, self.timeout_s = cluster, loop, timeout_s
+
+    def send(self, database: int, commands: list[Words], *, writes: bool) -> Replies:
+        encoded = [*map(codec.encode, [in_database(database, words) for words in commands] if database else commands)]
+        if writes:
+            encoded = [
+                one if len(one) <= SHORT_BYTES else _checked(words, one)
+                for words, one in zip(commands, encoded, strict=True)
+            ]
+
+        async def start() -> asyncio.Task[list[Any] | TfRaftError]:
+            return asyncio.create_task(self._execute(encoded, writes))
+
+        task = self.loop.run(start)
+
+        def replies() -> list[Any]:
+            result = self.loop.run(lambda: asyncio.wait_for(task, None))
+            if isinstance(result, Overloaded):
+                raise MoveFailed(f"the cluster refuses writes: {result}")
+            if isinstance(result, Refused):  # For example, because of its version.
+                return [CommandError(str(result))] * len(commands)
+            if isinstance(result, OutcomeUnknown):
+                raise Unavailable(f"the cluster does not answer: {result}")
+            if isinstance(result, TfRaftError):
+                raise result
+            return result
+
+        return replies
+
+    async def _execute(self, encoded: list[bytes], writes: bool) -> list[Any] | TfRaftError:
+        client = self.cluster.client
+        try:
+            if writes:
+                return [*map(value_of, replies_in(await client.apply(together(encoded), self.timeout_s)))]
+            return list(result_in(await client.query(codec.encode(transaction([], encoded)), self.timeout_s)))
+        except TfRaftError as error:
+            return error
+
+    def key_counts(self) -> dict[int, int]:
+        first, _, _, _, *others = self.require(0, [b"TF.KEYSPACE"])
+        return ({0: first} if first else {}) | dict(zip(others[::4], others[1::4], strict=True))
+
+
+def _checked(words: Words, encoded: bytes) -> bytes:
+    """The encoded command or, if it is too long, one that gets this as its error."""
+    try:
+        check_limits(words)
+    except CommandError as error:
+        return codec.encode([b"TF.REFUSE", str(error).encode()])
+    return encoded
+
+
+@contextmanager
+def connected_cluster(
+    addresses: Sequence[str], credentials: Credentials, timeout_s: float
+) -> Iterator[ClusterEndpoint]:
+    """A connection to the cluster at `addresses`. Raises `Unavailable` if no server answers."""
+
+    async def enter() -> RemoteCluster:
+        return await RemoteCluster(addresses, credentials).__aenter__()
+
+    loop = BackgroundLoop()
+    try:
+        cluster = loop.run(enter)
+        try:
+            yield ClusterEndpoint(cluster, loop, timeout_s)
+        finally:
+            loop.run(lambda: cluster.__aexit__(None, None, None))
+    finally:
+        loop.close()

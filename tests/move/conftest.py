@@ -1,0 +1,57 @@
+"""A cluster of one server and two Redis servers for all tests of a file, empty at the start of each."""
+
+import pytest
+
+import tfraft
+from tests.support.redis_servers import real_redis
+from tests.support.server_processes import Site, eventually
+from tfraft.cli.app import run
+
+
+class Moving:
+    """Runs `tf-raft import` and `export` in this process."""
+
+    def __init__(self, address, capfd):
+        self.address, self._capfd = address, capfd
+        self.out = self.err = ""
+
+    def __call__(self, *args):
+        code = run([*map(str, args), "--connect", self.address])
+        self.out, self.err = self._capfd.readouterr()
+        return code
+
+
+@pytest.fixture(scope="module")
+def address(tmp_path_factory):
+    with Site(tmp_path_factory.mktemp("cluster")) as site:
+        site.serve("n1", "--bootstrap", "--resp-listen", site.address("redis"))
+        eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
+        yield site.address("n1"), site.address("redis")
+
+
+@pytest.fixture
+def cluster(address):
+    with tfraft.connect(address[0]) as client:
+        client.execute("FLUSHALL")
+        client.execute("FUNCTION", "FLUSH")
+        yield client
+
+
+@pytest.fixture
+def move(address, cluster, capfd, monkeypatch, tmp_path):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    monkeypatch.delenv("REDISCLI_AUTH", raising=False)
+    monkeypatch.chdir(tmp_path)
+    return Moving(address[0], capfd)
+
+
+@pytest.fixture
+def source():
+    with real_redis() as server:
+        yield server
+
+
+@pytest.fixture
+def target():
+    with real_redis() as server:
+        yield server

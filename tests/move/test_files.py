@@ -1,0 +1,125 @@
+"""Imports from files of commands, and exports to them."""
+
+import gzip
+import os
+from pathlib import Path
+
+import pytest
+
+pytestmark = pytest.mark.process
+
+TYPED = r"""# Jobs
+set greeting "grüß \"dich\"\x00"
+
+  RPUSH jobs a 'b c'
+GET greeting
+SELECT 2
+INCR n
+select 0
+incr n"""
+RESP = (
+    b"*1\r\n$5\r\nMULTI\r\n*3\r\n$3\r\nSET\r\n$8\r\ngreeting\r\n$14\r\n%b\r\n*1\r\n$4\r\nEXEC\r\n#TS:1700000000\r\n"
+    b"*4\r\n$5\r\nrpush\r\n$4\r\njobs\r\n$1\r\na\r\n$3\r\nb c\r\nINCR n\r\n"
+) % 'grüß "dich"\0'.encode()
+EXPECTED = ['grüß "dich"\0'.encode(), [b"a", b"b c"], b"1"]
+FILES = {
+    "typed": TYPED.encode(),
+    "CR LF": TYPED.replace("\n", "\r\n").encode(),
+    "CR": TYPED.replace("\n", "\r").encode(),
+    "byte order mark": TYPED.encode("utf-8-sig"),
+    "UTF-16": TYPED.replace("\n", "\r\n").encode("utf-16"),
+    "RESP": RESP,
+    "RESP with LF": RESP.replace(b"\r\n", b"\n"),
+}
+
+
+def contents(cluster):
+    return [cluster.get("greeting"), cluster.execute("LRANGE", "jobs", 0, -1), cluster.get("n")]
+
+
+@pytest.mark.parametrize("name", FILES)
+def test_files_are_read_as_people_save_them(move, cluster, name):
+    Path("data").write_bytes(FILES[name])
+    assert move("import", "data") == 0
+    assert contents(cluster) == EXPECTED
+
+
+def test_a_pipe_can_be_imported(move, cluster):
+    reading, writing = os.pipe()
+    os.write(writing, RESP)
+    os.close(writing)
+    assert move("import", f"/dev/fd/{reading}") == 0
+    os.close(reading)
+    assert contents(cluster) == EXPECTED
+
+
+def test_a_file_has_the_same_result_when_it_is_repeated_with_replace(move, cluster):
+    Path("data").write_text(TYPED)
+    cluster.set("own", 1)
+    assert [move("import", "data", "--replace") for _ in range(2)] == [0, 0]
+    assert (contents(cluster), cluster.get("own")) == (EXPECTED, b"1")
+
+
+@pytest.mark.parametrize(
+    ("second", "problem"),
+    [
+        (b"JSON.SET a . 1", 'line 2: "JSON.SET" is not a command for data that tf-raft supports'),
+        (b"TF.EACH a", 'line 2: "TF.EACH" is not a command'),
+        (b"SET a", "line 2: wrong number of arguments: SET key value"),
+        (b'AUTH "s3cr', "line 2: a quote is not closed"),
+        (b"SELECT 16", "line 2: SELECT needs a database from 0 to 15"),
+        (b"FLUSHALL", "line 2: FLUSHALL can change other keys"),
+        (b"SET " + b"k" * 70_000 + b" 1", "line 2: a key may have at most 65,536 bytes"),
+        (b"*x\r\n", "line 2: expected the number of arguments"),
+        (b"*2\r\n$3\r\nDEL\r\n", "line 5: the file ends within a command"),
+        (b"*2\r\n$3\r\nDEL\r\n$5\r\nab", "line 6: the file ends within a command"),
+        (b"*2\r\n$3\r\nDEL\r\n$2\r\na\r\n", "line 6: the argument does not have the announced 2 bytes"),
+        (b"*2\r\n$3\r\nDEL\r\n$99999999999\r\n", "line 5: a command may have at most"),
+    ],
+    ids=lambda each: each[:20] if isinstance(each, str) else "",
+)
+def test_an_invalid_file_changes_nothing(move, cluster, second, problem):
+    Path("data").write_bytes(b"SET a 1\n" + second)
+    assert move("import", "data", "--replace") == 7
+    assert f"error: data, {problem}" in move.err
+    assert ("s3cr" in move.err, cluster.dbsize()) == (False, 0)
+
+
+def test_a_command_that_fails_is_listed_with_its_line(move, cluster):
+    Path("data").write_text("SET a 1\nLPUSH a 1\nSET b 1\n")
+    assert move("import", "data") == 4
+    assert "not carried: line 2: WRONGTYPE " in move.err
+    assert cluster.dbsize() == 2
+
+
+def test_scripts_in_a_file_are_executed(move, cluster):
+    Path("data").write_text("SET a 1\nEVAL \"redis.call('INCR', KEYS[1])\" 1 a\n")
+    assert (move("import", "data"), cluster.get("a")) == (0, b"2")
+
+
+def test_files_that_cannot_be_read_are_explained(move):
+    Path("data.gz").write_bytes(gzip.compress(RESP))
+    Path("dump.rdb").write_bytes(b"REDIS0011")
+    assert (move("import", "data.gz"), "is compressed" in move.err) == (7, True)
+    assert (move("import", "missing"), "missing cannot be read" in move.err) == (2, True)
+    assert (move("import", "dump.rdb", "--redis-server", "./none"), "is not installed" in move.err) == (2, True)
+
+
+def test_an_export_replaces_a_file_only_if_told_so(move, cluster):
+    cluster.set("a", 1)
+    Path("data").write_text("kept")
+    assert (move("export", "data"), Path("data").read_text()) == (7, "kept")
+    assert move("export", "data", "--replace") == 0
+    assert Path("data").read_bytes() == b"*3\r\n$4\r\nMSET\r\n$1\r\na\r\n$1\r\n1\r\n"
+
+
+def test_an_export_to_standard_output_prints_nothing_else_there(move, cluster):
+    cluster.set("a", 1)
+    assert move("export", "-") == 0
+    assert move.out.split() == ["*3", "$4", "MSET", "$1", "a", "$1", "1"]
+
+
+def test_an_export_that_cannot_be_written_is_reported(move, cluster):
+    cluster.set("a", 1)
+    assert move("export", "/dev/full") == 4
+    assert "the export could not be written to /dev/full: " in move.err

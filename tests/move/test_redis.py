@@ -1,0 +1,286 @@
+"""Imports from a real Redis, and exports to one. Set REDIS_SERVER to try other versions."""
+
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from tests.support import certificates
+from tests.support.redis_servers import FAR_MS, fill, real_redis, redis_program
+from tfraft.cli.moving import MoveDisplay
+from tfraft.store import MAX_VALUE_BYTES
+
+pytestmark = pytest.mark.process
+
+
+@pytest.fixture
+def after_the_copy(monkeypatch):
+    """Lets a test act between the copy and its verification, when the last key is shown as copied."""
+
+    def install(action):
+        show = MoveDisplay.progress
+
+        def progress(self, phase, done, total):
+            show(self, phase, done, total)
+            if phase == "keys copied" and done == total:
+                action()
+
+        monkeypatch.setattr(MoveDisplay, "progress", progress)
+
+    return install
+
+
+def test_a_round_trip_keeps_all_types_deadlines_and_pending_entries(move, source, target):
+    fill(source, 400)
+    assert move("import", source.url) == 0
+    assert move.out.startswith(f"imported 408 keys from {source.url} in ")
+    assert move("export", target.url) == 0
+    assert move.out.endswith(", and verified them\n")
+    assert target.state() == source.state()
+
+
+def test_a_round_trip_through_an_rdb_file_and_a_file_of_commands_keeps_everything(move, source, target):
+    fill(source, 100)
+    source.call("SAVE")
+    assert move("import", f"{source.directory}/dump.rdb", "--redis-server", redis_program()) == 0
+    assert move("export", "data.resp") == 0
+    assert move("import", "data.resp", "--flush") == 0
+    assert move("export", target.url) == 0
+    assert target.state() == source.state()
+
+
+def test_function_libraries_are_carried(move, source, target, cluster):
+    if not source.has("FUNCTION"):
+        pytest.skip("functions need Redis 7.0")
+    source.call("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('one', function() return 1 end)")
+    assert (move("import", source.url), cluster.execute("FCALL", "one", 0)) == (0, 1)
+    assert move.out.startswith("imported 0 keys and 1 function library from")
+    assert (move("export", target.url), target.call("FCALL", "one", 0)) == (0, 1)
+    assert (move("import", source.url), "already has function libraries" in move.err) == (7, True)
+
+
+def test_redis_cli_loads_an_exported_file(move, source, target):
+    if not source.has("PEXPIRETIME"):
+        pytest.skip("files need Redis 7.0")
+    fill(source, 100, large=10)
+    assert (move("import", source.url), move("export", "data.resp")) == (0, 0)
+    program = Path(redis_program()).with_name("redis-cli")
+    subprocess.run(
+        [program, "-p", str(target.port), "--pipe"], input=Path("data.resp").read_bytes(), check=True, timeout=60
+    )
+    assert target.state() == source.state()
+
+
+def test_commands_after_the_rdb_data_of_an_append_only_file_are_imported(move, source, cluster):
+    source.run("RPUSH jobs a", "SAVE")
+    tail = b"*3\r\n$5\r\nRPUSH\r\n$4\r\njobs\r\n$1\r\nb\r\n"
+    Path("appendonly.aof").write_bytes(Path(source.directory, "dump.rdb").read_bytes() + tail)
+    assert move("import", "appendonly.aof", "--redis-server", redis_program()) == 0
+    assert cluster.execute("LRANGE", "jobs", 0, -1) == [b"a", b"b"]
+
+
+def test_a_damaged_rdb_file_changes_nothing(move, source, cluster):
+    source.run("RPUSH jobs a b c", "SAVE")
+    cluster.set("kept", 1)
+    Path("dump.rdb").write_bytes(Path(source.directory, "dump.rdb").read_bytes()[:-15])
+    assert move("import", "dump.rdb", "--flush", "--redis-server", redis_program()) == 7
+    assert "cannot read dump.rdb: " in move.err
+    assert cluster.get("kept") == b"1"
+
+
+def test_a_collection_larger_than_a_request_is_carried(move, source, target):
+    source.call_all([("RPUSH", "k", *["small"] * 3000), *[("RPUSH", "k", bytes([n]) * 3_000_000) for n in range(7)]])
+    assert (move("import", source.url), move("export", target.url)) == (0, 0)
+    assert target.state() == source.state()
+
+
+def test_keys_that_cannot_be_carried_are_listed_and_the_others_are_imported(move, cluster):
+    with real_redis("--databases", "20") as source:
+        too_long = bytes(MAX_VALUE_BYTES + 1)
+        source.call_all([("SET", "a", 1), ("SET", b"big\x1b", too_long), ("RPUSH", "list", "a" * 70_000, too_long)])
+        source.run("SELECT 17", "SET far 1")
+        assert move("import", source.url, "--json") == 4
+    value = json.loads(move.out)["value"]
+    assert sorted(problem["what"] for problem in value["problems"]) == [
+        'key "big\\x1b" in database 0',
+        'key "far" in database 17',
+        'key "list" in database 0',
+    ]
+    assert (value["keys"], value["differences"], cluster.keys("*")) == (1, 0, [b"a"])
+
+
+def test_keys_that_a_target_has_no_database_for_are_listed(move, source):
+    source.run("SET a 1", "SELECT 3", "SET b 1")
+    assert move("import", source.url) == 0
+    with real_redis("--databases", "1") as target:
+        assert move("export", target.url) == 4
+        assert target.call("KEYS", "*") == [b"a"]
+    assert 'not carried: key "b" in database 3: ' in move.err
+
+
+def test_fields_never_lose_their_deadlines_silently(move, cluster, target):
+    cluster.execute("HSET", "user", "token", "t")
+    cluster.execute("HPEXPIREAT", "user", FAR_MS, "FIELDS", 1, "token")
+    if target.has("HPEXPIREAT"):
+        assert (move("export", target.url), target.run("HPEXPIRETIME user FIELDS 1 token")) == (0, [[FAR_MS]])
+    else:
+        assert (move("export", target.url), target.call("DBSIZE")) == (4, 0)
+        assert "fields that expire need Redis 7.4" in move.err
+
+
+@pytest.mark.parametrize(
+    ("option", "code", "keys"),
+    [
+        (None, 7, {b"own": b"1", b"a": b"old"}),
+        ("--replace", 0, {b"own": b"1", b"a": b"new"}),
+        ("--flush", 0, {b"a": b"new"}),
+    ],
+)
+def test_a_target_with_data_needs_an_option(move, source, cluster, option, code, keys):
+    source.run("SET a new")
+    cluster.mset({"own": 1, "a": "old"})
+    assert move("import", source.url, *filter(None, [option])) == code
+    assert {key: cluster.get(key) for key in cluster.keys("*")} == keys
+
+
+def test_an_export_refuses_a_redis_with_data_in_any_database(move, target):
+    target.run("SELECT 9", "SET own 1")
+    assert move("export", target.url) == 7
+    assert "already has 1 key; nothing was changed" in move.err
+
+
+@pytest.mark.parametrize("command", ["import", "export"])
+def test_the_cluster_is_not_flushed_for_a_move_to_itself(move, address, cluster, command):
+    cluster.set("a", 1)
+    assert move(command, f"redis://{address[1]}", "--flush") == 2
+    assert cluster.get("a") == b"1"
+
+
+FOR_CHANGES = "SET string 1", "RPUSH list a b", "SADD set a b", "ZADD zset 1 a", "HSET hash f v g v", "XADD s 1-1 f v"
+CHANGES = [
+    ["INCR string"],
+    ["EXPIRE string 1000"],
+    ["SET new 1"],
+    ["DEL set"],
+    ["RPOP list"],
+    ["LSET list 0 b"],
+    ["SREM set a", "SADD set c"],
+    ["ZINCRBY zset 1 a"],
+    ["HSET hash f w"],
+    ["HDEL hash f", "HSET hash h v"],
+    ["EXPIRE hash 1000"],
+    ["DEL list", "SADD list a b"],
+    ["XDEL s 1-1"],
+    ["XGROUP CREATE s g 0"],
+]
+
+
+@pytest.mark.parametrize("changes", CHANGES, ids=" ".join)
+def test_the_verification_finds_a_write_to_the_source(move, source, after_the_copy, changes):
+    source.run(*FOR_CHANGES)
+    after_the_copy(lambda: source.run(*changes))
+    assert move("import", source.url) == 4
+    assert "has found 1 difference, probably because the source" in move.out
+
+
+def test_a_write_that_the_verification_cannot_see_gives_a_warning(move, source, after_the_copy):
+    source.run("SET a 1")
+    after_the_copy(lambda: source.run("INCR a", "DECR a"))
+    assert move("import", source.url) == 0
+    assert "warning: the source was written to" in move.out
+
+
+def test_a_source_whose_writers_are_paused_can_be_imported(move, source):
+    fill(source, 20, large=10)
+    source.run("CLIENT PAUSE 600000 WRITE")
+    assert move("import", source.url) == 0
+
+
+def test_keys_and_fields_that_expire_meanwhile_are_no_differences(move, cluster, target, after_the_copy):
+    cluster.execute("SET", "a", 1, "PX", 4000)
+    cluster.execute("RPUSH", "b", 1)
+    cluster.execute("PEXPIRE", "b", 4000)
+    cluster.execute("HSET", "c", "f", 1, "g", 1)
+    has_fields = target.has("HPEXPIRE") and cluster.execute("HPEXPIRE", "c", 4000, "FIELDS", 1, "f")
+    after_the_copy(lambda: target.run("DEL a b", *["HDEL c f"] * bool(has_fields)))
+    assert move("export", target.url) == 0
+
+
+def test_the_verification_finds_a_key_that_the_target_has_lost(move, cluster, target, after_the_copy):
+    cluster.mset({"a": 1, "b": 2})
+    after_the_copy(lambda: target.run("DEL b"))
+    assert move("export", target.url) == 4
+    assert 'differs: key "b" in database 0' in move.err
+
+
+def test_an_export_stops_when_the_target_is_full(move, cluster, target):
+    cluster.execute("RPUSH", "k", *[bytes(100_000)] * 60)
+    target.run("CONFIG SET maxmemory 3mb")
+    assert move("export", target.url) == 4
+    assert "refuses writes: OOM " in move.err
+    assert "The target may be incomplete: run the command again" in move.err
+
+
+# --- Passwords and TLS ---
+
+PASSWORD = "s3cr#t/p@ss?"
+
+
+@pytest.fixture
+def locked(source):
+    source.call_all([("SET", "a", 1), ("ACL", "SETUSER", "ada", "on", ">" + PASSWORD, "~*", "+@all")])
+    source.call("CONFIG", "SET", "requirepass", PASSWORD)
+    return source.url.removeprefix("redis://")
+
+
+@pytest.mark.parametrize("login", [f":{PASSWORD}", f"ada:{PASSWORD}", ":s3cr%23t%2Fp%40ss%3F", PASSWORD])
+def test_the_password_can_be_in_the_url(move, locked, login):
+    assert move("import", f"redis://{login}@{locked}/0") == 0
+    assert "s3cr" not in move.out + move.err
+
+
+def test_the_password_can_be_in_a_file_or_a_variable(move, locked, monkeypatch):
+    Path("password").touch(0o600)
+    Path("password").write_text(PASSWORD + "\n")
+    assert move("import", f"redis://ada:@{locked}", "--redis-password-file", "password") == 0
+    monkeypatch.setenv("REDISCLI_AUTH", PASSWORD)
+    assert move("import", f"redis://{locked}", "--flush") == 0
+
+
+@pytest.mark.parametrize("command", ["import", "export"])
+@pytest.mark.parametrize(
+    ("arguments", "code"),
+    [
+        ("redis://{}", 3),
+        ("redis://:s3cr@{}", 3),
+        ("redis://{}?password=s3cr", 3),
+        ("redis://:s3cr@{}/3", 2),
+        ("redis://:s3cr@{}x", 2),
+        ("redis://:s3cr@{}?colour=red", 2),
+        ("redis://ada:s3cr", 2),
+        ("redis:/:s3cr@{}", 2),
+        ("http://:s3cr@{}", 2),
+        (":s3cr@{}", 2),
+        ("file redis://:s3cr@{}", 2),
+    ],
+)
+def test_no_error_shows_a_password(move, locked, command, arguments, code):
+    assert move(command, *arguments.format(locked).split(), "--json") == code
+    assert "s3cr" not in move.out + move.err
+
+
+def test_tls_needs_the_authority_and_the_client_certificate(move, cluster, tmp_path):
+    certificates.of_server(tmp_path), certificates.of_client(tmp_path)
+    files = {"--tls-cert-file": "n1.crt", "--tls-key-file": "n1.key", "--tls-ca-cert-file": "n1-ca.crt"}
+    options = [word for option, name in files.items() for word in (option, str(tmp_path / name))]
+    with real_redis(*options, port_option="--tls-port") as source:
+        source.run("SET a 1")
+        url, client = (
+            source.url.replace("redis", "rediss"),
+            ("--redis-tls-cert", "ada.crt", "--redis-tls-key", "ada.key"),
+        )
+        assert (move("import", source.url), "for TLS, use rediss://" in move.err) == (3, True)
+        assert (move("import", url, *client), "--redis-tls-ca FILE" in move.err) == (3, True)
+        assert move("import", url, "--redis-tls-ca", "n1-ca.crt", *client) == 0
+    assert cluster.get("a") == b"1"
