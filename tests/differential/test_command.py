@@ -64,9 +64,9 @@ def asked(*commands):
 
 
 def plain(reply):
-    """The reply as a Python value. The members of a set have no order."""
+    """The reply as a Python value. The members of a set have no order. We do not show the flag no_multi."""
     members = tuple(plain(member) for member in reply.members)
-    return frozenset(members) if reply.marker == b"~" else members or reply.text
+    return frozenset(members) - {b"no_multi"} if reply.marker == b"~" else members or reply.text
 
 
 def table_of(entries):

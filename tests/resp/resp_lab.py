@@ -107,6 +107,10 @@ class StoreGateway:
         """Do nothing, as there are no other servers."""
 
     max_memory_bytes = 0
+    limit_memory = snapshots = None
+
+    def transfer_leadership(self, on_answer):
+        on_answer(self.refusals.pop(0) if self.refusals else Answer(AnswerStatus.OK))
 
     def status(self) -> NodeStatus:
         return self.current

@@ -89,3 +89,11 @@ async def test_a_server_can_stop_while_its_clients_are_paused() -> None:
         pause = one.server.state.pause
     assert pause is not None
     assert pause.timer.cancelled()
+
+
+@on_both_loops
+async def test_a_pause_of_writes_does_not_delay_a_script_that_declares_no_writes() -> None:
+    async with lab() as one:
+        client, script = await one.client(), request("EVAL", "#!lua flags=no-writes\nreturn 1", "0")
+        sent = requests(f"CLIENT PAUSE {LONG} WRITE") + script + requests("MULTI") + script + requests("EXEC")
+        await client.ask(sent, b"+OK\r\n:1\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n")

@@ -8,7 +8,7 @@ from tests.resp.resp_lab import lab, on_both_loops, request, requests
 from tests.support.script_lab import Leader
 from tfraft.core.requests import ClientQuery, ClientRequest
 from tfraft.resp.reading_scripts import cannot_write
-from tfraft.resp.script_questions import answer_script
+from tfraft.resp.script_commands import answer_script
 from tfraft.store import codec
 from tfraft.store.commands import scripts
 

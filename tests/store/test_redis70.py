@@ -33,6 +33,7 @@ CHANGES = [
     (TRIMMED + "XINFO GROUPS x", b"lag\r\n:3", b"lag\r\n:2"),
     (TRIMMED + "XREADGROUP GROUP g c STREAMS x >; XINFO GROUPS x", b"lag\r\n:1", b"lag\r\n:0"),
     ("XGROUP CREATE x g 0 MKSTREAM; XINFO GROUPS x", b"lag\r\n:0", b"lag\r\n:0"),
+    ("XADD x * a 1; " * 300 + "XTRIM x MAXLEN 290; XTRIM x MAXLEN ~ 150", b":100", b":90"),
     ("XINFO HELP", b"Prints this help", b"Print this help"),
     ("BITCOUNT none x y", b":0", b"-ERR value is not an integer"),
     ("SET k v; BITCOUNT k -1 -2 x", b":0", b"-ERR syntax error"),

@@ -124,6 +124,7 @@ class Compaction:
             self._fail(CorruptSnapshot(f"the state machine cannot restore the leader's snapshot: {error!r}"))
             return
         self._installing = None
+        self.taker.note_installed()
         self._raft.snapshot_installed(snapshot)
         self._schedule_turn()
         name, index = self._raft.state.server_id, snapshot.base.index

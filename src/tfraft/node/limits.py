@@ -88,7 +88,7 @@ class Limits:
     ) -> None:
         self.gauge: Gauge | None = None
         self.max_memory_bytes = 0
-        """The limit of the gauge, for clients that ask; 0 if there is none."""
+        """The memory limit of the gauge; 0 if there is none."""
         self.shortage: Shortage | None = None
         """Why the leader refuses to add data; None if there is room."""
         self._room = Room(UNLIMITED, UNLIMITED, 0)
@@ -108,6 +108,11 @@ class Limits:
         self._idle_at = time()
         """When no snapshot was last seen in progress."""
         self._snapshot_at = self._retry_at = self._trimmed_at = -inf
+
+    def limit_memory(self, max_bytes: int) -> None:
+        """Change the memory limit, with immediate effect."""
+        self.max_memory_bytes = max_bytes
+        self.check()
 
     def shortage_for(self, size_bytes: int) -> Shortage | None:
         """The shortage that applies to a new command of this size, if any."""

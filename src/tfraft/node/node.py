@@ -64,6 +64,7 @@ from tfraft.node.scripts import Scripts
 from tfraft.node.settings import NodeSettings
 from tfraft.node.shutdown import HAND_OVER_TIMEOUTS, GracefulShutdown
 from tfraft.node.slow_log import SlowLog
+from tfraft.node.snapshots import SnapshotTaker
 from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, log_entries, status_of
 from tfraft.node.waits import AWAIT, Waits
 from tfraft.node.watches import POLL, Watches
@@ -507,6 +508,11 @@ class RaftNode:
         samples = self.counters.samples() if metrics else ()
         local = self._peers.heard_s(), self._clock, self._applier.fingerprints.by_index
         return self.version.added_to(status_of(self.raft.state, self._loop.time(), samples, *local))
+
+    @property
+    def snapshot_taker(self) -> SnapshotTaker | None:
+        """None if this node keeps no snapshots."""
+        return None if self._compaction is None else self._compaction.taker
 
     def take_snapshot(self, on_taken: OnSnapshot) -> None:
         """Take a snapshot of the current state (ch. 5), and pass it to `on_taken`, or the error if there is none.

@@ -13,7 +13,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
-from time import monotonic
+from time import monotonic, time
 from typing import Final
 
 from tfraft.core.base import Snapshot
@@ -25,7 +25,9 @@ from tfraft.core.snapshot import moving
 from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, TfRaftError, Unavailable
 from tfraft.node.settings import NodeSettings
 from tfraft.ports import OnSnapshot, SnapshotStore, SnapshotWriter
+from tfraft.record import record
 from tfraft.store.sessions import Sessions
+from tfraft.store.store import Store
 
 MAX_GROWTH = 4
 """While a snapshot is being sent to another server, the next one waits until the log is this many times too long."""
@@ -39,6 +41,16 @@ RECEIVE_AGAIN_S: Final = 3.0
 
 CallSoon = Callable[..., object]
 """Calls a function with the given arguments in the next iteration of the event loop."""
+
+
+@record
+class LastSave:
+    """The latest snapshot of a server, or its start. `count` is the number of snapshots since then, and `changes` that
+    of the changes of the store up to it."""
+
+    time_s: float
+    changes: int
+    count: int = 0
 
 
 class SnapshotTaker:
@@ -72,6 +84,8 @@ class SnapshotTaker:
         self._began_at = 0.0
         self.took_s = 0.0
         """Seconds from the start of the latest snapshot until it was durable; 0 before the first."""
+        self.last_save = LastSave(time(), self._changes)
+        self._changes_at_start = 0
         self._pieces: Iterator[bytes] | None = None
         self._writer: SnapshotWriter | None = None
         # Callbacks for the snapshot in progress, and for the next one.
@@ -82,6 +96,14 @@ class SnapshotTaker:
     def is_busy(self) -> bool:
         """Whether a snapshot is in progress."""
         return self._writer is not None
+
+    @property
+    def _changes(self) -> int:
+        return self._machine.machine.changes if isinstance(self._machine.machine, Store) else 0
+
+    def note_installed(self) -> None:
+        """Note that the state is that of a durable snapshot from the leader."""
+        self.last_save = LastSave(time(), self._changes, self.last_save.count)
 
     def applied(self, committed: Committed) -> None:
         """Count the applied entries, and start a snapshot if one is due."""
@@ -127,7 +149,7 @@ class SnapshotTaker:
         if self._writer is not None or base.index == 0 or not base.configuration.members:
             return
         self._entries = self._bytes = 0
-        self._began_at = monotonic()
+        self._began_at, self._changes_at_start = monotonic(), self._changes
         self._writer = self._store.create(base)
         self._pieces = self._machine.snapshot()
         # Generate the first piece at once, so that the snapshot contains the current state.
@@ -212,6 +234,7 @@ class SnapshotTaker:
         if isinstance(outcome, Snapshot):
             self.took_s = monotonic() - self._began_at
             self.unsaved_bytes, self.did_not_fit = self._bytes, False
+            self.last_save = LastSave(time(), self._changes_at_start, self.last_save.count + 1)
             self._on_taken(outcome)
             self._answer(outcome)
             self._take_for_waiting()

@@ -24,6 +24,7 @@ from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.command import Command
 from tfraft.store.registry import COMMANDS, SHORT_BYTES
+from tfraft.store.scripting.shebang import declares_no_writes
 
 AnyCommand = Command | ConnectionCommand
 Admitted = tuple[AnyCommand, list[bytes]]
@@ -115,4 +116,18 @@ def _is_paused(client: ClientState, pause: ClientPause, command: AnyCommand, arg
         return False
     if isinstance(command, ConnectionCommand) and command.is_write is not None:
         return command.is_write(client) or not pause.only_writes
-    return required_rank(command, args) is Rank.WRITE or not pause.only_writes
+    if isinstance(command, ConnectionCommand):
+        return command.rank is Rank.WRITE or not pause.only_writes
+    return may_change_data(client, command, args) or not pause.only_writes
+
+
+def may_change_data(client: ClientState, command: Command, args: list[bytes]) -> bool:
+    """Whether a call is a write by the rules of Redis for CLIENT PAUSE. Scripts can declare that they are not."""
+    store = client.server.gateway.store
+    match command.name:
+        case "EVAL" | "EVALSHA":
+            return not declares_no_writes(args[1] if command.name == "EVAL" else store.script_text(args[1].lower()))
+        case "FCALL":
+            return b"no-writes" not in store.function_flags(args[1])
+        case name:
+            return name == "PFCOUNT" or (name != "SCRIPT LOAD" and command.is_write(args))

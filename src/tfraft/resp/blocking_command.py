@@ -20,7 +20,7 @@ from tfraft.resp.reply_queue import ReplySlot
 from tfraft.resp.store_commands import args_for_store
 from tfraft.resp.ticket_reports import RETRY_S, TicketReports
 from tfraft.store import codec, replies
-from tfraft.store.command import AS_NULL_ARRAY, Command
+from tfraft.store.command import AS_NULL_ARRAY, Command, Wait
 from tfraft.store.commands.serving import AT_LEAST_ONCE, AT_MOST_ONCE, BLOCK, LATER, SINCE, UNBLOCK, needs_confirmation
 from tfraft.store.commands.waiting import WAIT, is_pop
 from tfraft.store.selection import in_database
@@ -83,6 +83,9 @@ class BlockingCommand:
         self._is_finished = False
         self.is_blocked = False
         """Whether the client waits, as the first attempt has found nothing."""
+        self.wait: Wait | None = None
+        """What it waits for, in the database with the number `database`."""
+        self.database = client.database
 
     def send(self) -> None:
         """Try to execute the command, unless it is on its way or has ended."""
@@ -170,7 +173,7 @@ class BlockingCommand:
 
     def _block(self) -> bool:
         """Begin to wait. Returns False if the command does not wait with these arguments."""
-        wait = self._command.wait(self._args) if self._command.wait is not None else None
+        self.wait = wait = self._command.wait(self._args) if self._command.wait is not None else None
         if wait is None:
             return False
         self.is_blocked = True

@@ -3,18 +3,22 @@
 from functools import partial
 
 from tfraft.core.requests import ClientQuery
-from tfraft.resp.admission import AnyCommand, Refused, admit
+from tfraft.resp.admission import AnyCommand, Refused, admit, may_change_data
 from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCommand, Order
 from tfraft.resp.commands.registry import find
+from tfraft.resp.lookups import keys_looked_up
 from tfraft.resp.pipelined_writes import execute_run
 from tfraft.resp.reading_scripts import send_as_read
+from tfraft.resp.reply_queue import ReplySlot
 from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction
 from tfraft.resp.store_commands import args_for_store
 from tfraft.store import codec
-from tfraft.store.registry import MAX_COMMAND_BYTES
+from tfraft.store.command import Command
+from tfraft.store.registry import COMMANDS, MAX_COMMAND_BYTES
 from tfraft.store.registry import find as find_in_store
 
 _OF_ANOTHER_PROTOCOL = (b"POST", b"HOST:")
+_GET = COMMANDS[b"GET"]
 
 
 def dispatch(client: ClientState, args: list[bytes]) -> bool:
@@ -52,16 +56,24 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     if client.tracking is not None and not writes:
         client.server.tracked.note_read(client, client.tracking, command.keys_in(args))
     client.record_command(command.name, args)
+    slot = client.slot() if writes or command is _GET else _counting_slot(client, command, args)
     if command.in_resp2 or client.database:
         args = args_for_store(command, args, client.in_resp2, client.database)
     encoded = codec.encode(args)
-    slot = client.slot()
     if writes:
         client.replies.open_writes += 1
         client.server.gateway.write([encoded], slot.on_write)
     else:
         client.send_read(encoded, slot)
     return True
+
+
+def _counting_slot(client: ClientState, command: Command, args: list[bytes]) -> ReplySlot:
+    """A slot for the reply to a read, which counts its hits and misses."""
+    server = client.server
+    return client.slot(
+        partial(server.statistics.lookups.on_reply, server.gateway.store, client.database, command, args)
+    )
 
 
 def _dispatch_connection_command(client: ClientState, command: ConnectionCommand, args: list[bytes]) -> bool:
@@ -122,6 +134,9 @@ def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes
         transaction.only_reads = transaction.only_reads and not writes
         if client.tracking is not None and not writes:
             transaction.read_keys += command.keys_in(args)
+        if keys := keys_looked_up(command, args):
+            transaction.lookups.append((command.name, transaction.database, keys))
+        transaction.changes_data = transaction.changes_data or may_change_data(client, command, args)
         transaction.size_bytes += len(queued.encoded)
     if (
         len(transaction.commands) >= client.server.limits.max_queued_commands

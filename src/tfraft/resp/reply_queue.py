@@ -15,9 +15,11 @@ from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp.limits import OUTPUT_HIGH_WATER_BYTES
+from tfraft.resp.lookups import LIKE_GET
 from tfraft.resp.protocol.answers import reply_to_read, reply_to_stale_read, reply_to_write
 from tfraft.resp.protocol.resp2 import to_resp2
 from tfraft.resp.statistics import Statistics
+from tfraft.store.replies import NIL
 
 _OK: Final = AnswerStatus.OK
 """Enum members are slow to look up in Python 3.11. Per request, that adds 5 % to the instructions of pipelined GETs."""
@@ -115,9 +117,11 @@ class ReplySlot:
         self.fill(b"")
 
     def _in_client_protocol(self, reply: bytes, command: str) -> bytes:
-        """The reply to `command` in the protocol of the client. Errors are counted."""
+        """The reply to `command` in the protocol of the client. Errors and misses are counted."""
         if reply[0] == _ERROR:
             self._queue.statistics.count_error(reply, command)
+        elif command in LIKE_GET and reply == NIL:
+            self._queue.statistics.lookups.misses += 1
         return to_resp2(reply) if self._in_resp2 else reply
 
     def on_read(self, answer: Answer) -> None:

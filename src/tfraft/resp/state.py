@@ -64,6 +64,7 @@ class ServerState:
         "remembered",
         "run_id",
         "started_at_s",
+        "started_at_wall_s",
         "statistics",
         "subscribers",
         "tracked",
@@ -104,7 +105,7 @@ class ServerState:
         token = self.run_id[:SERVER_BYTES].encode()
         self.blocked_clients = BlockedClients(gateway, loop, token, limits.at_most_once_keys)
         self.tracked = TrackedKeys(gateway, loop, self.clients)
-        self.started_at_s = loop.time()
+        self.started_at_s, self.started_at_wall_s = loop.time(), time.time()
         self._log_limit = LogLimit()
 
     def pause_clients(self, seconds: float, *, only_writes: bool) -> None:
@@ -128,6 +129,12 @@ class ServerState:
         """Log that a client has spoken HTTP or TLS: a web page may have made a browser do it."""
         if self._log_limit.is_due(self.loop.time()):
             logger.warning("closed a connection from %s: it uses HTTP or TLS on the port for Redis clients", address)
+
+    def show_to_monitors(self, database: int, address: str, args: list[bytes]) -> None:
+        """Tell the clients that have sent MONITOR about a command of the client at `address`."""
+        line = monitor_line(self.wall_clock_us(), database, address, args)
+        for monitor in self.subscribers.clients(SubscriptionKind.MONITOR, ALL_COMMANDS):
+            monitor.replies.push(line)
 
     def next_id(self) -> int:
         """A new connection id, never used before by this server."""
@@ -167,7 +174,16 @@ TOO_LARGE: Final = b"-ERR the transaction is too large\r\n"
 class QueuedTransaction:
     """A transaction begun with MULTI. If `is_aborted` is set, one of its commands was refused, and EXEC discards it."""
 
-    __slots__ = ("commands", "database", "is_aborted", "only_reads", "read_keys", "size_bytes")
+    __slots__ = (
+        "changes_data",
+        "commands",
+        "database",
+        "is_aborted",
+        "lookups",
+        "only_reads",
+        "read_keys",
+        "size_bytes",
+    )
 
     def __init__(self, database: int = 0) -> None:
         self.database = database
@@ -175,6 +191,10 @@ class QueuedTransaction:
         self.commands: list[QueuedCommand] = []
         self.is_aborted = False
         self.only_reads = True
+        self.changes_data = False
+        """Whether CLIENT PAUSE WRITE delays it. A script that cannot write still goes through the log."""
+        self.lookups: list[tuple[str, int, list[bytes]]] = []
+        """The name, the database and the keys of each read, for the statistics."""
         self.read_keys: list[bytes] = []
         """The keys that its reads use, if the client tracks them."""
         self.size_bytes = 0
@@ -341,9 +361,7 @@ class ClientState:
         self.last_command = command
         self.server.statistics.calls[command] += 1
         if self.server.subscribers.has_monitors and shown is not None:
-            line = monitor_line(self.server.wall_clock_us(), self.database, self.identity.address, shown)
-            for monitor in self.server.subscribers.clients(SubscriptionKind.MONITOR, ALL_COMMANDS):
-                monitor.replies.push(line)
+            self.server.show_to_monitors(self.database, self.identity.address, shown)
 
     def record_commands(self, commands: list[str]) -> None:
         """Like `record_command`, for several commands while there are no monitors."""

@@ -4,6 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 
 from tfraft.node.counters import Histogram, Sample
+from tfraft.resp.lookups import Lookups
 
 _SHOWN_ERRORS = 128
 """Maximum number of error codes that are counted separately, as in Redis, so that clients cannot fill the memory with
@@ -22,6 +23,7 @@ class Statistics:
         "errors",
         "failed",
         "input_bytes",
+        "lookups",
         "operations_per_s",
         "output_bytes",
         "output_limit_disconnections",
@@ -38,6 +40,7 @@ class Statistics:
     def reset(self) -> None:
         """Reset all counters."""
         self.calls: defaultdict[str, int] = defaultdict(int)  # A Counter takes three times as long to count.
+        self.lookups = Lookups(self.calls)
         self.rejected: Counter[str] = Counter()
         """Number of commands refused before execution, by name."""
         self.failed: Counter[str] = Counter()

@@ -182,6 +182,16 @@ class Store:
         script = self._shared.scripts.get(sha)
         return None if script is None else script.text
 
+    def count_missing(self, number: int, keys: list[bytes]) -> int:
+        """How many of these keys do not exist in the database with this number."""
+        database = self._shared.databases.get(number)
+        return len(keys) if database is None else [*map(database.get, keys)].count(None)
+
+    def script_counts(self) -> tuple[int, int, int]:
+        """The numbers of stored scripts, libraries and functions."""
+        shared = self._shared
+        return len(shared.scripts), len(shared.libraries.by_name), len(shared.libraries.by_function)
+
     def function_flags(self, name: bytes) -> list[bytes]:
         """The flags of the function with this name, such as `no-writes`; empty if there is none."""
         found = self._shared.libraries.by_function.get(name.lower())

@@ -8,6 +8,7 @@ from redis import RedisError
 from redis.sentinel import Sentinel
 
 from tests.resp.resp_lab import STATUS, lab, on_both_loops, requests
+from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp.commands.sentinel import LeaderWatch
 from tfraft.resp.redis_addresses import RedisAddresses
 
@@ -91,3 +92,19 @@ async def test_subscribers_receive_a_message_when_the_leader_has_changed():
         watch.check()
         text = b"mymaster 127.0.0.1 %d 10.0.0.3 7003" % one.server.port
         await client.expect(b"*3\r\n$7\r\nmessage\r\n$14\r\n+switch-master\r\n$%d\r\n%b\r\n" % (len(text), text))
+
+
+@pytest.mark.parametrize(
+    ("answer", "reply"),
+    [
+        (Answer(AnswerStatus.OK), b"+OK"),
+        (Answer(AnswerStatus.REFUSED, reason="leadership is already being transferred to b"), b"-INPROG"),
+        (Answer(AnswerStatus.REFUSED, reason="b did not take over in time"), b"-NOGOODSLAVE b did not"),
+        (Answer(AnswerStatus.NOT_LEADER), b"-CLUSTERDOWN"),
+    ],
+)
+@on_both_loops
+async def test_failover_replies_with_the_outcome_of_the_transfer(answer, reply):
+    async with lab() as one:
+        one.gateway.refusals.append(answer)
+        assert (await (await one.client()).replies_to(requests("SENTINEL FAILOVER mymaster"))).startswith(reply)

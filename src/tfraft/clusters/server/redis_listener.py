@@ -17,7 +17,7 @@ from tfraft.resp.gateway.pubsub_peers import answer_queries, answer_query
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.pubsub import Subscribers, SubscriptionKind
 from tfraft.resp.redis_addresses import Advertised, GetAddress, RedisAddresses
-from tfraft.resp.script_questions import answer_script
+from tfraft.resp.script_commands import answer_script, record_script_command
 from tfraft.resp.server import RespServer
 from tfraft.store import codec
 
@@ -98,6 +98,7 @@ class RedisListener:
         handler.counters.parts.append(redis)
         _publish_for_scripts(handler.scripts, redis.subscribers, gateway)
         handler.scripts.runner.ask_server = partial(answer_script, redis.state)
+        handler.scripts.runner.on_command = partial(record_script_command, redis.state)
 
     async def drain(self, patience_s: float) -> None:
         """See `Server`. The node must still be running, since it answers the remaining requests."""

@@ -1,6 +1,7 @@
 """Limits that keep a node running: open files, and free memory and disk space for writes."""
 
 import resource
+from collections.abc import Callable
 from math import inf
 from pathlib import Path
 from time import monotonic
@@ -25,16 +26,16 @@ def raise_file_limit() -> None:
 
 def set_limits(node: RaftNode, directory: Path, max_memory_bytes: int, min_free_disk_bytes: int) -> None:
     """Limit the memory of `node`, and its use of the disk of `directory`; 0 for no limit. Then run `limits.watch`."""
-    node.limits.gauge = ProcessGauge(directory, max_memory_bytes, min_free_disk_bytes)
+    node.limits.gauge = ProcessGauge(directory, lambda: node.limits.max_memory_bytes, min_free_disk_bytes)
     node.limits.max_memory_bytes = max_memory_bytes
     node.counters.parts.append(node.limits)
     node.limits.check()
 
 
 class ProcessGauge:
-    """The `Gauge` for the memory of this process and the disk of `directory`."""
+    """The `Gauge` for the memory of this process and the disk of `directory`. CONFIG SET can change the limit."""
 
-    def __init__(self, directory: Path, max_memory_bytes: int, min_free_disk_bytes: int) -> None:
+    def __init__(self, directory: Path, max_memory_bytes: Callable[[], int], min_free_disk_bytes: int) -> None:
         self._directory = directory
         self._max_memory_bytes = max_memory_bytes
         self._min_free_disk_bytes = min_free_disk_bytes
@@ -43,18 +44,18 @@ class ProcessGauge:
 
     def spare_memory_bytes(self) -> int:
         """The limit minus the memory in use. Memory that the process keeps for reuse does not count."""
-        if not self._max_memory_bytes:
+        if not (max_bytes := self._max_memory_bytes()):
             return UNLIMITED
         resident = resident_bytes()
-        if resident < self._max_memory_bytes // 2:
+        if resident < max_bytes // 2:
             self._reusable_bytes = 0
         elif (began := monotonic()) >= self._search_at:
-            if resident > self._max_memory_bytes:
+            if resident > max_bytes:
                 trim_heap()
                 resident = resident_bytes()
             self._reusable_bytes = resident - used_bytes()
             self._search_at = began + max(MIN_PAUSE_S, PAUSE_FACTOR * (monotonic() - began))
-        return self._max_memory_bytes - resident + self._reusable_bytes
+        return max_bytes - resident + self._reusable_bytes
 
     def spare_disk_bytes(self) -> int:
         """The free space beyond the minimum."""

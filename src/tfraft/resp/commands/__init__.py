@@ -1,7 +1,6 @@
 """The commands that a connection answers itself, with one module per topic. See `declaration` for how to add one."""
 
 from tfraft.resp.commands import (
-    absent,
     basics,
     client,
     clients,
@@ -10,11 +9,13 @@ from tfraft.resp.commands import (
     debug,
     docs,
     info,
+    latency,
     login,
     pubsub,
     read_mode,
     registry,
     replication,
+    saving,
     sentinel,
     sessions,
     slowlog,
@@ -24,7 +25,7 @@ from tfraft.resp.commands import (
 
 # In the order of the reference.
 _MODULES = (
-    *(basics, login, client, clients, tracking, config, info, replication, cluster, sentinel, read_mode),
-    *(sessions, transactions, debug, pubsub, slowlog, absent, docs),
+    *(basics, login, client, clients, tracking, config, info, saving, replication, cluster, sentinel, read_mode),
+    *(sessions, transactions, debug, pubsub, slowlog, latency, docs),
 )
 registry.register(*(module.command for module in _MODULES))

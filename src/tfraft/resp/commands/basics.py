@@ -72,7 +72,7 @@ def quit_(client: ClientState, args: list[bytes]) -> bytes:
 @command(
     "RESET",
     arity=1,
-    flags="noscript loading stale fast no_auth allow_busy while_subscribed not_queued",
+    flags="noscript loading stale fast no_auth allow_busy while_subscribed not_queued unmonitored",
     rank=Rank.UNAUTHENTICATED,
 )
 def reset(client: ClientState, args: list[bytes]) -> bytes:

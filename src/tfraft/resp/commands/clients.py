@@ -91,6 +91,7 @@ def _line(client: ClientState, args: Sequence[bytes] = ()) -> str:
         "psub": client.subscriptions.count(SubscriptionKind.PATTERN),
         "ssub": client.subscriptions.count(SubscriptionKind.SHARD_CHANNEL),
         "multi": -1 if transaction is None else len(transaction.commands),
+        "watch": len(client.watched),
         "qbuf": size_of(args),
         "qbuf-free": 0,
         "argv-mem": sum(map(len, args)),

@@ -117,6 +117,8 @@ OWN: Final[dict[str, Callable[[ServerState], object]]] = {
     "notify-keyspace-events": lambda server: "",
     "port": lambda server: server.port,
     "proto-max-bulk-len": lambda server: MAX_BULK_BYTES,
+    "replicaof": lambda server: "",
+    "slaveof": lambda server: "",
     "requirepass": lambda server: "",
     "save": lambda server: "",
     "slowlog-log-slower-than": lambda server: server.limits.slow_command_us,
@@ -141,6 +143,7 @@ REMEMBERED: Final = {
     "hz": "10",
     "latency-monitor-threshold": "0",
     "latency-tracking": "yes",
+    "lazyfree-lazy-eviction": "no",
     "lazyfree-lazy-expire": "no",
     "lazyfree-lazy-server-del": "no",
     "lazyfree-lazy-user-del": "no",
@@ -151,12 +154,18 @@ REMEMBERED: Final = {
     "list-max-listpack-size": "-2",
     "loglevel": "notice",
     "lua-time-limit": "5000",
+    "maxmemory-clients": "0",
     "maxmemory-samples": "5",
     "no-appendfsync-on-rewrite": "no",
     "rdb-key-save-delay": "0",
     "rdbchecksum": "yes",
     "rdbcompression": "yes",
+    "repl-backlog-size": "1048576",
+    "repl-ping-replica-period": "10",
+    "sanitize-dump-payload": "no",
     "set-max-intset-entries": "512",
+    "set-max-listpack-entries": "128",
+    "set-max-listpack-value": "64",
     "stop-writes-on-bgsave-error": "yes",
     "stream-node-max-bytes": "4096",
     "stream-node-max-entries": "100",
@@ -165,7 +174,9 @@ REMEMBERED: Final = {
 }
 """Settings without effect, with the default values of Redis."""
 
-ALIASES: Final = {name.replace("listpack", "ziplist"): name for name in REMEMBERED if "listpack" in name}
+ALIASES: Final = {
+    name.replace("listpack", "ziplist"): name for name in REMEMBERED if "listpack" in name and name[:4] != "set-"
+}
 """Alternative names of settings."""
 
 
@@ -187,6 +198,7 @@ class Draft:
         self._server = server
         self._limits = server.limits
         self._remembered = dict(server.remembered)
+        self._max_memory_bytes: int | None = None
 
     def change(self, name: str, text: str) -> str | None:
         """Change a setting in the draft. Returns an error message if that is not possible."""
@@ -198,6 +210,9 @@ class Draft:
         elif name in REMEMBERED:
             self._remembered[name] = text
             return _fault_in(REMEMBERED[name], text)
+        elif name == "maxmemory" and self._server.gateway.limit_memory is not None:
+            self._max_memory_bytes = memory_bytes(text)
+            return "argument must be a memory value" if self._max_memory_bytes is None else None
         elif name == "maxmemory-policy" and _EVICTING.fullmatch(text):
             # Programs set this when they start, and would fail after an error.
             logger.warning("maxmemory-policy %s is ignored: nothing is evicted, a full server refuses more data", text)
@@ -209,13 +224,15 @@ class Draft:
         """Apply the new settings."""
         self._server.limits, self._server.remembered = self._limits, self._remembered
         self._server.gateway.slow_log.configure(self._limits.slow_command_us, self._limits.max_slow_commands)
+        if self._max_memory_bytes is not None and self._server.gateway.limit_memory is not None:
+            self._server.gateway.limit_memory(self._max_memory_bytes)
 
 
 def _fault_in(usual: str, text: str) -> str | None:
     """The error message for the value of a setting without effect, or None. Its type follows from the default value."""
     if usual in ("yes", "no") and text.lower() not in ("yes", "no"):
         return "argument must be 'yes' or 'no'"
-    if _INTEGER.fullmatch(usual) and not _INTEGER.fullmatch(text):
+    if _INTEGER.fullmatch(usual) and not _INTEGER.fullmatch(text) and memory_bytes(text) is None:
         return "argument couldn't be parsed into an integer"
     return None
 

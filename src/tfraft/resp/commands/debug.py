@@ -133,6 +133,12 @@ def set_active_expire(client: ClientState, args: list[bytes]) -> bytes:
     return replies.OK
 
 
+@command("DEBUG QUICKLIST-PACKED-THRESHOLD size", arity=3, flags="noscript loading stale fast", rank=Rank.ADMIN)
+def quicklist_packed_threshold(client: ClientState, args: list[bytes]) -> bytes:
+    """No effect: lists have one encoding."""
+    return replies.OK
+
+
 @command("DEBUG PROTOCOL type", arity=3, flags="noscript loading stale fast", rank=Rank.ADMIN)
 def protocol(client: ClientState, args: list[bytes]) -> bytes:
     """Return a reply of this type."""

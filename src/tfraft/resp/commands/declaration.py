@@ -32,7 +32,7 @@ Group = Literal["connection", "server", "transactions", "cluster", "generic", "p
 
 _PUBLIC_FLAGS: Final = {
     *("admin", "pubsub", "noscript", "blocking", "loading", "stale", "skip_slowlog", "fast", "no_auth", "allow_busy"),
-    "write",
+    *("write", "no_async_loading"),
 }
 """The flags that COMMAND shows; they have no effect here. Client libraries depend on them, so they are those of Redis,
 in the same order."""

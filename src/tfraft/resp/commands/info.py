@@ -9,17 +9,21 @@ from typing import Final
 
 from tfraft.core.requests import ClientQuery, Consistency
 from tfraft.node.memory_use import resident_bytes, used_bytes
-from tfraft.node.status import NodeStatus
+from tfraft.node.status import NodeStatus, PeerStatus
 from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.cluster import node_id
 from tfraft.resp.commands.declaration import ClusterReply, Declarations
+from tfraft.resp.commands.latency import percentile_us, timed_commands
 from tfraft.resp.commands.login import REDIS_VERSION
+from tfraft.resp.commands.saving import last_save
 from tfraft.resp.pubsub import SubscriptionKind
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
+from tfraft.store.types.stream_value import awaited_in
 
 command = Declarations("server", "@dangerous")
+command.container("MODULE", "A container for module commands. Modules are not supported.", categories="")
 
 Fields = dict[str, object]
 
@@ -38,9 +42,14 @@ def info(client: ClientState, args: list[bytes]) -> bytes | ClusterReply:
     if chosen.isdisjoint(_OF_KEYS):
         return _text(client.server, chosen, None)
     # Reads the local state, in any role: a monitoring tool must get an answer from each server, and at once.
-    return ClusterReply(
-        _ASK_KEYS, partial(_with_keys, client.server, chosen), lambda: _text(client.server, chosen, None)
-    )
+    show = partial(_with_keys, client.server, chosen)
+    return ClusterReply(_ASK_KEYS, show, lambda: show(client.server.gateway.store.query(_ASK_KEYS.query)))
+
+
+@command("MODULE LIST", arity=2, flags="admin noscript", rank=Rank.READ, categories="")
+def module_list(client: ClientState, args: list[bytes]) -> bytes:
+    """Return an empty list, since modules are not supported."""
+    return replies.array([])
 
 
 def _chosen(asked: list[str]) -> set[str]:
@@ -102,7 +111,8 @@ def _server(server: ServerState) -> Fields:
 
 
 def _clients(server: ServerState) -> Fields:
-    waiting = sum(bool(client.replies.slots) for client in server.clients.values())
+    clients = server.clients.values()
+    waiting = sum(bool(client.replies.slots) for client in clients)
     return {
         "connected_clients": len(server.clients),
         "cluster_connections": 0,
@@ -111,6 +121,21 @@ def _clients(server: ServerState) -> Fields:
         "blocked_clients": server.blocked_clients.count
         + (0 if server.pause is None else len(server.pause.blocked_ids & server.clients.keys())),
         "tracking_clients": len(server.tracked.clients),
+        "pubsub_clients": sum(client.subscriptions.are_any for client in clients),
+        "watching_clients": sum(bool(client.watched) for client in clients),
+        "total_watched_keys": len({key for client in clients for key in client.watched}),
+        "client_recent_max_output_buffer": max((client.replies.unsent_bytes for client in clients), default=0),
+        **_waits(server),
+    }
+
+
+def _waits(server: ServerState) -> Fields:
+    waits = [(one.database, one.wait) for one in server.blocked_clients.commands.values() if one.is_blocked]
+    keys = {(database, key, wait.type_name) for database, wait in waits if wait is not None for key in wait.keys}
+    return {
+        "clients_in_timeout_table": sum(wait is not None and wait.timeout_ms > 0 for _, wait in waits),
+        "total_blocking_keys": len({key[:2] for key in keys}),
+        "total_blocking_keys_on_nokey": len({key[:2] for key in keys if key[2].startswith(awaited_in(b""))}),
     }
 
 
@@ -120,6 +145,7 @@ def _memory(server: ServerState) -> Fields:
     used, resident, limit = used_bytes(), resident_bytes(), server.gateway.max_memory_bytes
     # The system updates the peak only occasionally.
     peak = max(resident, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * _KIB)
+    scripts, libraries, functions = server.gateway.store.script_counts()
     return {
         "used_memory": used,
         "used_memory_human": human(used),
@@ -127,10 +153,15 @@ def _memory(server: ServerState) -> Fields:
         "used_memory_rss_human": human(resident),
         "used_memory_peak": peak,
         "used_memory_peak_human": human(peak),
+        "total_system_memory": os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"),
+        "number_of_cached_scripts": scripts,
+        "number_of_functions": functions,
+        "number_of_libraries": libraries,
         "maxmemory": limit,
         "maxmemory_human": human(limit),
         "maxmemory_policy": "noeviction",
         "mem_fragmentation_ratio": round(resident / used, 2),
+        "mem_fragmentation_bytes": resident - used,
     }
 
 
@@ -145,17 +176,26 @@ def human(count: int) -> str:
 
 
 def _persistence(server: ServerState) -> Fields:
+    """Snapshots stand for the RDB file of Redis, and the log after them for its append-only file."""
+    taker, saved, size_bytes = server.gateway.snapshots, last_save(server), server.gateway.status().snapshot_bytes
+    is_busy = int(taker is not None and taker.is_busy)
+    outcome = "err" if taker is not None and taker.did_not_fit else "ok"
     return {
         "loading": 0,
         "async_loading": 0,
-        "rdb_changes_since_last_save": 0,
-        "rdb_bgsave_in_progress": 0,
-        "rdb_last_bgsave_status": "ok",
+        "rdb_changes_since_last_save": server.gateway.store.changes - saved.changes,
+        "rdb_bgsave_in_progress": is_busy,
+        "rdb_last_save_time": int(saved.time_s),
+        "rdb_last_bgsave_status": outcome,
+        "rdb_last_bgsave_time_sec": int(taker.took_s) if taker is not None and saved.count else -1,
+        "rdb_saves": saved.count,
         "aof_enabled": int(server.durable),
-        "aof_rewrite_in_progress": 0,
+        "aof_rewrite_in_progress": is_busy,
         "aof_rewrite_scheduled": 0,
-        "aof_last_bgrewrite_status": "ok",
-        "aof_last_write_status": "ok",
+        "aof_last_bgrewrite_status": outcome,
+        "aof_last_write_status": "ok",  # A server stops if it cannot write its log.
+        "aof_current_size": size_bytes + (0 if taker is None else taker.unsaved_bytes),
+        "aof_base_size": size_bytes,
     }
 
 
@@ -171,22 +211,26 @@ def _stats(server: ServerState) -> Fields:
         "client_output_buffer_limit_disconnections": statistics.output_limit_disconnections,
         "expired_keys": 0,
         "evicted_keys": 0,
-        "keyspace_hits": 0,
-        "keyspace_misses": 0,
+        "keyspace_hits": statistics.lookups.hits,
+        "keyspace_misses": statistics.lookups.misses,
         "pubsub_channels": len(server.subscribers.names(SubscriptionKind.CHANNEL)),
         "pubsub_patterns": len(server.subscribers.names(SubscriptionKind.PATTERN)),
         "pubsubshard_channels": len(server.subscribers.names(SubscriptionKind.SHARD_CHANNEL)),
         "total_error_replies": statistics.errors.total(),
+        "acl_access_denied_auth": statistics.errors["WRONGPASS"],
+        "acl_access_denied_cmd": statistics.errors["NOPERM"],
     }
 
 
 def _replication(server: ServerState) -> Fields:
     status = server.gateway.status()
-    fields: Fields = {"role": "master", "connected_slaves": len(status.peers)}
+    heard = _recently_heard(status)
+    fields: Fields = {"role": "master", "connected_slaves": len(heard)}
     addresses = {**status.voters, **status.learners}
-    for number, peer in enumerate(status.peers):
+    for number, peer in enumerate(heard):
         host, _, port = addresses.get(peer.server_id, "").rpartition(":")
-        fields[f"slave{number}"] = f"ip={host},port={port},state=online,offset={peer.match_index},lag=0"
+        state, lag_s = "send_bulk" if peer.snapshot_bytes else "online", int(peer.heard_s or 0)
+        fields[f"slave{number}"] = f"ip={host},port={port},state={state},offset={peer.match_index},lag={lag_s}"
     return fields | {
         "master_failover_state": "no-failover",
         "master_replid": node_id(status.cluster_id or server.run_id),
@@ -221,12 +265,15 @@ def _raft(server: ServerState) -> Fields:
 _HEARD_RECENTLY_S: Final = 5.0
 
 
+def _recently_heard(status: NodeStatus) -> list[PeerStatus]:
+    return [peer for peer in status.peers if peer.heard_s is not None and peer.heard_s < _HEARD_RECENTLY_S]
+
+
 def _has_quorum(status: NodeStatus) -> bool:
     """Whether the leader has recently had contact with a majority; on other servers, whether they know a leader."""
     if not status.peers:
         return status.leader_id is not None
-    heard = {peer.server_id for peer in status.peers if peer.heard_s is not None and peer.heard_s < _HEARD_RECENTLY_S}
-    heard.add(status.server_id)
+    heard = {status.server_id, *(peer.server_id for peer in _recently_heard(status))}
     return len(heard & status.voters.keys()) * 2 > len(status.voters)
 
 
@@ -251,6 +298,15 @@ def _commandstats(server: ServerState) -> Fields:
     return fields
 
 
+def _latencystats(server: ServerState) -> Fields:
+    return {
+        f"latency_percentiles_usec_{shown}": ",".join(
+            f"p{percent}={percentile_us(server.statistics.times[name], percent):.3f}" for percent in (50, 99, 99.9)
+        )
+        for shown, name in timed_commands(server.statistics).items()
+    }
+
+
 def _errorstats(server: ServerState) -> Fields:
     return {f"errorstat_{code}": f"count={count}" for code, count in sorted(server.statistics.errors.items())}
 
@@ -266,7 +322,8 @@ SECTIONS: Final[dict[str, Callable[[ServerState], Fields]]] = {
     "cpu": _cpu,
     "commandstats": _commandstats,
     "errorstats": _errorstats,
+    "latencystats": _latencystats,
     "cluster": lambda server: {"cluster_enabled": 0},
     "keyspace": lambda server: {},
 }
-DEFAULT: Final = tuple(name for name in SECTIONS if name != "commandstats")
+DEFAULT: Final = tuple(name for name in SECTIONS if name not in ("commandstats", "latencystats"))

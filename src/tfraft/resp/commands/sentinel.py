@@ -13,9 +13,11 @@ from functools import partial
 from typing import Final
 
 from tfraft.core.configuration import ServerId
+from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.node.status import NodeStatus
 from tfraft.resp.commands.cluster import ClusterNode, map_of, node_id, reply_about_servers, text
-from tfraft.resp.commands.declaration import Declarations, DelayedReply
+from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
+from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.resp.protocol.resp2 import NIL_ARRAY
 from tfraft.resp.pubsub import SubscriptionKind
 from tfraft.resp.state import ClientState, ServerState
@@ -97,6 +99,24 @@ def check_quorum(client: ClientState, args: list[bytes]) -> bytes:
         raise CommandFailed(b"NOQUORUM no leader is known, so a majority of the servers may be unavailable")
     count = len(status.voters)
     return replies.simple(b"OK %d usable Sentinels. Quorum and failover authorization can be reached" % count)
+
+
+@command(
+    "SENTINEL FAILOVER name", arity=3, flags="admin noscript loading stale no_multi", rank=Rank.ADMIN, order=Order.LAST
+)
+def failover(client: ClientState, args: list[bytes]) -> DelayedReply:
+    """Transfer leadership to the most up-to-date other voter, and reply when it leads."""
+    gateway = client.server.gateway
+    if len(gateway.status().voters) == 1:
+        raise CommandFailed(b"NOGOODSLAVE No suitable replica to promote")
+    return DelayedReply(lambda fill: gateway.transfer_leadership(lambda answer: fill(_outcome(answer))), lambda: b"")
+
+
+def _outcome(answer: Answer) -> bytes:
+    if answer.status is not AnswerStatus.REFUSED:
+        return replies.OK if answer.status is AnswerStatus.OK else reply_to_write(answer)
+    code = "INPROG" if "already" in answer.reason or "in progress" in answer.reason else "NOGOODSLAVE"
+    return replies.error(f"{code} {answer.reason}".encode())
 
 
 @command("SENTINEL MYID", arity=2, flags="noscript loading stale fast", rank=Rank.READ)

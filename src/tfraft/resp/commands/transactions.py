@@ -9,7 +9,7 @@ from functools import partial
 from tfraft.core.requests import ClientQuery, ClientRequest
 from tfraft.resp.commands.declaration import ClusterReply, Declarations, Order
 from tfraft.resp.protocol.resp2 import NIL_ARRAY, end_of_reply
-from tfraft.resp.state import ClientState, QueuedCommand, QueuedTransaction
+from tfraft.resp.state import ClientState, QueuedTransaction, ServerState
 from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
 from tfraft.store.command import ALL_KEYS
@@ -47,7 +47,7 @@ def discard(client: ClientState, args: list[bytes]) -> bytes:
 
 
 def _has_writes(client: ClientState) -> bool:
-    return client.transaction is not None and not client.transaction.only_reads
+    return client.transaction is not None and client.transaction.changes_data
 
 
 @command(
@@ -81,7 +81,7 @@ def execute(client: ClientState, request: ClientRequest) -> bytes | ClusterReply
     if client.tracking is not None:
         client.server.tracked.add(client, client.tracking, transaction.read_keys)
     commands = [queued.encoded for queued in transaction.commands if queued.encoded]
-    then = partial(_reply, transaction.commands, NIL_ARRAY if client.in_resp2 else replies.NIL)
+    then = partial(_reply, client.server, transaction, NIL_ARRAY if client.in_resp2 else replies.NIL)
     if not commands and not watched and not request.client_id:
         return then(replies.array([]))
     encoded = codec.encode(words_of(watched, commands))
@@ -91,12 +91,15 @@ def execute(client: ClientState, request: ClientRequest) -> bytes | ClusterReply
     return ClusterReply(in_log, then)
 
 
-def _reply(commands: list[QueuedCommand], nil: bytes, reply: bytes) -> bytes:
+def _reply(server: ServerState, transaction: QueuedTransaction, nil: bytes, reply: bytes) -> bytes:
     """The reply to EXEC: the replies of the store, combined with those of the connection commands."""
     if reply == replies.NIL:
         return nil
     if reply.startswith(b"-OOM "):
         return _DISCARDED + reply[1:]
+    for name, database, keys in transaction.lookups:
+        server.statistics.lookups.add(name, len(keys), server.gateway.store.count_missing(database, keys))
+    commands = transaction.commands
     if not reply.startswith(b"*") or all(queued.encoded for queued in commands):
         return reply
     parts = []

@@ -4,10 +4,19 @@ import asyncio
 from collections.abc import Callable
 from typing import Final, Protocol
 
-from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, ClientRequest, Consistency
+from tfraft.core.requests import (
+    Answer,
+    AnswerStatus,
+    ClientCall,
+    ClientQuery,
+    ClientRequest,
+    Consistency,
+    TransferLeadership,
+)
 from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
 from tfraft.node.slow_log import SlowLog
+from tfraft.node.snapshots import SnapshotTaker
 from tfraft.node.status import NodeStatus
 from tfraft.ports import OnAnswer, PeerFactory
 from tfraft.resp.gateway.leader_queue import LeaderQueue, RequestTimeouts
@@ -87,6 +96,17 @@ class Gateway(Protocol):
     def max_memory_bytes(self) -> int:
         """The memory limit of this node; 0 if there is none."""
 
+    @property
+    def limit_memory(self) -> Callable[[int], None] | None:
+        """Changes the memory limit; None if this node does not measure its memory."""
+
+    @property
+    def snapshots(self) -> SnapshotTaker | None:
+        """Takes the snapshots of this node; None if it keeps none."""
+
+    def transfer_leadership(self, on_answer: OnAnswer) -> None:
+        """Ask the leader once to hand over to the most up-to-date voter (§3.10)."""
+
     def status(self) -> NodeStatus:
         """The current status of this node, without metrics, since clients may ask for it at any rate."""
 
@@ -129,6 +149,7 @@ class NodeGateway:
         """See `Gateway`."""
         node.version.observers.append(self._end_upgrade)
         self._cancelled: list[asyncio.Task[None]] = []
+        self._transfers: list[asyncio.Task[None]] = []
         self._store = node.machine if isinstance(node.machine, Store) else Store()
 
     def _end_upgrade(self) -> None:
@@ -193,6 +214,29 @@ class NodeGateway:
         """See `Gateway`."""
         return self._node.limits.max_memory_bytes
 
+    @property
+    def limit_memory(self) -> Callable[[int], None] | None:
+        """See `Gateway`."""
+        return None if self._node.limits.gauge is None else self._node.limits.limit_memory
+
+    @property
+    def snapshots(self) -> SnapshotTaker | None:
+        """See `Gateway`."""
+        return self._node.snapshot_taker
+
+    def transfer_leadership(self, on_answer: OnAnswer) -> None:
+        """See `Gateway`."""
+        raft = self._node.raft.state
+        if raft.leader_id is None or raft.leader_id == raft.server_id:
+            self._node.request(TransferLeadership(), on_answer)
+            return
+        leader = self._peers.connection_to(raft.leader_id, raft.address_of(raft.leader_id))
+
+        async def ask() -> None:
+            on_answer(await leader.request(TransferLeadership(), ANSWER_WAIT_S + raft.config.election_timeout_s))
+
+        self._transfers = [*(task for task in self._transfers if not task.done()), asyncio.create_task(ask())]
+
     def status(self) -> NodeStatus:
         """See `Gateway`."""
         return self._node.status(metrics=False)
@@ -209,7 +253,9 @@ class NodeGateway:
     async def close(self) -> None:
         """Give up all requests, and close the connections to other servers. No request may follow."""
         self.abort_requests()
-        tasks = [*self._cancelled, *self._peer_queries.close()]
+        for task in self._transfers:
+            task.cancel()
+        tasks = [*self._cancelled, *self._transfers, *self._peer_queries.close()]
         if tasks:
             await asyncio.wait(tasks)
         await self._peers.close()

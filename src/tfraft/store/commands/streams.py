@@ -143,7 +143,7 @@ class _TrimmingOptions:
         return _Trimming(trimming.max_length, trimming.min_id, is_exact=False, limit=limit)
 
 
-def _count_trimmed(value: StreamValue, trimming: _Trimming) -> int:
+def _count_trimmed(database: Database, value: StreamValue, trimming: _Trimming) -> int:
     """The number of entries to delete from the beginning of the stream."""
     length = len(value.entries)
     if trimming.max_length is not None:
@@ -153,7 +153,8 @@ def _count_trimmed(value: StreamValue, trimming: _Trimming) -> int:
     if trimming.is_exact:
         return count
     count = min(count, trimming.limit or count)
-    return count if count == length else count - count % STEP
+    gone = 0 if redis70.applies(database) else value.entries_added - length  # The first node may be partly empty.
+    return count if count == length else max(count - (gone + count) % STEP, 0)
 
 
 def _delete_first(database: Database, value: StreamValue, count: int) -> None:
@@ -215,7 +216,7 @@ def xadd(database: Database, args: list[bytes]) -> bytes:
     if entry_id <= last_id:
         raise CommandFailed(b"ERR The ID specified in XADD is equal or smaller than the target stream top item")
     value.append(entry_id, _fields_reply(words))
-    trimmed = 0 if wanted.trimming is None else _count_trimmed(value, wanted.trimming)
+    trimmed = 0 if wanted.trimming is None else _count_trimmed(database, value, wanted.trimming)
     if trimmed:
         _delete_first(database, value, trimmed)
     if present is None:
@@ -365,7 +366,7 @@ def xtrim(database: Database, args: list[bytes]) -> bytes:
     if present is None:
         return replies.integer(0)
     assert trimming is not None
-    count = _count_trimmed(present, trimming)
+    count = _count_trimmed(database, present, trimming)
     if count:
         value = stream_for_change(database, args[1])
         _delete_first(database, value, count)

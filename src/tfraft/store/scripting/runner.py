@@ -58,6 +58,8 @@ class ScriptRunner(ScriptCalls):
         """Returns the reply to a PUBLISH or SPUBLISH, without sending the message."""
         self.ask_server: Callable[[list[bytes]], bytes] = lambda words: FORBIDDEN
         """Returns the reply to a command about this server, such as INFO."""
+        self.on_command: Callable[[Database, Command, list[bytes]], None] = lambda database, command, words: None
+        """Called before each command of the store that a script executes."""
         self.sha = self.text = b""
         """The script that runs, or ran last. A function or a library has its name in place of a SHA-1."""
         self._has_runtime = False
@@ -207,6 +209,7 @@ class ScriptRunner(ScriptCalls):
         if self._must_stop():
             raise ScriptStopped
         database = self._database
+        self.on_command(database, command, words)
         if not (command.writes and command.is_write(words)):
             return command.run(database, words)
         if command.adds_data(words):

@@ -45,3 +45,11 @@ def parse_shebang(text: bytes) -> tuple[Flags, bytes]:
         if flag not in _KNOWN:
             raise CommandFailed(b"ERR Unexpected flag in script shebang: " + flag)
     return Flags.of(flags), b"\n" + code
+
+
+def declares_no_writes(text: bytes | None) -> bool:
+    """Whether there is a script, and it has a valid first line with the flag `no-writes`."""
+    try:
+        return text is not None and not parse_shebang(text)[0].may_write
+    except CommandFailed:
+        return False

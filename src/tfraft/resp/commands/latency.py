@@ -1,0 +1,70 @@
+"""LATENCY: the durations of commands, from their arrival until their reply. Latency events are not recorded."""
+
+from itertools import accumulate
+from typing import Final
+
+from tfraft.node.counters import BOUNDS_S, Histogram
+from tfraft.resp.commands.declaration import Declarations
+from tfraft.resp.state import ClientState
+from tfraft.resp.statistics import Statistics
+from tfraft.security.rank import Rank
+from tfraft.store import replies
+
+command = Declarations("server")
+command.container("LATENCY", "A container for commands about the durations of commands.")
+
+_BOUNDS_US: Final = [round(1e6 * bound_s) for bound_s in (*BOUNDS_S, 2 * BOUNDS_S[-1])]
+"""Longer commands are shown as twice the last bound."""
+
+
+def timed_commands(statistics: Statistics) -> dict[str, str]:
+    """The commands of which some calls were timed, by the names that Redis shows."""
+    timed = sorted(name for name, times in statistics.times.items() if any(times.counts))
+    return {name.lower().replace(" ", "|"): name for name in timed}
+
+
+def percentile_us(times: Histogram, percent: float) -> int:
+    """The upper bound of the bucket that has this percentile."""
+    needed = sum(times.counts) * percent / 100
+    return next(bound for bound, count in zip(_BOUNDS_US, accumulate(times.counts), strict=True) if count >= needed)
+
+
+@command("LATENCY HISTOGRAM [command …]", arity=-2, flags="admin noscript loading stale", rank=Rank.READ)
+def histogram(client: ClientState, args: list[bytes]) -> bytes:
+    """Return for each command how many calls took up to so many microseconds, estimated from a sample."""
+    statistics, asked = client.server.statistics, {word.decode(errors="replace").lower() for word in args[2:]}
+    return replies.named(
+        {
+            shown.encode(): _histogram(statistics.times[name], max(statistics.calls.get(name, 0), 1))
+            for shown, name in timed_commands(statistics).items()
+            if not asked or asked & {shown, shown.partition("|")[0]}
+        }
+    )
+
+
+def _histogram(times: Histogram, calls: int) -> bytes:
+    buckets = [
+        replies.integer(bound_us) + replies.integer(total * calls // sum(times.counts))
+        for bound_us, count, total in zip(_BOUNDS_US, times.counts, accumulate(times.counts), strict=True)
+        if count
+    ]
+    by_bound = b"%%%d\r\n%b" % (len(buckets), b"".join(buckets))
+    return replies.named({b"calls": replies.integer(calls), b"histogram_usec": by_bound})
+
+
+@command("LATENCY HISTORY event", arity=3, flags="admin noscript loading stale", rank=Rank.READ)
+def history(client: ClientState, args: list[bytes]) -> bytes:
+    """Return an empty list, since events are not recorded."""
+    return replies.array([])
+
+
+@command("LATENCY LATEST", arity=2, flags="admin noscript loading stale", rank=Rank.READ)
+def latest(client: ClientState, args: list[bytes]) -> bytes:
+    """Return an empty list."""
+    return replies.array([])
+
+
+@command("LATENCY RESET [event …]", arity=-2, flags="admin noscript loading stale", rank=Rank.READ)
+def reset(client: ClientState, args: list[bytes]) -> bytes:
+    """Return 0."""
+    return replies.integer(0)

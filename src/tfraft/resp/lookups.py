@@ -1,0 +1,59 @@
+"""Counts the keys that the clients of this server have read, and those that did not exist: INFO's hits and misses.
+
+The leader answers most reads, but they count where the client is connected. Most replies show whether the key exists.
+If one does not, as with nil from HGET, the key is looked up in this server's store, which may be a heartbeat behind.
+"""
+
+import re
+from collections.abc import Mapping
+from typing import Final
+
+from tfraft.store import replies
+from tfraft.store.command import Command
+from tfraft.store.store import Store
+
+LIKE_GET: Final = frozenset(("GET", "GETDEL", "GETEX", "GETSET"))
+"""These read one key, and return nil only if it is missing. So that a hit costs nothing, it is not counted."""
+_shows_the_key: Final = re.compile(rb"[$:~%][1-9]|,|\+(?!none)|\*[1-9]\d*\r\n\$(?!1\r\n0\r\n\*0)").match
+"""Matches replies that prove that a key exists: neither empty ones, nor arrays of nils, nor the end of a scan."""
+
+
+def keys_looked_up(command: Command, args: list[bytes]) -> list[bytes]:
+    """The keys in a call that count as hits or misses. Those that a script reads are counted when it does."""
+    if (command.writes and command.name not in LIKE_GET) or command.keys is None:
+        return []
+    return [key for key, _ in command.keys_with_access(args)] if command.keys.are_counted else command.keys_in(args)
+
+
+class Lookups:
+    """The hits and misses since the statistics were reset. `calls` are the numbers of commands by name."""
+
+    __slots__ = ("_calls", "_others", "_reported_hits", "misses")
+
+    def __init__(self, calls: Mapping[str, int]) -> None:
+        self._calls = calls
+        self._others = self._reported_hits = self.misses = 0
+
+    @property
+    def hits(self) -> int:
+        """Never decreases, although a GET counts as a hit until its reply arrives."""
+        lookups = self._others + sum(self._calls.get(name, 0) for name in LIKE_GET)
+        self._reported_hits = max(self._reported_hits, lookups - self.misses)
+        return self._reported_hits
+
+    def add(self, name: str, count: int, missing: int) -> None:
+        """Note that the command `name` has read `count` keys."""
+        self._others += 0 if name in LIKE_GET else count
+        self.misses += missing
+
+    def on_reply(self, store: Store, database: int, command: Command, args: list[bytes], reply: bytes) -> bytes:
+        """Count the keys of a read, and return its reply."""
+        keys = keys_looked_up(command, args)
+        if command.name == "MGET" and len(reply) < replies.LARGE_BYTES:
+            missing = min(reply.count(b"\n_\r"), len(keys))
+        elif len(keys) == 1 and _shows_the_key(reply):
+            missing = 0
+        else:
+            missing = store.count_missing(database, keys)
+        self.add(command.name, len(keys), missing)
+        return reply

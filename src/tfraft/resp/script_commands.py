@@ -1,0 +1,30 @@
+"""The commands of the scripts that this server runs: answers those about itself, and counts the others."""
+
+from tfraft.resp.commands import registry
+from tfraft.resp.lookups import keys_looked_up
+from tfraft.resp.reply_queue import ReplyQueue
+from tfraft.resp.state import ClientState, ConnectionInfo, QueuedTransaction, ServerState
+from tfraft.store.command import Command
+from tfraft.store.database import Database
+from tfraft.store.scripting.calls import FORBIDDEN, WRONG_COUNT
+
+
+def answer_script(server: ServerState, words: list[bytes]) -> bytes:
+    """The reply to a connection command that every user may call. As in a transaction, it cannot wait."""
+    command = registry.resolve(registry.CONNECTION_COMMANDS[words[0].upper()], words)
+    if isinstance(command, bytes):
+        return FORBIDDEN if command.startswith(b"-ERR unknown") else WRONG_COUNT
+    identity = ConnectionInfo(0, "", "", server.loop.time())
+    client = ClientState(server, identity, ReplyQueue(server.statistics, lambda: None), lambda: None)
+    client.transaction = QueuedTransaction()
+    return command.run_at_once(client, words)
+
+
+def record_script_command(server: ServerState, database: Database, command: Command, words: list[bytes]) -> None:
+    """Count a command that a script is about to execute on `database`, and show it to monitors."""
+    name = command.name.removeprefix("TF.")  # The form of the command for RESP2.
+    server.statistics.calls[name] += 1
+    if keys := keys_looked_up(command, words):
+        server.statistics.lookups.add(name, len(keys), [*map(database.get, keys)].count(None))
+    if server.subscribers.has_monitors:
+        server.show_to_monitors(database.number, "lua", [words[0].removeprefix(b"TF."), *words[1:]])
