@@ -1,6 +1,6 @@
 """Parses requests byte by byte, as Redis does, with the same error messages.
 
-This parser is only used for rare requests: large or invalid numbers, other unusual input, and inline requests, which
+This parser is used for long arguments, invalid numbers, other unusual input, and inline requests, which
 are lines of words as typed into telnet. Normal requests go through `reading`, which is several times faster.
 """
 
@@ -111,7 +111,7 @@ class StrictReader:
         if len(self._buffer) < end + 2:
             self._at = start
             return False
-        self._args.append(bytes(self._buffer[self._at : end]))
+        self._args.append(bytes(memoryview(self._buffer)[self._at : end]))  # A slice would be another copy.
         self._at = end + 2
         self._request_bytes += self._at - start
         self._words_left -= 1

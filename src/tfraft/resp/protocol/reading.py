@@ -7,7 +7,8 @@ Measured for a SET of 100 bytes in a pipeline of 16: 0.16 µs for parsing and 0.
 parsing in Python.
 
 A short request that arrives alone needs neither: if all its line ends are where its header says, it is split there.
-With 50 clients, that saves an eighth of all instructions for a GET.
+With 50 clients, that saves an eighth of all instructions for a GET. An argument of 10,000 bytes or more goes to
+`StrictReader`, which skips it by its length, whereas the check reads each byte twice.
 """
 
 import re
@@ -26,7 +27,7 @@ else:
     HAS_HIREDIS = True
 
 # A long header, or the start of anything but an array or a bulk string. A match within a value only costs time.
-_SUSPECT = re.compile(rb"\n(?:[-+:,#_(!=~>%|.]|\*[0-9]{5}|\$[0-9]{8})").search
+_SUSPECT = re.compile(rb"\n(?:[-+:,#_(!=~>%|.]|\*[0-9]{5}|\$[0-9]{5})").search
 _ORDINARY = re.compile(rb"\*[1-9][0-9]{0,3}\r\n").match
 _SEAM_BYTES: Final = 16  # Longer than the start of a header that _SUSPECT must match.
 _WORDS: Final = {bytes}
