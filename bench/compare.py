@@ -21,7 +21,8 @@ from bench.loads import Figure, Load
 from bench.rivals import SYSTEMS, Etcd, PySyncObj, RedisAlone, RedisRaft, System, running
 from bench.tables import show
 
-LOADS = (Load(1), Load(50), Load(256), Load(50, in_flight=16), Load(50, reads=True))
+LOADS: tuple[Load, ...] = (Load(1), Load(50), Load(256), Load(50, in_flight=16), Load(50, reads=True))
+LOADS += (Load(50, runs_job=True), *(Load(50, value_bytes=size) for size in (1_000, 10_000, 100_000)))
 PROGRAMS = {Etcd.name: ("etcd", "h2load"), RedisAlone.name: ("redis-server",)}
 MODULES = {PySyncObj.name: ("pysyncobj",)}
 

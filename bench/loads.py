@@ -4,7 +4,6 @@ Both are written in C and come from Debian (redis-tools, nghttp2-client). They r
 and use some of its capacity in each case.
 """
 
-import csv
 import json
 import struct
 import subprocess
@@ -19,18 +18,33 @@ from tfraft.record import record
 
 KEYS = 100_000
 VALUE_BYTES = 100
+DATA_BYTES = 100_000_000
+"""With large values, there are only as many keys as fit into this size."""
+JOB = """
+local id=redis.call('incr','id') local k='job:'..id
+local o=cjson.decode(ARGV[1])
+redis.call('hset',k,'data',ARGV[1],'opts',cjson.encode(o))
+redis.call('lpush','wait',id) redis.call('rpoplpush','wait','active')
+redis.call('hgetall',k) redis.call('lrem','active',-1,id)
+redis.call('zadd','done',id,id) redis.call('del',k) return id
+"""
+"""A script that does what a job queue does for one job."""
+JOB_OPTIONS = '{"attempts":3,"backoff":{"type":"fixed","delay":1000},"tags":["a","b","c"],"name":"mail"}'
 
 
 @record
 class Load:
-    """The number of clients, the number of open requests for each, and whether they read or write."""
+    """The number of clients, the number of open requests for each, and whether they read, write, or run JOB."""
 
     clients: int
     in_flight: int = 1
     reads: bool = False
+    value_bytes: int = VALUE_BYTES
+    runs_job: bool = False
 
     def __str__(self) -> str:
-        what = "GET" if self.reads else "SET"
+        what = "the script JOB" if self.runs_job else "GET" if self.reads else "SET"
+        what += f" of {self.value_bytes // 1000} KB" if self.value_bytes != VALUE_BYTES else ""
         clients = "1 client" if self.clients == 1 else f"{self.clients} clients"
         return f"{what}, {clients}" + (f" x {self.in_flight}" if self.in_flight > 1 else "")
 
@@ -52,11 +66,21 @@ def by_redis_benchmark(port: int, load: Load, seconds: float) -> Figure:
 
 
 def _redis_benchmark(port: int, load: Load, requests: int) -> Figure:
-    command = ["redis-benchmark", "-p", str(port), "-t", "get" if load.reads else "set", "--csv", "-n", str(requests)]
-    command += ["-c", str(load.clients), "-P", str(load.in_flight), "-d", str(VALUE_BYTES), "-r", str(KEYS)]
+    command = ["redis-benchmark", "-p", str(port), "--csv", "-n", str(requests), "-d", str(load.value_bytes)]
+    command += [
+        "-c",
+        str(load.clients),
+        "-P",
+        str(load.in_flight),
+        "-r",
+        str(min(KEYS, DATA_BYTES // load.value_bytes)),
+    ]
+    job = ["EVAL", " ".join(JOB.split()), "0", JOB_OPTIONS]
+    command += job if load.runs_job else ["-t", "get" if load.reads else "set"]
     printed = subprocess.run(command, capture_output=True, text=True, check=True, timeout=120).stdout
-    (row,) = csv.DictReader(printed.splitlines())
-    return Figure(float(row["rps"]), float(row["p50_latency_ms"]) / 1000, float(row["p99_latency_ms"]) / 1000)
+    # The first column is the command, whose quotes are not escaped.
+    per_s, _, _, p50_ms, _, p99_ms, _ = (float(cell.strip('"')) for cell in printed.strip().rsplit(",", 7)[1:])
+    return Figure(per_s, p50_ms / 1000, p99_ms / 1000)
 
 
 def by_h2load(url: str, load: Load, seconds: float) -> Figure:

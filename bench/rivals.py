@@ -147,6 +147,9 @@ class Etcd(System):
             self.spawn(*command, "--initial-cluster", cluster, "--log-level", "error")
         until(lambda: etcd_revision(self.urls[0]) > 0, "etcd leads")
 
+    def takes(self, load: Load) -> bool:
+        return load == Load(load.clients, load.in_flight, load.reads)
+
     def run(self, load: Load, seconds: float) -> Figure:
         return by_h2load(next(filter(etcd_leads, self.urls)), load, seconds)
 
@@ -222,7 +225,7 @@ class PySyncObj(System):
         until(lambda: any(self._ask(node, "leads") for node in self.processes), "PySyncObj leads")
 
     def takes(self, load: Load) -> bool:
-        return not load.reads
+        return load == Load(load.clients, load.in_flight)
 
     def run(self, load: Load, seconds: float) -> Figure:
         times_s = sorted(self._ask(self._leader(), f"run {load.clients * load.in_flight} {seconds}"))
