@@ -27,12 +27,12 @@ ROOT: Final = Path(__file__).parents[1]
 PORT: Final = 8000
 
 
-def build(site: Path) -> None:
+def build(site: Path, *, with_answers: bool = True) -> None:
     """Write the site into a folder that is new, or holds an older site."""
     print("Building the cluster, the museum, the course and the manual; this takes about a minute ...", flush=True)
-    tab.build(site / "live")
+    tab.build(site / "live", with_answers=with_answers)
     museum.build(site / "museum")
-    course.build(site / "learn")
+    course.build(site / "learn", with_answers=with_answers)
     _build_manual(site)
     (site / "index.html").write_text(tab.page(site / "live", from_root=True), encoding="utf-8")
     # Without this file, GitHub Pages leaves out the folders whose names start with an underscore.
@@ -70,10 +70,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m website.build", description="Build the site as static files.")
     parser.add_argument("folder", type=Path)
     parser.add_argument("--serve", action="store_true", help="then serve it on 127.0.0.1")
+    parser.add_argument(
+        "--without-answers", action="store_true", help="leave out the solutions and hints of the course"
+    )
     options = parser.parse_args()
     if not all(map(which, ("npm", "node"))):
         sys.exit("The site needs npm and Node.js to build; on Debian: apt install npm")
-    build(options.folder)
+    build(options.folder, with_answers=not options.without_answers)
     print(f"{options.folder} is complete: copy it to any web server, or look at it with `make browse`.")
     if options.serve:
         serve(options.folder)

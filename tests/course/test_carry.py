@@ -24,7 +24,7 @@ def test_starter_has_no_function_of_more_than_one_statement(step):
 
 
 def test_carried_code_keeps_its_comments_and_lacks_only_the_saves(tmp_path):
-    start = PERSISTENCE.start_with({"election": answer("election") + "# mine\n", "log": answer("log")})
+    start = PERSISTENCE.start_with({"election": "# mine\n" + answer("election"), "log": answer("log")})
     assert "# mine\n" in start
     assert "Step 1" not in start
     assert checked(tmp_path, "persistence", start, 0).failure.mistake.rule == SAVES_TERM

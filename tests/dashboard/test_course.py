@@ -7,9 +7,13 @@ from base64 import urlsafe_b64encode
 import pytest
 from playwright.async_api import expect
 
+from tests.course.classroom.leaks import leaks_in
 from tests.course.solutions import changed
 from tests.dashboard.chromium import browsing, run, take_picture
+from tfraft.course.classroom.starter import copy_package
 from tfraft.course.steps import STEPS
+from tfraft.course.syllabus import NODE
+from website.course import build as course
 
 pytestmark = [pytest.mark.slow, pytest.mark.process, pytest.mark.timeout(1200)]
 
@@ -119,3 +123,54 @@ def test_code_of_a_student_replicates_commands_and_elects_another_leader(site):
             await expect(page.locator("#client")).to_contain_text("hello ·", timeout=CHECK_MS)
 
     run(story(), limit_s=LIMIT_S)
+
+
+async def with_finished(page, *steps):
+    """Reload the page of a reader who has finished these steps."""
+    known = {step.name: {"code": f"# my {step.name}\n{step.answer}", "finished": True} for step in steps}
+    await page.evaluate("known => localStorage.setItem('tf-raft learn', known)", json.dumps(known))
+    await page.reload()
+
+
+def test_third_step_begins_with_the_code_of_the_reader(site):
+    async def story():
+        async with browsing(f"{site}/learn/#step=persistence", "course-carry", site=site) as page:
+            await with_finished(page, STEPS["election"], STEPS["log"])
+            await page.get_by_role("button", name="Check", exact=True).click()
+            await expect(page.locator("#explanation")).to_contain_text("saves its", timeout=CHECK_MS)
+            await expect(page.get_by_role("textbox", name="Your code")).to_contain_text("# my election")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_whole_node_is_checked_and_runs_as_a_cluster(site):
+    async def story():
+        async with browsing(f"{site}/learn/#step=node", "course-node", (1440, 900), site=site) as page:
+            await write(page, NODE.answer.replace("        me.voted_for = candidate\n        save(me)\n", ""))
+            await page.keyboard.press("Control+Enter")
+            await expect(page.locator("#explanation")).to_contain_text("Is a vote saved", timeout=CHECK_MS)
+            await expect(page.frame_locator("#replay").locator(".node")).to_have_count(3, timeout=CHECK_MS)
+            await take_picture(page, "course-node")
+
+            await write(page, NODE.answer)
+            await page.keyboard.press("Control+Enter")
+            await expect(page.locator("#status")).to_contain_text("Everything passed", timeout=CHECK_MS)
+            await page.get_by_role("link", name="Run your Raft").click()
+            await expect(page.locator(".node[data-role=leader]")).to_have_count(1, timeout=CHECK_MS)
+            await page.locator("#client input").fill("SET greeting hello")
+            await page.keyboard.press("Enter")
+            await expect(page.locator("#client")).to_contain_text("OK", timeout=CHECK_MS)
+            await take_picture(page, "course-node-run")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_site_for_a_class_has_no_solutions_and_hints(site_folder, tmp_path):
+    copy_package(tmp_path / "tfraft", with_answers=False)  # What packages.zip is compiled from.
+    course.build(tmp_path / "learn", with_answers=False)
+    assert leaks_in(tmp_path) == []
+    # The rest is the same on both sites.
+    assert {"/".join(name.split("/")[:3]) for name in leaks_in(site_folder)} == {
+        "learn/steps.json",
+        "live/tab/packages.zip",
+    }

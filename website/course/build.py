@@ -14,8 +14,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
-from tfraft.course.check import SEEDS
-from tfraft.course.steps import STEPS, CourseStep
+from tfraft.course.carry import continued_by
+from tfraft.course.syllabus import SYLLABUS, AnyStep, seeds_of
 from website.course.task import task_and_code
 from website.frame import framed, replaced
 
@@ -24,7 +24,7 @@ PAGE: Final = HERE / "page"
 STATIC: Final = HERE.parents[1] / "src" / "tfraft" / "dashboard" / "static"
 
 
-def build(site: Path) -> None:
+def build(site: Path, *, with_answers: bool = True) -> None:
     """Write the page into `site`, which must not exist yet or hold an older one."""
     live = site.parent / "live"
     shutil.rmtree(site, ignore_errors=True)
@@ -34,7 +34,8 @@ def build(site: Path) -> None:
     for name in ("checks.py", "running.py"):
         shutil.copy(HERE / name, site)
     _bundle(site)
-    (site / "steps.json").write_text(json.dumps([_step(step) for step in STEPS.values()]), encoding="utf-8")
+    steps = [_step(step, with_answers) for step in SYLLABUS.values()]
+    (site / "steps.json").write_text(json.dumps(steps), encoding="utf-8")
     (site / "sandbox.html").write_text(_sandbox(), encoding="utf-8")
     size = sum(path.stat().st_size for path in (live / "tab").rglob("*") if path.is_file())
     download = f'<meta name="tfraft-download" content="{size}">'
@@ -59,7 +60,7 @@ def _bundle(site: Path) -> None:
         _execute(str(esbuild), *pages, *options, f"--outdir={site}")
 
 
-def _step(step: CourseStep) -> dict[str, Any]:
+def _step(step: AnyStep, with_answers: bool) -> dict[str, Any]:
     task, start = task_and_code(step.start)
     scenes = [scene.title for scene in step.scenes]
     return {
@@ -67,10 +68,12 @@ def _step(step: CourseStep) -> dict[str, Any]:
         "summary": step.summary,
         "task": task,
         "start": start,
-        "answer": step.answer,
-        "hints": step.hints,
+        "newPart": task_and_code(step.new_part)[1],
+        "continues": bool(continued_by(step.name, SYLLABUS)),
+        "answer": step.answer if with_answers else "",
+        "hints": step.hints if with_answers else (),
         "scenes": scenes,
-        "seeds": SEEDS,
+        "seeds": seeds_of(step),
     }
 
 

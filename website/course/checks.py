@@ -1,5 +1,6 @@
 """Checks a student's file in a browser's tab. `page/worker.js` calls `check` in Python compiled to WebAssembly."""
 
+import json
 import sys
 from collections.abc import Callable
 from pathlib import Path
@@ -8,6 +9,7 @@ from typing import Any
 
 import msgspec
 
+from tfraft.course.carry import carried
 from tfraft.course.check import explanation
 from tfraft.course.syllabus import check_step, seeds_of, step_named
 
@@ -45,6 +47,12 @@ def check(name: str, code: str, traced_run: int, send: Send) -> None:
         told["printed"] = report.failure.printed
         told["trace"] = report.failure.trace
     send("report", msgspec.json.encode(told).decode())
+
+
+def start(name: str, codes: str, new_parts: str, send: Send) -> None:
+    """Send the code with which a step begins, as `start`. The arguments are JSON objects with code for each step."""
+    parts = json.loads(new_parts)
+    send("start", name, carried(name, parts[name], json.loads(codes), parts))
 
 
 def _trace_lines(path: str, send: Send) -> None:

@@ -14,6 +14,8 @@ from pyodide.ffi import to_js
 from starlette.types import ASGIApp
 
 from tfraft.course.cluster import StudentCluster
+from tfraft.course.final.live import WholeNodeCluster
+from tfraft.course.syllabus import files_to_run
 from tfraft.dashboard.app import live
 from tfraft.dashboard.cluster_view import OwnCluster
 from tfraft.errors import SettingError
@@ -29,19 +31,27 @@ class Dashboard:
     tasks: dict[str, asyncio.Task[None]] = {}  # noqa: RUF012
 
 
-def start(codes: str, send: Send) -> None:
-    """Start a cluster. `codes` is a JSON object with the code of each step."""
-    files = {}
-    for step, code in json.loads(codes).items():
-        files[step] = Path(f"{step}.py")
-        files[step].write_text(code, encoding="utf-8")
+def start(codes: str, solutions: str, send: Send) -> None:
+    """Start a cluster. The arguments are JSON objects with code for some steps; `node` is a cluster of its own."""
+    own = _written(codes, "{}.py")
     try:
-        cluster = StudentCluster(files)
+        if "node" in own:
+            cluster: StudentCluster = WholeNodeCluster(own["node"])
+        else:
+            cluster = StudentCluster(files_to_run(own, _written(solutions, "{}_answer.py")))
     except SettingError as error:
         send("failed", str(error))
         return
     Dashboard.app = live(OwnCluster(cluster, "your Raft", ()))
     Dashboard.tasks["cluster"] = asyncio.ensure_future(_enter(cluster, send))
+
+
+def _written(codes: str, name: str) -> dict[str, Path]:
+    files = {}
+    for step, code in json.loads(codes).items():
+        files[step] = Path(name.format(step))
+        files[step].write_text(code, encoding="utf-8")
+    return files
 
 
 async def _enter(cluster: StudentCluster, send: Send) -> None:

@@ -17,6 +17,8 @@ from tempfile import TemporaryDirectory
 from typing import Final
 from zipfile import ZIP_DEFLATED, ZipFile
 
+from tfraft.course.classroom.starter import copy_package
+from tfraft.course.node import FIXED_CLUSTER
 from website.frame import framed, replaced
 from website.tab.lessons import lessons
 
@@ -43,7 +45,7 @@ STORY: Final = "first_election"
 """It plays until the cluster has started."""
 
 
-def build(site: Path) -> None:
+def build(site: Path, *, with_answers: bool = True) -> None:
     """Write the page into `site`, which must not exist yet or hold an older one."""
     shutil.rmtree(site, ignore_errors=True)
     shutil.copytree(STATIC, site)
@@ -54,11 +56,11 @@ def build(site: Path) -> None:
     shutil.copytree(HERE / "guide", tab / "guide")
     (tab / "guide" / "lessons.json").write_text(json.dumps(list(lessons())), encoding="utf-8")
     with TemporaryDirectory() as scratch:
-        _add_python(tab, Path(scratch))
+        _add_python(tab, Path(scratch), with_answers)
     (site / "index.html").write_text(page(site), encoding="utf-8")
 
 
-def _add_python(tab: Path, scratch: Path) -> None:
+def _add_python(tab: Path, scratch: Path, with_answers: bool) -> None:
     _run("npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", str(scratch), PYODIDE)
     pyodide = scratch / "node_modules" / "pyodide"
 
@@ -67,7 +69,7 @@ def _add_python(tab: Path, scratch: Path) -> None:
     for wheel in (scratch / "wheels").iterdir():
         with ZipFile(wheel) as archive:
             archive.extractall(packages)
-    shutil.copytree(ROOT / "src" / "tfraft", packages / "tfraft", ignore=shutil.ignore_patterns("__pycache__"))
+    copy_package(packages / "tfraft", with_answers=with_answers)
     for module in ("cluster.py", "runs.py"):
         shutil.copy(HERE / module, packages)
     for unused in UNUSED:
@@ -77,6 +79,8 @@ def _add_python(tab: Path, scratch: Path) -> None:
     # anyio reads its own source to import its parts only when they are used; one part needs threads.
     with ZipFile(next((scratch / "wheels").glob("anyio-*"))) as archive:
         archive.extract("anyio/__init__.py", packages)
+    # The course loads this file as it loads those of students.
+    shutil.copy(FIXED_CLUSTER, packages / "tfraft" / "course" / "files")
     (tab / "pyodide").mkdir()
     shutil.copy(_compiled_library(pyodide, scratch), tab / "pyodide" / "python_stdlib.zip")
     _zip(packages, tab / "packages.zip")

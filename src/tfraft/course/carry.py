@@ -21,7 +21,8 @@ def carried(step: str, start: str, codes: Mapping[str, str], starts: Mapping[str
 
     If two files define the same name differently, the later one gets its step as a suffix."""
     taken = _definitions(_parsed(start))
-    parts, futures = [start], {}
+    parts = [start]
+    futures: dict[str, None] = {}
     for name in continued_by(step, codes):
         code = codes[name] if name in codes else starts[name]
         definitions = _definitions(_parsed(code))
@@ -80,4 +81,7 @@ def _renamed(code: str, names: set[str], suffix: str) -> str:
 
 def _without_docstring(code: str) -> str:
     tree = _parsed(code)
-    return code if ast.get_docstring(tree) is None else "\n".join(code.split("\n")[tree.body[0].end_lineno :])
+    lines = code.split("\n")
+    if ast.get_docstring(tree) is not None:
+        del lines[tree.body[0].lineno - 1 : tree.body[0].end_lineno]
+    return "\n".join(lines)

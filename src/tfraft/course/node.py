@@ -38,7 +38,7 @@ from tfraft.store.store import Store
 
 FILES: Final = tuple(STEPS)
 """The steps whose functions a node runs."""
-_FIXED_CLUSTER: Final = Path(__file__).with_name("files") / "fixed_cluster.py"
+FIXED_CLUSTER: Final = Path(__file__).with_name("files") / "fixed_cluster.py"
 COMPACTED_AFTER: Final = 20
 """The number of committed entries in the log at which a server takes a snapshot. Small, so that students see one."""
 _MAX_ENTRIES: Final = 100
@@ -51,7 +51,7 @@ class Functions:
 
     def __init__(self, files: Mapping[str, Path]) -> None:
         self._students: dict[str, Student] = {}
-        self._load(_FIXED_CLUSTER, ("needs_snapshot", *STEPS["membership"].world.functions))
+        self._load(FIXED_CLUSTER, ("needs_snapshot", *STEPS["membership"].world.functions))
         for step in FILES:
             if step in files:
                 self._load(files[step], STEPS[step].world.functions)

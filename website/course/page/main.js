@@ -13,11 +13,15 @@ import { recall, remember } from "./store.js";
  * @property {string} summary
  * @property {string} task  As HTML.
  * @property {string} start  The code that the reader starts with.
- * @property {string} answer
+ * @property {string} newPart  The same without the functions of earlier steps.
+ * @property {boolean} continues  Whether it begins with the reader's code of earlier steps.
+ * @property {string} answer  Empty on a site for a class, as are the hints.
  * @property {string[]} hints
  * @property {string[]} scenes
  * @property {number} seeds  How many random clusters follow the scenes.
  */
+
+const WAITING = "# Your code of the earlier steps appears here when Python has started.\n";
 
 class Course {
   /** Whether the editor shows the code of a link, which is not the reader's own. */
@@ -25,6 +29,8 @@ class Course {
   #isChecking = false;
   /** Changes when a check begins or ends. */
   #task = 0;
+  /** Ends when the editor has the code that the step begins with. @type {Promise<void>} */
+  #opening = Promise.resolve();
 
   /** @param {Step[]} steps */
   constructor(steps) {
@@ -50,7 +56,16 @@ class Course {
     this.stop();
     this.step = step;
     this.#isShared = shared !== null;
-    this.editor.open(shared ?? recall(step.name).code ?? step.start, this.#isShared);
+    const code = shared ?? recall(step.name).code;
+    const isWaiting = code === undefined && Object.keys(this.#earlierCode(step)).length > 0;
+    this.editor.open(isWaiting ? WAITING : (code ?? step.start), this.#isShared || isWaiting);
+    const opening = isWaiting ? this.#startOf(step) : Promise.resolve(null);
+    const opened = opening.then((start) => {
+      if (start !== null && this.#opening === opened) this.editor.open(start);
+    });
+    this.#opening = opened;
+    byId("hint").hidden = !step.hints.length;
+    byId("answer").hidden = !step.answer;
     byId("summary").textContent = `${step.name}: ${step.summary}`;
     byId("task-text").innerHTML = step.task; // Only our own text.
     byId("task").scrollTop = 0;
@@ -62,6 +77,27 @@ class Course {
     if (!this.#isShared) history.replaceState(null, "", `#step=${step.name}`);
   }
 
+  /** The reader's code for the earlier steps, if this step continues them. @param {Step} step */
+  #earlierCode(step) {
+    const earlier = step.continues ? this.steps.slice(0, this.steps.indexOf(step)) : [];
+    return Object.fromEntries(earlier.map(({ name }) => [name, recall(name).code]).filter(([, code]) => code));
+  }
+
+  /** The code that a step begins with, including the reader's own. @param {Step} step @returns {Promise<string>} */
+  #startOf(step) {
+    const codes = this.#earlierCode(step);
+    if (!Object.keys(codes).length) return Promise.resolve(step.start);
+    const parts = Object.fromEntries(this.steps.map(({ name, newPart }) => [name, newPart]));
+    return new Promise((done) => {
+      this.python
+        .run("start", [step.name, JSON.stringify(codes), JSON.stringify(parts)], ([kind, name, code]) => {
+          if (kind !== "start") done(step.start);
+          else if (name === step.name) done(code);
+        })
+        .catch(() => done(step.start));
+    });
+  }
+
   /** Check the code that the editor shows. */
   async check() {
     this.stop();
@@ -71,6 +107,7 @@ class Course {
     results.begin(step.scenes, step.seeds);
     this.#setChecking(true);
     const task = this.#task;
+    await this.#opening;
     const hasPython = await this.python.ready.then(
       () => true,
       () => false,
@@ -132,8 +169,10 @@ class Course {
       button.setAttribute("aria-pressed", String(name === this.step.name));
       button.toggleAttribute("data-finished", Boolean(recall(name).finished));
     }
-    // The file of this step has the first two as well, so a cluster can run on it.
-    byId("run").hidden = !recall("persistence").finished;
+    const isWhole = this.step.name === "node" && recall("node").finished;
+    const hasCore = recall("persistence").finished || (recall("election").finished && recall("log").finished);
+    byId("run").hidden = !isWhole && !hasCore;
+    byId("run").setAttribute("href", isWhole ? "run.html?node" : "run.html");
   }
 
   #listen() {
@@ -192,7 +231,11 @@ class Course {
 
   async #reset() {
     const text = "Your code for this step is replaced by the file with which it began.";
-    if (await confirmed("Start again?", text, "Start again")) this.editor.replace(this.step.start);
+    if (!(await confirmed("Start again?", text, "Start again"))) return;
+    this.stop();
+    const step = this.step;
+    const start = await this.#startOf(step);
+    if (step === this.step) this.editor.replace(start);
   }
 
   async #keep() {

@@ -6,8 +6,12 @@
 import { Python } from "./python.js";
 import { recall } from "./store.js";
 
-/** The steps with all functions: the file of step 3 has those of the first two. */
-const STEPS = ["persistence", "snapshots", "membership"];
+/** The finished steps whose code runs here. The final step is a cluster of its own. */
+const OWN = (
+  new URLSearchParams(location.search).has("node")
+    ? ["node"]
+    : ["election", "log", "persistence", "snapshots", "membership"]
+).filter((step) => recall(step).finished && recall(step).code);
 
 /** Looks like the worker in which `tab.js` otherwise starts a cluster, see `worker.js` there. */
 class StudentWorker extends EventTarget {
@@ -22,17 +26,13 @@ class StudentWorker extends EventTarget {
   }
 
   async #start() {
+    /** @type {{name: string, answer: string}[]} */
     const steps = await (await fetch(new URL("steps.json", import.meta.url))).json();
-    const own = STEPS.filter((step) => recall(step).finished);
-    const codes = Object.fromEntries(
-      steps.map((/** @type {{name: string, answer: string}} */ { name, answer }) => [
-        name,
-        (own.includes(name) && recall(name).code) || answer,
-      ]),
-    );
+    const codes = Object.fromEntries(OWN.map((step) => [step, recall(step).code]));
+    const solutions = Object.fromEntries(steps.filter((step) => step.answer).map((step) => [step.name, step.answer]));
     await this.#python.ready;
     this.#tell({ state: "cluster" });
-    this.#call("start", JSON.stringify(Object.fromEntries(STEPS.map((step) => [step, codes[step]]))));
+    this.#call("start", JSON.stringify(codes), JSON.stringify(solutions));
   }
 
   /** @param {string} name @param {...string} args */
@@ -60,14 +60,12 @@ class StudentWorker extends EventTarget {
 
 /** Say whose code runs here, in place of what `tab.js` says about its own cluster. */
 function introduce() {
-  const own = STEPS.filter((step) => recall(step).finished);
-  const others = STEPS.filter((step) => !own.includes(step));
   const link = document.createElement("a");
   link.href = new URL("index.html", import.meta.url).href;
   link.textContent = "Back to the course";
-  const text = own.length ? `These nodes run your code for ${own.join(", ")}` : "These nodes run the solutions";
-  const rest = own.length && others.length ? `, and the solution for ${others.join(", ")}` : "";
-  document.querySelector(".banners > [role=status]")?.replaceChildren(`${text}${rest}. `, link);
+  const text = OWN.length ? `These nodes run your code for ${OWN.join(", ")}` : "These nodes run the solutions";
+  const commands = OWN.includes("node") ? ", with GET, SET and APPEND" : "";
+  document.querySelector(".banners > [role=status]")?.replaceChildren(`${text}${commands}. `, link);
 }
 
 /** @type {any} */ (window).tfraftWorker = new StudentWorker();

@@ -1,0 +1,1 @@
+"""For teachers: the course without answers."""
