@@ -116,6 +116,16 @@ class Connection:
         self._socket.sendall(b"".join(encoded))
         return [self._next() for _ in encoded]
 
+    def pushed(self) -> bytes:
+        """The messages that this subscriber has got since the last call."""
+        self._socket.sendall(_encode([b"PING"]))
+        received = b""
+        while not received.endswith(b"+PONG\r\n"):
+            arrived = self._socket.recv(1 << 16)
+            assert arrived, "Redis closed the connection"
+            received += arrived
+        return received.removesuffix(b"+PONG\r\n")
+
     def now_ms(self) -> int:
         """The time of Redis in milliseconds since 1970."""
         return milliseconds(self.call([b"TIME"]))

@@ -39,7 +39,7 @@ class Leader(Lab):
 @pytest.fixture
 def lab():
     lab = Leader().lead()
-    lab.node.version.logged = watches.WATCH_VERSION
+    lab.node.version.logged = 4
     lab.node.version.is_newest = True
     return lab
 

@@ -57,6 +57,7 @@ class StoreGateway:
 
     def __init__(self) -> None:
         self.store = Store()
+        self.store.feed.keep(100_000, 0, 0)
         self.sessions = Sessions(self.store)
         self.slow_log = SlowLog(lambda: 1_700_000_000.5)
         self.absent: set[str] = set()
@@ -92,9 +93,6 @@ class StoreGateway:
         """The other servers are represented by lists of listeners."""
         answers = [answer_queries(subscribers, PubSub((query,))) for subscribers in self.others]
         on_replies([decode_replies(one, 1)[0] for one in answers])
-
-    def observe(self, on_change):
-        self.store.observe(on_change)
 
     @property
     def cluster_version(self):
@@ -139,6 +137,7 @@ class StoreGateway:
                 return Answer(AnswerStatus.OK, self.sessions.query(query))
             case _:
                 assert_never(request)
+        self.store.feed.publish()
         return Answer(_STATUS_OF[outcome.kind], outcome.response, reason=outcome.reason)
 
 

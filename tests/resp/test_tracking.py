@@ -73,7 +73,7 @@ def test_an_invalidation_message_is_sent_after_the_reply_with_the_older_value():
             reader.send(request("GET", "k"))
             await one.asked(1)
             one.gateway.sessions.apply(encode_plain(1000, encode([b"SET", b"k", b"1"])))
-            await asyncio.sleep(0)
+            one.gateway.store.feed.publish()
             one.gateway.release()
             await reader.expect(b"$1\r\n1\r\n" + invalid("k"))
 
@@ -164,9 +164,8 @@ def test_a_client_is_notified_that_its_redirection_is_broken():
             reader = await tracking(one, f"REDIRECT {listener_id}")
             await listener.close()
             await reader.replies_to(requests(f"GET k\nCLIENT KILL ID {listener_id}"))
-            await reader.replies_to(request("SET", "k", "1"))
             broken = push([replies.bulk(b"tracking-redir-broken"), replies.integer(int(listener_id))])
-            await reader.expect(broken)
+            await reader.ask(request("SET", "k", "1"), b"+OK\r\n" + broken)
             assert b"broken_redirect" in await reader.replies_to(request("CLIENT", "TRACKINGINFO"))
 
     run(main)
@@ -200,6 +199,7 @@ def test_all_keys_are_invalid_after_a_snapshot_was_installed():
             reader, writer = await tracking(one), await one.client()
             await reader.replies_to(request("GET", "k"))
             one.gateway.store.restore(list(Store().snapshot()))
+            one.gateway.store.feed.publish()
             await reader.expect(ALL_KEYS)
             await reader.replies_to(request("GET", "k"))
             await writer.replies_to(request("SET", "k", "1"))

@@ -1,8 +1,10 @@
-"""`Store.observe`, which reports changed keys."""
+"""The events in the change feed, and `Store.observe`, which reports changed keys."""
 
 import pytest
 
+from tests.support.script_lab import Leader, encoded
 from tfraft.store import Store
+from tfraft.store.transactions import together
 
 
 @pytest.fixture
@@ -58,3 +60,53 @@ def test_a_database_without_an_observer_reports_no_changes(store, run, changed):
     run("SET k 1")
     run("SWAPDB 0 1")
     assert changed == []
+
+
+def test_notes_for_client_tracking_are_not_reported(run, changed):
+    run("TF.CLIENT name")
+    run("TF.READ s")
+    assert changed == []
+
+
+def events_of(store, command):
+    """The named events of a command, as `event key`."""
+    events = []
+    store.feed.keep(10_000, 0, 0)
+    store.feed.listeners.append(lambda records: events.extend(b"%b %b" % (one[5], one[3]) for one in records if one[5]))
+    command()
+    store.feed.publish()
+    return b", ".join(events).decode()
+
+
+@pytest.mark.parametrize(
+    ("line", "events"),
+    [
+        ("SET k 1 EX 10", "new k, set k, expire k"),
+        ("RENAME s h", "new h, rename_from s, rename_to h"),
+        ("LMOVE l k LEFT RIGHT", "new k, rpush k, lpop l, del l"),
+        ("SORT l STORE s", "sortstore s"),
+        ("HDEL h f g", "hdel h, del h"),
+    ],
+)
+def test_command_has_the_events_of_redis(store, run, changed, line, events):
+    run("RPUSH l 1")
+    store.feed.notes_new_keys = True
+    assert events_of(store, lambda: run(line)) == events
+
+
+@pytest.mark.parametrize(("options", "reads"), [(["READS"], "read a, read b, set a, read a"), ([], "set a")])
+def test_effects_of_a_script_have_its_reads_if_its_client_asks_for_them(options, reads):
+    leader = Leader()
+    script = "redis.call('MGET', 'a', 'b') redis.call('GET', 'a') redis.call('SET', 'a', 1) redis.call('GET', 'a')"
+    batch = together([encoded("TF.CLIENT", "c", *options), encoded("EVAL", script, 0)])
+    assert events_of(leader.store, lambda: leader.apply(batch)) == "client c, " + reads
+
+
+def test_classes_of_notifications_are_part_of_the_state(store, run):
+    run("TF.NOTIFY Ex")
+    restored = Store()
+    restored.restore(store.snapshot())
+    assert restored.notified_events == b"Ex"
+    assert restored.digest() == store.digest()
+    run("TF.NOTIFY K")
+    assert restored.digest() != store.digest()

@@ -33,14 +33,13 @@ from tfraft.ports import OnAnswer
 from tfraft.store import codec, replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.changes import ChangeRecords
+from tfraft.store.commands.feed import FEED_VERSION
 from tfraft.store.failures import CommandFailed
 from tfraft.store.store import Store
 from tfraft.store.watching import SEARCHED_AT_ONCE, Found, KeyPattern, changes_after, page_of_contents
 
 POLL: Final = codec.encode([b"TF.CHANGES", *[b""] * 5])[:-10]
 """The start of an encoded poll."""
-WATCH_VERSION: Final = 4
-"""The cluster version from which all servers answer polls."""
 MAX_WAIT_MS: Final = 60_000
 MAX_WAITING: Final = 100_000
 _CHANGES_PER_POLL: Final = 1_000
@@ -126,15 +125,25 @@ class Watches:
         self._latest: tuple[tuple[bytes, int, int], Found | None] | None = None
         """The last search, by pattern and revisions: many clients often wait for the same."""
         self._leader_id: str | None = None
-        self._publish = store.feed.publish
+        self._feed = store.feed
+        self._replay_ends_at = raft.state.log.last_index
+        self._feed.is_replaying = raft.state.last_applied < self._replay_ends_at
         store.feed.keep(settings.watch_history_bytes, store.first_database.revision, store.first_database.changes)
 
     def after_turn(self) -> None:
         """Publish the changes of this turn. If the leader has changed, this server may be cut off: its polls end."""
-        self._publish()
+        self._feed.publish()
+        if self._feed.is_replaying:
+            self._check_replay()
         if self._raft.state.leader_id != self._leader_id:
             self._leader_id = self._raft.state.leader_id
             self.end_all()
+
+    def _check_replay(self) -> None:
+        """The replay ends with the last entry from before the start, or earlier if a leader has replaced some."""
+        raft = self._raft.state
+        self._replay_ends_at = min(self._replay_ends_at, raft.log.last_index)
+        self._feed.is_replaying = raft.last_applied < self._replay_ends_at
 
     def poll(self, request: ClientQuery, on_answer: OnAnswer) -> None:
         """Answer a query that starts with `POLL`."""
@@ -156,9 +165,9 @@ class Watches:
         version = self._version
         if answer.status is not AnswerStatus.OK:
             poll.on_answer(answer)
-        elif version.allowed < WATCH_VERSION:
+        elif version.allowed < FEED_VERSION:
             status = AnswerStatus.NOT_LEADER if version.is_pending else AnswerStatus.REFUSED
-            poll.on_answer(Answer(status, reason=version.reason("watch", WATCH_VERSION)))
+            poll.on_answer(Answer(status, reason=version.reason("watch", FEED_VERSION)))
         elif len(self._waiting.all) >= MAX_WAITING:
             poll.on_answer(Answer(AnswerStatus.OVERLOADED, reason=f"{MAX_WAITING:,} watches are already waiting"))
         else:
@@ -196,7 +205,7 @@ class Watches:
 
     def _wait(self, poll: _Poll) -> None:
         if not self._waiting.all:
-            self._store.feed.listeners.append(self._on_changes)
+            self._feed.listeners.append(self._on_changes)
         self._waiting.add(poll)
         poll.timer = self._loop.call_at(poll.ends_at, partial(self._end, poll))
 
@@ -218,7 +227,7 @@ class Watches:
         poll.revision = max(poll.revision, self._checked)
         self._waiting.remove(poll)
         if not self._waiting.all:
-            self._store.feed.listeners.remove(self._on_changes)
+            self._feed.listeners.remove(self._on_changes)
         if not self._woken:
             self._loop.call_soon(self._answer_woken)
         self._woken.append(poll)

@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from tfraft.core.requests import ClientQuery
+from tfraft.core.requests import ClientQuery, ClientRequest
 from tfraft.resp.admission import AnyCommand, Refused, admit, may_change_data
 from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCommand, Order
 from tfraft.resp.commands.registry import find
@@ -12,6 +12,7 @@ from tfraft.resp.reading_scripts import send_as_read
 from tfraft.resp.reply_queue import ReplySlot
 from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction
 from tfraft.resp.store_commands import args_for_store
+from tfraft.resp.tracking import CACHING, OPT_IN, Tracking, keys_read_by
 from tfraft.store import codec
 from tfraft.store.command import Command
 from tfraft.store.registry import COMMANDS, MAX_COMMAND_BYTES
@@ -38,6 +39,8 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     if client.transaction is not None:
         _queue(client, client.transaction, args, command)
         return True
+    if client.tracking is not None and (is_sent := _track(client, client.tracking, command, args)) is not None:
+        return is_sent
     if command.wait is not None and (command.writes or command.wait(args) is not None):
         if client.replies.open_reads:
             return False
@@ -51,10 +54,8 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
         return True
     if writes and client.replies.open_reads:
         return False
-    if writes and client.unprocessed and execute_run(client, args):
+    if writes and client.unprocessed and client.tracking is None and execute_run(client, args):
         return True
-    if client.tracking is not None and not writes:
-        client.server.tracked.note_read(client, client.tracking, command.keys_in(args))
     client.record_command(command.name, args)
     slot = client.slot() if writes or command is _GET else _counting_slot(client, command, args)
     if command.in_resp2 or client.database:
@@ -76,6 +77,23 @@ def _counting_slot(client: ClientState, command: Command, args: list[bytes]) -> 
     )
 
 
+def _track(client: ClientState, tracking: Tracking, command: Command, args: list[bytes]) -> bool | None:
+    """Track the keys that a command reads. If it needs a mark, dispatch it, too; otherwise, return None."""
+    tracked, is_script = client.server.tracked, "runs_lua" in command.flags
+    tracking.begin_command(client.last_command)
+    writes = command.is_write(args) and command.wait is None
+    mark = tracked.mark(client, writes=writes, reads=is_script and tracking.wants_reads)
+    if not mark:
+        tracked.add(client, keys_read_by(command, args) if tracking.wants_reads else ())
+        return None
+    if client.replies.open_reads:
+        return False
+    client.record_command(command.name, args)
+    encoded = codec.encode(args_for_store(command, args, client.in_resp2, client.database))
+    client.send_write(ClientRequest(encoded), client.slot(), mark)
+    return True
+
+
 def _dispatch_connection_command(client: ClientState, command: ConnectionCommand, args: list[bytes]) -> bool:
     transaction = client.transaction
     if transaction is not None and "not_queued" not in command.flags:
@@ -88,6 +106,8 @@ def _dispatch_connection_command(client: ClientState, command: ConnectionCommand
         return False
     if command.is_due is not None and not command.is_due(client, args):
         return False
+    if client.tracking is not None and transaction is None:
+        client.tracking.begin_command(client.last_command)
     _record(client, command, args)
     _answer(client, command, args)
     return True
@@ -112,7 +132,7 @@ def _ask_cluster(client: ClientState, order: Order, ask: ClusterReply) -> None:
     elif isinstance(request, ClientQuery):
         client.send_read(request.query, slot)
     else:
-        client.send_write(request, slot)
+        client.send_write(request, slot, ask.mark)
 
 
 def _refuse(client: ClientState, args: list[bytes], error: bytes, name: str = "") -> None:
@@ -128,12 +148,15 @@ def _refuse(client: ClientState, args: list[bytes], error: bytes, name: str = ""
 def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes], command: AnyCommand) -> None:
     if isinstance(command, ConnectionCommand):
         queued = QueuedCommand(answer=partial(command.run_at_once, client, args))
+        if command.name == CACHING and client.tracking is not None and client.tracking.choice == OPT_IN:
+            client.tracking.is_chosen = True
     else:
         queued = QueuedCommand(codec.encode(args_for_store(command, args, client.in_resp2, transaction.database)))
         writes = command.is_write(args)
         transaction.only_reads = transaction.only_reads and not writes
-        if client.tracking is not None and not writes:
-            transaction.read_keys += command.keys_in(args)
+        if client.tracking is not None:
+            transaction.has_script = transaction.has_script or "runs_lua" in command.flags
+            transaction.read_keys += keys_read_by(command, args)
         if keys := keys_looked_up(command, args):
             transaction.lookups.append((command.name, transaction.database, keys))
         transaction.changes_data = transaction.changes_data or may_change_data(client, command, args)

@@ -57,6 +57,8 @@ class RespLimits:
     """Idle time before TCP keepalive probes; 0 disables them. A worker that vanished during BLPOP would take a job."""
     at_most_once_keys: tuple[str, ...] = ()
     """Patterns of the keys whose items may be lost, but never delivered twice, if this server fails."""
+    notify_keyspace_events: str = ""
+    """The classes of keyspace notifications, until CONFIG SET stores others in the cluster."""
     timeout_s: int = 0
     request_timeout_s: float = 60.0
     slow_command_us: int = THRESHOLD_US

@@ -66,7 +66,7 @@ def _read_for(store: Store, command: Command, name: bytes) -> list[bytes] | None
 def send_as_read(client: ClientState, command: Command, args: list[bytes]) -> bool:
     """Execute a write as a read, if it calls a script that cannot write. Otherwise, return False without any effect."""
     gateway, queue = client.server.gateway, client.replies
-    if command.name not in _OUTDATED or gateway.upgrade is not None or queue.open_writes or client.tracking is not None:
+    if command.name not in _OUTDATED or gateway.upgrade is not None or queue.open_writes:
         return False
     read = _read_for(gateway.store, command, args[1])
     if read is None:

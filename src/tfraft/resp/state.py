@@ -11,7 +11,7 @@ from enum import Enum
 from typing import Final
 
 from tfraft.adapters.network.access.log_limit import LogLimit
-from tfraft.core.requests import ClientCall, ClientQuery, Consistency
+from tfraft.core.requests import ClientCall, ClientQuery, ClientRequest, Consistency
 from tfraft.record import record
 from tfraft.resp.authentication import DEFAULT_USER, Authentication
 from tfraft.resp.blocked_clients import BlockedClients
@@ -19,6 +19,7 @@ from tfraft.resp.blocking_command import BlockingCommand
 from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.gateway.leader_contact import LeaderContact
 from tfraft.resp.limits import RespLimits
+from tfraft.resp.notifications import KeyspaceNotifier
 from tfraft.resp.pubsub import ALL_COMMANDS, Subscribers, SubscriptionKind, Subscriptions, monitor_line
 from tfraft.resp.redis_addresses import Advertised, RedisAddresses
 from tfraft.resp.reply_queue import ConvertingSlot, ReplyQueue, ReplySlot, Then
@@ -58,6 +59,7 @@ class ServerState:
         "leader_contact",
         "limits",
         "loop",
+        "notifier",
         "pause",
         "port",
         "redis_addresses",
@@ -104,7 +106,8 @@ class ServerState:
         self.run_id = secrets.token_hex(20)
         token = self.run_id[:SERVER_BYTES].encode()
         self.blocked_clients = BlockedClients(gateway, loop, token, limits.at_most_once_keys)
-        self.tracked = TrackedKeys(gateway, loop, self.clients)
+        self.tracked = TrackedKeys(gateway, token, self.clients)
+        self.notifier = KeyspaceNotifier(gateway.store, self.subscribers, limits.notify_keyspace_events)
         self.started_at_s, self.started_at_wall_s = loop.time(), time.time()
         self._log_limit = LogLimit()
 
@@ -178,6 +181,7 @@ class QueuedTransaction:
         "changes_data",
         "commands",
         "database",
+        "has_script",
         "is_aborted",
         "lookups",
         "only_reads",
@@ -195,6 +199,7 @@ class QueuedTransaction:
         """Whether CLIENT PAUSE WRITE delays it. A script that cannot write still goes through the log."""
         self.lookups: list[tuple[str, int, list[bytes]]] = []
         """The name, the database and the keys of each read, for the statistics."""
+        self.has_script = False
         self.read_keys: list[bytes] = []
         """The keys that its reads use, if the client tracks them."""
         self.size_bytes = 0
@@ -407,7 +412,10 @@ class ClientState:
         on_answer = slot.on_stale_read if mode.consistency is Consistency.STALE else slot.on_read
         self.server.gateway.request(ClientQuery(command, mode.consistency, mode.max_staleness_s), on_answer)
 
-    def send_write(self, request: ClientCall, slot: ReplySlot) -> None:
-        """Send a write whose reply goes to `slot`. No read may be open."""
+    def send_write(self, request: ClientCall, slot: ReplySlot, mark: bytes = b"") -> None:
+        """Send a write whose reply goes to `slot`. No read may be open. `mark` is from `TrackedKeys.mark`."""
         self.replies.open_writes += 1
-        self.server.gateway.request(request, slot.on_write)
+        if mark and isinstance(request, ClientRequest) and not request.client_id:
+            self.server.gateway.write([mark, request.command], slot.on_write)
+        else:
+            self.server.gateway.request(request, slot.on_write)

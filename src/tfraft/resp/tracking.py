@@ -8,10 +8,12 @@ A message never overtakes an older value. The leader may answer a read with a va
 key counts as read when the request is dispatched, and a message is sent after the replies to all requests that were
 received before it.
 
+The keys that a script has read, and the author of a change for NOLOOP, come through the log (see
+`store/commands/feed.py`). So a script of a client with tracking is always sent as a write.
+
 A server that has lost the leader does not notice changes, so it then invalidates all keys.
 """
 
-import asyncio
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final, Protocol
@@ -19,7 +21,10 @@ from typing import Final, Protocol
 from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.protocol.resp2 import NIL as NIL_IN_RESP2
 from tfraft.resp.pubsub import Subscriber, Subscriptions, push
-from tfraft.store import replies
+from tfraft.store import codec, replies
+from tfraft.store.changes import FLUSHED, NEXT_CLIENT, READ, REPLACED, ChangeRecords
+from tfraft.store.command import Command
+from tfraft.store.commands.feed import FEED_VERSION
 from tfraft.store.replies import bulks
 
 OPT_IN: Final = b"OPTIN"
@@ -46,8 +51,24 @@ class Tracking:
     """The prefixes for BCAST. An empty one stands for all keys."""
     has_noloop: bool = False
     is_chosen: bool = False
-    """Whether the last CLIENT CACHING was valid. It applies only to the next command."""
+    """Whether CLIENT CACHING applies to the current command or transaction."""
     is_redirect_broken: bool = False
+
+    @property
+    def wants_reads(self) -> bool:
+        """Whether the keys that the current command or transaction reads are tracked."""
+        return not self.is_broadcast and self.is_chosen is (self.choice == OPT_IN)
+
+    def begin_command(self, last_command: str) -> None:
+        """Call this before each command outside a transaction. As in Redis, a choice outlasts only CLIENT commands."""
+        self.is_chosen = self.is_chosen and last_command.startswith("CLIENT|")
+
+
+def keys_read_by(command: Command, args: list[bytes]) -> list[bytes]:
+    """The keys that a client may cache after this command. For a script, these are only the declared ones."""
+    if command.is_write(args) and "runs_lua" not in command.flags:
+        return []
+    return [key for key, _ in command.keys_with_access(args)]
 
 
 class TrackingClient(Subscriber, Protocol):
@@ -55,7 +76,6 @@ class TrackingClient(Subscriber, Protocol):
 
     tracking: Tracking | None
     subscriptions: Subscriptions
-    last_command: str
 
     @property
     def connection_id(self) -> int:
@@ -63,13 +83,13 @@ class TrackingClient(Subscriber, Protocol):
 
 
 class TrackedKeys:
-    """The keys that the clients of a server may have cached. `connected` has all of its clients, by connection id."""
+    """The keys that the clients of a server may have cached. `connected` has all of its clients, by connection id.
 
-    def __init__(
-        self, gateway: Gateway, loop: asyncio.AbstractEventLoop, connected: Mapping[int, TrackingClient]
-    ) -> None:
+    `token` distinguishes this run of the server from all others."""
+
+    def __init__(self, gateway: Gateway, token: bytes, connected: Mapping[int, TrackingClient]) -> None:
         self._gateway = gateway
-        self._loop = loop
+        self._token = token
         self._connected = connected
         self.clients: dict[int, TrackingClient] = {}
         """The clients with tracking, by connection id."""
@@ -79,15 +99,13 @@ class TrackedKeys:
         self._prefixes: dict[bytes, set[int]] = {}
         self._lengths: set[int] = set()
         """The lengths of all prefixes: a changed key is looked up once for each."""
-        self._changed: dict[bytes, None] = {}
-        """The changed keys whose messages are sent in the next iteration of the event loop."""
         self._had_leader = True
 
     def start(self, client: TrackingClient, tracking: Tracking) -> None:
         """Begin tracking for a client, or change its options."""
         self._remove_prefixes(client)
         if not self.clients:
-            self._gateway.observe(self._on_change)
+            self._gateway.store.feed.listeners.append(self._on_changes)
         client.tracking = tracking
         self.clients[client.connection_id] = client
         for prefix in tracking.prefixes:
@@ -100,19 +118,20 @@ class TrackedKeys:
         client.tracking = None
         del self.clients[client.connection_id]
         if not self.clients:
-            self._gateway.observe(None)
+            self._gateway.store.feed.listeners.remove(self._on_changes)
             self._clear()
 
-    def note_read(self, client: TrackingClient, tracking: Tracking, keys: Iterable[bytes]) -> None:
-        """Note that `client` is about to read these keys. Must be called before the command is recorded."""
-        is_chosen = tracking.is_chosen and client.last_command == CACHING
-        if is_chosen is (tracking.choice == OPT_IN):
-            self.add(client, tracking, keys)
+    def mark(self, client: TrackingClient, *, writes: bool, reads: bool) -> bytes:
+        """The TF.CLIENT to send before a command that `writes`, or has scripts whose `reads` are tracked; empty if none
+        is needed, or the cluster version does not have it."""
+        has_noloop = client.tracking is not None and client.tracking.has_noloop
+        if not (reads or (writes and has_noloop)) or self._gateway.cluster_version < FEED_VERSION:
+            return b""
+        name = b"%b%d" % (self._token, client.connection_id)
+        return codec.encode([b"TF.CLIENT", name, b"READS"] if reads else [b"TF.CLIENT", name])
 
-    def add(self, client: TrackingClient, tracking: Tracking, keys: Iterable[bytes]) -> None:
+    def add(self, client: TrackingClient, keys: Iterable[bytes]) -> None:
         """Send `client` a message when one of these keys changes."""
-        if tracking.is_broadcast:
-            return
         for key in keys:
             readers = self._readers.get(key)
             if readers is None:
@@ -130,30 +149,60 @@ class TrackedKeys:
             self._invalidate_all()
         self._had_leader = has_leader
 
-    def _on_change(self, key: bytes | None) -> None:
-        """Called for each change on this server, while a command is executed; None stands for all keys."""
-        if key is None:
-            self._loop.call_soon(self._invalidate_all)
-        elif key in self._readers or any(key[:length] in self._prefixes for length in self._lengths):
-            if not self._changed:
-                self._loop.call_soon(self._send)
-            self._changed[key] = None
+    def _on_changes(self, records: ChangeRecords) -> None:
+        """Send the messages for the changed keys: one for each key or, with BCAST, one for each prefix."""
+        marked_group = marked_id = flushed_group = 0
+        broadcast: dict[bytes, int] = {}  # For each key, the id of the client that alone has changed it, or 0.
+        for _, group, _, key, _, event in records:
+            author = marked_id if group == marked_group else 0
+            if event == NEXT_CLIENT:
+                marked_group = group + 1
+                marked_id = int(key.removeprefix(self._token)) if key.startswith(self._token) else 0
+            elif event == READ:
+                if author in self.clients:
+                    self.add(self.clients[author], [key])
+            elif event in (FLUSHED, REPLACED):
+                if group != flushed_group or event == REPLACED:  # FLUSHALL has a record for each database.
+                    self._invalidate_all()
+                flushed_group = group
+            else:
+                if key in self._readers:
+                    self._invalidate_readers(key, author)
+                if self._prefixes:
+                    broadcast[key] = author if broadcast.get(key, author) == author else 0
+        self._broadcast(broadcast)
 
-    def _send(self) -> None:
-        """Send the messages for all changed keys: one for each key or, with BCAST, one for each prefix."""
-        changed, self._changed = self._changed, {}
-        for key in changed:
-            readers = self._readers.pop(key, None)
-            if readers is not None:
-                self._size_bytes -= len(key) + _KEY_BYTES + len(readers) * _READER_BYTES
-                self._invalidate(readers, bulks([key]))
+    def _invalidate_readers(self, key: bytes, author: int) -> None:
+        readers = self._readers.pop(key)
+        self._size_bytes -= len(key) + _KEY_BYTES + len(readers) * _READER_BYTES
+        for client_id in readers:
+            client = self.clients.get(client_id)
+            if client is None or (tracking := client.tracking) is None or tracking.is_broadcast:
+                continue
+            is_own = tracking.has_noloop and client_id == author
+            # The client may cache what it has written, or a reply that arrives after a redirected message.
+            if is_own or (tracking.redirect and client.replies.open_reads + client.replies.open_writes):
+                self.add(client, [key])
+            if not is_own:
+                self._send_to(client, tracking, bulks([key]))
+
+    def _broadcast(self, authors: dict[bytes, int]) -> None:
         by_prefix: dict[bytes, list[bytes]] = {}
-        for key in changed:
-            for length in self._lengths:
+        for length in self._lengths:
+            for key in authors:
                 if len(key) >= length and key[:length] in self._prefixes:
                     by_prefix.setdefault(key[:length], []).append(key)
         for prefix, keys in by_prefix.items():
-            self._invalidate(self._prefixes[prefix], bulks(keys))
+            client_ids = self._prefixes.get(prefix, set())
+            writers = {one for one in client_ids.intersection(map(authors.get, keys)) if self._has_noloop(one)}
+            self._invalidate(client_ids - writers, bulks(keys))
+            for writer in writers:
+                if of_others := [key for key in keys if authors[key] != writer]:
+                    self._invalidate([writer], bulks(of_others))
+
+    def _has_noloop(self, client_id: int) -> bool:
+        tracking = self.clients[client_id].tracking
+        return tracking is not None and tracking.has_noloop
 
     def _invalidate(self, client_ids: Iterable[int], keys: bytes) -> None:
         for client_id in list(client_ids):  # Sending can disconnect a client.
@@ -189,5 +238,4 @@ class TrackedKeys:
 
     def _clear(self) -> None:
         self._readers.clear()
-        self._changed.clear()
         self._size_bytes = 0

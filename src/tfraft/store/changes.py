@@ -34,6 +34,9 @@ FLUSHED: Final = b"flushdb"
 """The event of removing all keys of a database."""
 REPLACED: Final = b"replaced"
 """The event of replacing all keys, by SWAPDB or a snapshot."""
+NEXT_CLIENT: Final = b"client"
+READ: Final = b"read"
+"""Notes for client tracking, which change nothing (see `commands/feed.py`)."""
 
 LARGE_BYTES: Final = 1024
 """Strings of this size have a limit of their own. Otherwise, a few calls of SETBIT would displace the whole history."""
@@ -94,6 +97,12 @@ class ChangeFeed:
         """The group of the next record."""
         self.notes_new_keys = False
         """Whether creating a key adds the event `new`."""
+        self.group_with_reads = -1
+        """The group whose scripts report the keys that they read."""
+        self.is_replaying = False
+        """Whether the new records are from entries that this server already had when it started."""
+        self.on_configured: Callable[[], None] = lambda: None
+        """Called when the classes of keyspace notifications in the state may have changed."""
         self.listeners: list[Callable[[ChangeRecords], None]] = []
         """Called by `publish`. They must not change the store."""
         self.oldest_revision = 0
@@ -123,7 +132,8 @@ class ChangeFeed:
             def record(fields: ChangeRecord) -> None:
                 append(fields)
                 *_, key, _, event = fields
-                on_change(None if event in (FLUSHED, REPLACED) else key)
+                if event not in (NEXT_CLIENT, READ):
+                    on_change(None if event in (FLUSHED, REPLACED) else key)
 
             self.record = record
 

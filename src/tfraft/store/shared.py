@@ -46,6 +46,7 @@ class Shared:
         "first",
         "is_extended",
         "libraries",
+        "notified_events",
         "run_script",
         "scripts",
         "taken",
@@ -64,6 +65,8 @@ class Shared:
         self.libraries = Libraries()
         self.taken: dict[bytes, Taken] = {}
         """What TF.WAIT has taken for clients, by ticket, until it is confirmed. The earliest deadline comes first."""
+        self.notified_events: bytes | None = None
+        """The value of notify-keyspace-events, once CONFIG SET has set it."""
         self.waiters = Waiters()
         self.deliveries = Deliveries()
         self.caches: dict[type, Any] = {}

@@ -13,6 +13,7 @@ nothing else. Version 4 adds the other types and more kinds of rows:
     ticket · extension · deadline  what was taken for a waiting client, with code 102 (see `Taken`)
     ticket · extension · position  from cluster version 3 on: a `Waiter` with code 103, or a `Delivery` with code 104
     name · extension · nil      from cluster version 4 on: a `Library` of functions, with code 110
+    "" · extension · nil        from cluster version 4 on: the value of notify-keyspace-events, with code 120
 
 Its header contains the versions of the buckets for each database, not only for the first one.
 """
@@ -55,6 +56,7 @@ _TAKEN: Final = 102
 _WAITER: Final = 103
 _DELIVERY: Final = 104
 LIBRARY: Final = 110
+_NOTIFIED_EVENTS: Final = 120
 
 _encode: Final = msgspec.msgpack.Encoder().encode
 _decode_taken: Final = msgspec.msgpack.Decoder(tuple[int, list[bytes], bytes]).decode
@@ -74,6 +76,7 @@ class FrozenState:
         self._taken = list(shared.taken.items())
         self._waiters = list(shared.waiters.by_ticket.items())
         self._deliveries = list(shared.deliveries.by_ticket.items())
+        self._notified_events = shared.notified_events
         self._shared = shared
 
     @property
@@ -104,6 +107,8 @@ class FrozenState:
             yield len(name) + len(script.text), (name, Ext(code, script.text), None)
         for name, library in self._libraries.by_name.items():
             yield len(name) + len(library.code), (name, Ext(LIBRARY, encode_library(library)), None)
+        if self._notified_events is not None:
+            yield len(self._notified_events), (b"", Ext(_NOTIFIED_EVENTS, self._notified_events), None)
         for ticket, taken in self._taken:
             data = _encode((taken.database, taken.words, taken.reply))
             yield len(ticket) + len(data), (ticket, Ext(_TAKEN, data), taken.deadline_ms)
@@ -178,6 +183,9 @@ def add_rows(database: Database, rows: Iterable[Row]) -> Database:
 def _add_extension(database: Database, key: bytes, content: Ext, deadline_ms: int | None) -> None:
     if content.code in (_SCRIPT, _LOADED_SCRIPT):
         database.shared.scripts[key] = Script(bytes(content.data), content.code == _LOADED_SCRIPT)
+        return
+    if content.code == _NOTIFIED_EVENTS:
+        database.shared.notified_events = bytes(content.data)
         return
     kind = CHUNKED_TYPES.get(content.code)
     value = database.get(key)

@@ -216,6 +216,11 @@ class Store:
         return self._shared.feed
 
     @property
+    def notified_events(self) -> bytes | None:
+        """The value of notify-keyspace-events, once CONFIG SET has set it."""
+        return self._shared.notified_events
+
+    @property
     def first_database(self) -> Database:
         """The database 0, only for reading. `restore` replaces it."""
         return self._shared.first
@@ -363,6 +368,7 @@ class Store:
         old, self._shared = self._shared, first.shared
         self.waiting.reset()
         self.feed.replaced(first.revision, first.changes)
+        self.feed.on_configured()
         for each in old.databases.values():
             yield from each.dissolve()
 
@@ -401,6 +407,8 @@ class Store:
             digest.update(_ENCODER.encode(pair))
         for library in shared.libraries.by_name.values():
             digest.update(_ENCODER.encode(library))
+        if shared.notified_events is not None:
+            digest.update(_ENCODER.encode(shared.notified_events))
         return digest.hexdigest()
 
 

@@ -25,6 +25,7 @@ OTHER_THAN_DEFAULT = {
     "resp_advertise": ("n7.example:7379", "n7.example:7379"),
     "sentinel_master": ("jobs", "jobs"),
     "objects": ("shop:Shop, lib/bank.py:Bank", ("shop:Shop", "lib/bank.py:Bank")),
+    "notify_keyspace_events": ("Ex", "Ex"),
     "at_most_once_keys": ("tokens:*, lock", ("tokens:*", "lock")),
     "http_hosts": ("raft.example, other.example", ("raft.example", "other.example")),
     "trace": ("n7.trace", "n7.trace"),

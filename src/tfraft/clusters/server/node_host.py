@@ -79,6 +79,7 @@ class HostSettings:
     redis_advertised: Advertised = Advertised()
     at_most_once_keys: tuple[str, ...] = ()
     owns_process: bool = True
+    notify_keyspace_events: str = ""
 
 
 async def start_node(
@@ -182,6 +183,7 @@ def _create_redis_listener(
         guard=host.guards.redis,
         advertised=replace(host.redis_advertised, host=host.redis_advertised.host or _default_redis_host(host)),
         at_most_once_keys=host.at_most_once_keys,
+        notify_keyspace_events=host.notify_keyspace_events,
     )
 
 

@@ -44,6 +44,7 @@ class RedisListener:
         guard: Guard = NO_GUARD,
         advertised: Advertised | None = None,
         at_most_once_keys: tuple[str, ...] = (),
+        notify_keyspace_events: str = "",
     ) -> None:
         self._server = server
         self._advertised = advertised or Advertised()
@@ -54,7 +55,9 @@ class RedisListener:
         self._ask = ask
         self._guard = guard
         max_clients = within_file_limit(RespLimits().max_clients, 2)
-        self._limits = RespLimits(max_clients=max_clients, at_most_once_keys=at_most_once_keys)
+        self._limits = RespLimits(
+            max_clients=max_clients, at_most_once_keys=at_most_once_keys, notify_keyspace_events=notify_keyspace_events
+        )
         self._open: tuple[RespServer, NodeGateway] | None = None
 
     @property

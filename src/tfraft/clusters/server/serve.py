@@ -222,6 +222,7 @@ def _host_settings(settings: ServeSettings, file: ServerFile, guards: Guards, *,
         redis_advertised=settings.redis_advertised(),
         at_most_once_keys=settings.at_most_once_keys,
         owns_process=owns_process,
+        notify_keyspace_events=settings.notify_keyspace_events,
     )
 
 

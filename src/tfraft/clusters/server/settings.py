@@ -139,6 +139,15 @@ class ServeSettings:
             "The classes of replicated objects. Their modules are imported, also from the current directory.",
         ),
     ] = ()
+    notify_keyspace_events: Annotated[
+        str,
+        msgspec.Meta(pattern=r"^[Ag$lshzxeKEtmdn]*\Z"),
+        About(
+            "CLASSES",
+            "letters of Ag$lshzxeKEtmdn, as in Redis",
+            "The keyspace notifications to publish, such as Ex, until CONFIG SET stores others in the cluster.",
+        ),
+    ] = ""
     http_listen: Annotated[
         AddressOrOff | None,
         About(

@@ -1,4 +1,5 @@
-"""CONFIG: shows and changes the settings of this server, under their Redis names. Changes are lost when it stops.
+"""CONFIG: shows and changes the settings of this server, under their Redis names. Changes are lost when it stops,
+except for notify-keyspace-events, which is stored in the cluster.
 
 Some can be changed and have an effect, and some are fixed. Others only concern the implementation of Redis: tools set
 them and expect to read the new value, so it is stored, without effect.
@@ -8,14 +9,19 @@ import logging
 import re
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final
 
+from tfraft.core.requests import Answer, ClientQuery, Consistency
 from tfraft.record import record
-from tfraft.resp.commands.declaration import Declarations
+from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
 from tfraft.resp.limits import MAX_BULK_BYTES, RespLimits
+from tfraft.resp.notifications import INVALID_CLASS, normal_classes
+from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.rank import Rank
-from tfraft.store import replies
+from tfraft.store import codec, replies
+from tfraft.store.commands.feed import FEED_VERSION
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.glob import compile_glob
 from tfraft.store.selection import DATABASES
@@ -114,7 +120,7 @@ OWN: Final[dict[str, Callable[[ServerState], object]]] = {
     "maxclients": lambda server: server.limits.max_clients,
     "maxmemory": lambda server: server.gateway.max_memory_bytes,
     "maxmemory-policy": lambda server: "noeviction",
-    "notify-keyspace-events": lambda server: "",
+    "notify-keyspace-events": lambda server: server.notifier.classes,
     "port": lambda server: server.port,
     "proto-max-bulk-len": lambda server: MAX_BULK_BYTES,
     "replicaof": lambda server: "",
@@ -199,6 +205,8 @@ class Draft:
         self._limits = server.limits
         self._remembered = dict(server.remembered)
         self._max_memory_bytes: int | None = None
+        self.notified_events: str | None = None
+        """The value of notify-keyspace-events to store in the cluster, if any."""
 
     def change(self, name: str, text: str) -> str | None:
         """Change a setting in the draft. Returns an error message if that is not possible."""
@@ -213,11 +221,22 @@ class Draft:
         elif name == "maxmemory" and self._server.gateway.limit_memory is not None:
             self._max_memory_bytes = memory_bytes(text)
             return "argument must be a memory value" if self._max_memory_bytes is None else None
+        elif name == "notify-keyspace-events":
+            return self._change_notified_events(text)
         elif name == "maxmemory-policy" and _EVICTING.fullmatch(text):
             # Programs set this when they start, and would fail after an error.
             logger.warning("maxmemory-policy %s is ignored: nothing is evicted, a full server refuses more data", text)
         elif text != value_of(self._server, name):  # Tools write back the values that they have read.
             return "can't set immutable config"
+        return None
+
+    def _change_notified_events(self, text: str) -> str | None:
+        classes, upgrade = normal_classes(text), self._server.gateway.upgrade
+        if classes is None:
+            return INVALID_CLASS
+        if upgrade is not None and (objection := upgrade.objection("this setting", FEED_VERSION)):
+            return None if classes == self._server.notifier.classes else objection.decode().removeprefix("ERR ")
+        self.notified_events = classes
         return None
 
     def keep(self) -> None:
@@ -237,7 +256,9 @@ def _fault_in(usual: str, text: str) -> str | None:
     return None
 
 
-@command("CONFIG GET pattern [pattern …]", arity=-3, flags="admin noscript loading stale", rank=Rank.ADMIN)
+@command(
+    "CONFIG GET pattern [pattern …]", arity=-3, flags="admin noscript loading stale", rank=Rank.ADMIN, order=Order.LAST
+)
 def get(client: ClientState, args: list[bytes]) -> bytes:
     """Return the settings whose names match a pattern."""
     globs = [compile_glob(pattern.lower()) for pattern in args[2:]]
@@ -247,7 +268,7 @@ def get(client: ClientState, args: list[bytes]) -> bytes:
 
 
 @command("CONFIG SET name value [name value …]", arity=-4, flags="admin noscript loading stale", rank=Rank.ADMIN)
-def set_(client: ClientState, args: list[bytes]) -> bytes:
+def set_(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     """Change settings of this server until it stops.
 
     If there is an error, none of them changes."""
@@ -265,7 +286,31 @@ def set_(client: ClientState, args: list[bytes]) -> bytes:
             raise CommandFailed(_FAILED % (word, fault.encode()))
         seen.add(name)
     draft.keep()
-    return replies.OK
+    if draft.notified_events is None:
+        return replies.OK
+    store = partial(_store_notified_events, client, draft.notified_events)
+
+    def in_transaction() -> bytes:
+        store(lambda reply: None)
+        return replies.OK
+
+    return DelayedReply(store, in_transaction)
+
+
+def _store_notified_events(client: ClientState, classes: str, on_reply: Callable[[bytes], None]) -> None:
+    """Reply when this server has applied the new value, too, so that CONFIG GET shows it."""
+    gateway, queue = client.server.gateway, client.replies
+
+    def on_stored(answer: Answer) -> None:
+        applied = ClientQuery(codec.encode([b"DBSIZE"]), Consistency.FOLLOWER)
+        gateway.request(applied, lambda _: finish(answer))
+
+    def finish(answer: Answer) -> None:
+        queue.open_writes -= 1
+        on_reply(reply_to_write(answer))
+
+    queue.open_writes += 1
+    gateway.write([codec.encode([b"TF.NOTIFY", classes.encode()])], on_stored)
 
 
 @command("CONFIG RESETSTAT", arity=2, flags="admin noscript loading stale", rank=Rank.ADMIN)

@@ -59,11 +59,12 @@ class Order(Enum):
 class ClusterReply:
     """A reply that needs a request to the cluster; `then` converts its response.
 
-    Within a transaction, the reply is that of `at_once`."""
+    Within a transaction, the reply is that of `at_once`. `mark` is from `TrackedKeys.mark`."""
 
     request: ClientCall
     then: Then
     at_once: Callable[[], bytes] = lambda: replies.NIL
+    mark: bytes = b""
 
 
 @record

@@ -18,6 +18,7 @@ from tfraft.resp.commands.declaration import ClusterReply, Declarations, Order
 from tfraft.resp.commands.transactions import execute
 from tfraft.resp.state import ClientState
 from tfraft.resp.store_commands import args_for_store, check
+from tfraft.resp.tracking import keys_read_by
 from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
 from tfraft.store.failures import CommandFailed, NotAnInteger, WrongArity
@@ -93,6 +94,8 @@ def run(client: ClientState, args: list[bytes]) -> bytes | ClusterReply:
         if found.startswith(b"-ERR unknown command"):
             raise CommandFailed(_UNFIT)
         return found
+    if client.tracking is not None and client.tracking.wants_reads:
+        client.server.tracked.add(client, keys_read_by(found, words))
     encoded = codec.encode(args_for_store(found, words, client.in_resp2, client.database))
     return ClusterReply(ClientRequest(encoded, client.session_id, sequence_num, lowest), lambda reply: reply)
 

@@ -47,7 +47,6 @@ def caching(client: ClientState, args: list[bytes]) -> bytes:
     """Choose whether the keys of the next command are tracked."""
     if client.tracking is None:
         raise CommandFailed(_NOT_TRACKING)
-    client.tracking.is_chosen = False
     word = args[2].upper()
     if word not in (b"YES", b"NO"):
         raise BadSyntax

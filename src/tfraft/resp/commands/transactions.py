@@ -78,17 +78,20 @@ def execute(client: ClientState, request: ClientRequest) -> bytes | ClusterReply
     if transaction.is_aborted or watch_failed:
         raise CommandFailed(_ABORTED)
     client.database = transaction.database
+    mark = b""
     if client.tracking is not None:
-        client.server.tracked.add(client, client.tracking, transaction.read_keys)
+        tracked, reads = client.server.tracked, client.tracking.wants_reads
+        tracked.add(client, transaction.read_keys if reads else ())
+        mark = tracked.mark(client, writes=not transaction.only_reads, reads=reads and transaction.has_script)
     commands = [queued.encoded for queued in transaction.commands if queued.encoded]
     then = partial(_reply, client.server, transaction, NIL_ARRAY if client.in_resp2 else replies.NIL)
     if not commands and not watched and not request.client_id:
         return then(replies.array([]))
     encoded = codec.encode(words_of(watched, commands))
-    if transaction.only_reads and not request.client_id:
+    if transaction.only_reads and not request.client_id and not mark:
         return ClusterReply(ClientQuery(encoded), then)
     in_log = ClientRequest(encoded, request.client_id, request.sequence_num, request.lowest_unanswered)
-    return ClusterReply(in_log, then)
+    return ClusterReply(in_log, then, mark=mark)
 
 
 def _reply(server: ServerState, transaction: QueuedTransaction, nil: bytes, reply: bytes) -> bytes:

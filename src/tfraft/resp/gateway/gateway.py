@@ -26,7 +26,6 @@ from tfraft.resp.gateway.read_batcher import ReadBatcher
 from tfraft.resp.gateway.write_batcher import WriteBatcher
 from tfraft.resp.upgrade import UpgradeInProgress
 from tfraft.store import codec
-from tfraft.store.changes import OnChange
 from tfraft.store.store import Store
 
 ANSWER_WAIT_S: Final = 5.0
@@ -73,7 +72,7 @@ class Gateway(Protocol):
 
     @property
     def store(self) -> Store:
-        """The store of this node, only for following the clients that wait for members of keys."""
+        """The store of this node, only for following its changes and the clients that wait for members of keys."""
 
     @property
     def cluster_version(self) -> int:
@@ -85,9 +84,6 @@ class Gateway(Protocol):
     @property
     def slow_log(self) -> SlowLog:
         """The commands that took this node long to execute."""
-
-    def observe(self, on_change: OnChange | None) -> None:
-        """Call `on_change` with each key that changes on this node (see `store.changes`); None ends this."""
 
     def announce_commits(self) -> None:
         """If this node leads, tell the other servers now what is committed, instead of with the next heartbeat."""
@@ -199,10 +195,6 @@ class NodeGateway:
     def slow_log(self) -> SlowLog:
         """See `Gateway`."""
         return self._node.slow_log
-
-    def observe(self, on_change: OnChange | None) -> None:
-        """See `Gateway`."""
-        self._store.observe(on_change)
 
     def announce_commits(self) -> None:
         """See `Gateway`. Any linearizable read starts a round of heartbeats, which contain the commit index (§6.4)."""

@@ -6,6 +6,7 @@ from tfraft.store.commands import (
     databases,
     digest,
     expiry,
+    feed,
     functions,
     geo,
     hash_expiry,
@@ -41,6 +42,6 @@ for _module in (
     *(sorted_sets, sorted_set_ranges, sorted_set_algebra),
     *(streams, stream_reads, stream_groups, stream_info),
     *(geo, hyperloglogs, scripts, functions, methods),
-    *(transactions, waiting, serving, digest, locks),
+    *(transactions, waiting, serving, feed, digest, locks),
 ):
     registry.register(_module.command)

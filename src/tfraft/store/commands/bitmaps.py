@@ -273,7 +273,8 @@ def bitfield(database: Database, args: list[bytes]) -> bytes:
     data = bytearray(value.ljust(end, b"\0"))
     results = [_execute(operation, data) for operation in operations]
     if data != value:
-        database.put_back(args[1], bytes(data), b"setbit")
+        has_written = any(one.name != b"GET" and got is not None for one, got in zip(operations, results, strict=True))
+        database.put_back(args[1], bytes(data), b"setbit" if has_written else b"")
     return replies.array([replies.NIL if number is None else replies.integer(number) for number in results])
 
 

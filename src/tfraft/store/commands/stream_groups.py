@@ -49,8 +49,10 @@ def named_group(value: StreamValue, args: list[bytes]) -> ConsumerGroup:
     return value.groups[args[3]]
 
 
-def note_consumer(database: Database, group: ConsumerGroup, consumer: bytes) -> None:
+def note_consumer(database: Database, key: bytes, group: ConsumerGroup, consumer: bytes) -> None:
     """Add a consumer without giving it new entries, or note that it is still there."""
+    if consumer not in group.consumers:
+        database.note(key, b"xgroup-createconsumer")
     note = group.note_delivery if redis70.applies(database) else group.note_attempt  # 7.0 has only one time.
     note(consumer, database.time_ms)
 
@@ -173,8 +175,7 @@ def xgroup_createconsumer(database: Database, args: list[bytes]) -> bytes:
     group = _group_for_change(database, args)
     if args[4] in group.consumers:
         return replies.integer(0)
-    note_consumer(database, group, args[4])
-    database.note(args[2], b"xgroup-createconsumer")
+    note_consumer(database, args[2], group, args[4])
     return replies.integer(1)
 
 
@@ -331,7 +332,7 @@ def xclaim(database: Database, args: list[bytes]) -> bytes:
     group = value.groups[name]
     group.last_id = max(group.last_id, claim.last_id)
     if not redis70.applies(database):
-        group.note_attempt(consumer, database.time_ms)
+        note_consumer(database, key, group, consumer)
     claimed = []
     for entry_id in ids:
         pending = group.find(entry_id)
@@ -392,7 +393,7 @@ def xautoclaim(database: Database, args: list[bytes]) -> bytes:
     value = stream_for_change(database, key)
     group = value.groups[name]
     if not redis70.applies(database):
-        group.note_attempt(consumer, database.time_ms)
+        note_consumer(database, key, group, consumer)
     claimed: list[bytes] = []
     deleted: list[bytes] = []
     cursor = 0

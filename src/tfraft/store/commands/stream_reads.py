@@ -221,7 +221,7 @@ def _new_entries(database: Database, key: bytes, group_name: bytes, wanted: Stre
         return None
     value = stream_for_change(database, key)
     group = value.groups[group_name]
-    note_consumer(database, group, wanted.consumer)
+    note_consumer(database, key, group, wanted.consumer)
     if not entries:
         return None
     note_read = redis70.note_read if redis70.applies(database) else StreamValue.note_read
@@ -256,7 +256,7 @@ def _history(
     """Deliver pending entries of the consumer again. Deleted ones have null instead of fields."""
     value = stream_for_change(database, key)
     group = value.groups[group_name]
-    note_consumer(database, group, wanted.consumer)
+    note_consumer(database, key, group, wanted.consumer)
     found: list[bytes] = []
     for entry_id in islice(group.pending_of(wanted.consumer, start + 1), wanted.count):
         entry = value.find(entry_id)

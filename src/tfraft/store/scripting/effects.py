@@ -32,17 +32,29 @@ _COMPRESSED: Final = b"\x78"
 class Effects:
     """What one script has done so far."""
 
-    __slots__ = ("_checksum", "_commands", "messages", "size_bytes")
+    __slots__ = ("_checksum", "_commands", "_read_keys", "messages", "size_bytes")
 
     def __init__(self) -> None:
         self._commands: list[bytes] = []
         self._checksum = 0
+        self._read_keys: set[bytes] = set()
+        """The keys that were reported as read since the last write."""
         self.messages: list[list[bytes]] = []
         """The calls of PUBLISH and SPUBLISH. They are not logged: the leader executes them after the commit."""
         self.size_bytes = 0
 
     def write(self, database: Database, run: Run, words: list[bytes]) -> bytes:
         """Execute and record a command that `run` handles. Returns its reply."""
+        self._read_keys.clear()
+        return self._record(database, run, words)
+
+    def read(self, database: Database, keys: list[bytes]) -> None:
+        """Record that these keys were read, for client tracking (see `commands/feed.py`)."""
+        if not self._read_keys.issuperset(keys):
+            self._read_keys.update(keys)
+            self._record(database.shared.first, registry.run, [b"TF.READ", *keys])
+
+    def _record(self, database: Database, run: Run, words: list[bytes]) -> bytes:
         self._commands.append(codec.encode(in_database(database.number, words)))
         self.size_bytes += len(self._commands[-1])
         reply = _write(database, run, words)

@@ -211,6 +211,8 @@ class ScriptRunner(ScriptCalls):
         database = self._database
         self.on_command(database, command, words)
         if not (command.writes and command.is_write(words)):
+            if database.shared.feed.group_with_reads == database.shared.feed.group:
+                self._effects.read(database, [key for key, _ in command.keys_with_access(words)])
             return command.run(database, words)
         if command.adds_data(words):
             if self._shortage:

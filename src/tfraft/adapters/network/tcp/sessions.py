@@ -38,7 +38,7 @@ from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.identity import Claim, Identity
 from tfraft.adapters.network.wire.protobuf_requests import UnfitRequest
 from tfraft.adapters.network.wrong_port import error_for_client
-from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
 from tfraft.errors import Refused
 from tfraft.node.waits import WaitingAnswer, may_wait
 from tfraft.ports import Handler
@@ -266,16 +266,18 @@ class PeerSession(asyncio.Protocol):
             self._send(number, Answer(AnswerStatus.REFUSED, reason=refusal))
         elif may_wait(request) and self._waiting_requests < MAX_WAITING_REQUESTS:
             self._waiting_requests += 1
-            on_answer = WaitingAnswer(partial(self._answer_waiting, number), self._transport.is_closing)
-            self._context.handler.request(request, on_answer)
+            on_answer = partial(self._answer_waiting, number, admission, request)
+            self._context.handler.request(request, WaitingAnswer(on_answer, self._transport.is_closing))
         else:
             self._open_requests += 1
             if self._open_requests >= MAX_OPEN_REQUESTS:
                 self._pause_or_resume()
             self._context.handler.request(request, partial(self._answer, number))
 
-    def _answer_waiting(self, number: int, answer: Answer) -> None:
+    def _answer_waiting(self, number: int, admission: Admission, request: NodeRequest, answer: Answer) -> None:
         self._waiting_requests -= 1
+        if refusal := self._context.guard.refusal(admission, request):  # The user may have been removed meanwhile.
+            answer = Answer(AnswerStatus.REFUSED, reason=refusal)
         self._send(number, answer)
 
     def _answer(self, number: int, answer: Answer) -> None:

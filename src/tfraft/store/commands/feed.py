@@ -1,0 +1,44 @@
+"""The internal commands for client tracking and keyspace notifications, which read the change feed.
+
+A write is executed on every server, and a script only on the leader. So the server of a client cannot tell which
+changes are the client's own, nor which keys its script has read. If it needs to know, it sends TF.CLIENT directly
+before the client's command, in the same TF.EACH. The leader then adds a TF.READ to the effects for each read.
+"""
+
+from typing import Final
+
+from tfraft.store import replies
+from tfraft.store.changes import NEXT_CLIENT, READ
+from tfraft.store.command import Declarations
+from tfraft.store.database import Database
+
+command = Declarations("key")
+
+FEED_VERSION: Final = 4
+"""The cluster version that has these commands."""
+
+
+@command("TF.CLIENT name [READS]", since=FEED_VERSION, arity=-2, flags="write", keys=None)
+def tf_client(database: Database, args: list[bytes]) -> bytes:
+    """Name the client of the next command. The reply is empty, so that the joined replies are that of the command."""
+    feed = database.shared.feed
+    feed.group_with_reads = feed.group + 1 if len(args) > 2 else -1
+    database.note(args[1], NEXT_CLIENT)
+    return b""
+
+
+@command("TF.READ key [key …]", since=FEED_VERSION, arity=-2, flags="write", keys=None)
+def tf_read(database: Database, args: list[bytes]) -> bytes:
+    """Report that a script has read these keys."""
+    for key in args[1:]:
+        database.note(key, READ)
+    return replies.OK
+
+
+@command("TF.NOTIFY classes", since=FEED_VERSION, arity=2, flags="write", keys=None)
+def tf_notify(database: Database, args: list[bytes]) -> bytes:
+    """Set notify-keyspace-events for all servers."""
+    shared = database.shared
+    shared.notified_events, shared.is_extended = args[1], True
+    shared.feed.on_configured()
+    return replies.OK
