@@ -23,6 +23,7 @@ TREE: Final = {
             "docs/move",
             "docs/queues",
             "docs/client",
+            "docs/watch",
             "docs/library",
         ),
         *("docs/simulator", "docs/chaos", "docs/histories", "CONTRIBUTING"),

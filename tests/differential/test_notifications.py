@@ -14,6 +14,7 @@ from tests.differential.start import COMPARED, FURNISHED
 from tests.differential.test_arguments import words
 from tests.differential.test_sequences import sequences
 from tests.differential.words import render
+from tfraft.client.conversion import value_of
 from tfraft.resp.notifications import KeyspaceNotifier
 from tfraft.resp.pubsub import Subscribers, SubscriptionKind
 from tfraft.store import COMMANDS, codec
@@ -83,6 +84,34 @@ def test_write_has_the_notifications_of_redis(redis, subscriber, name, how):
         both.run(FURNISHED)
         for line in lines:
             both.run([words(line)], how)
+
+
+@pytest.mark.parametrize("key", KEYS[:-1])
+def test_restore_has_the_notifications_of_redis(redis, subscriber, key):
+    both = Notified(redis, subscriber)
+    both.run(FURNISHED)
+    payload = value_of(both.replicas.apply(words(f"DUMP {key}")))
+    for time_ms, options in [(b"0", ""), (b"0", ""), (b"100000", "REPLACE"), *[(b"1", "REPLACE ABSTTL")] * 2]:
+        both.run([[b"RESTORE", b"copy", time_ms, payload, *words(options)]])
+
+
+@pytest.mark.parametrize("how", ["alone", "script"])
+@pytest.mark.parametrize(
+    "lines",
+    [
+        "COPY h h DB 1|COPY l h DB 1 REPLACE|MOVE S 2|MOVE h 1|SWAPDB 0 1|FLUSHALL",
+        "BLPOP none l 0|BRPOP l 0|BLMOVE l m LEFT RIGHT 0|BRPOPLPUSH m m 0|BLMPOP 0 1 m LEFT COUNT 9",
+        "BZPOPMIN z 0|BZPOPMAX z 0|BZMPOP 0 1 z MIN COUNT 99",
+        "PFADD p a|PFADD p a|PFADD q|PFMERGE r p q|PFMERGE r p",
+        "XGROUP CREATE y g $ MKSTREAM|XGROUP SETID y g 0|XGROUP CREATECONSUMER y g c|XGROUP DELCONSUMER y g c|"
+        "XGROUP DELCONSUMER y g c|XREADGROUP GROUP g d STREAMS y >|XAUTOCLAIM y g e 0 0|XGROUP DESTROY y g",
+    ],
+)
+def test_other_writes_have_the_notifications_of_redis(redis, subscriber, lines, how):
+    both = Notified(redis, subscriber)
+    both.run(FURNISHED)
+    for line in lines.split("|"):
+        both.run([words(line)], how)
 
 
 @pytest.mark.parametrize("family", FAMILIES)

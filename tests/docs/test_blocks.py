@@ -61,7 +61,7 @@ def test_no_block_is_of_a_kind_that_nobody_tries() -> None:
 def test_code_in_a_page_is_that_of_a_file_of_ours() -> None:
     """The examples run in `tests/examples`, the source everywhere. A part of a file may be indented less in a page."""
     programs = ROOT / "tests" / "programs" / "jobs"
-    paths = [*source_files(), *(ROOT / "examples").glob("*.py"), *programs.glob("*.*")]
+    paths = [*source_files(), *(ROOT / "examples").rglob("*.py"), *programs.glob("*.*")]
     files = [without_indentation(path.read_text(encoding="utf-8")) for path in paths]
     code = [block for block in BLOCKS if block.language in ("python", "js") and block.page != "docs/architecture.md"]
     assert [block for block in code if not any(without_indentation(block.text).strip() in text for text in files)] == []

@@ -25,8 +25,13 @@ PRINTED = {
     "own_state_machine.py": ["100 → 100", "-30 → 70", "-80 → not covered", "balance: 70"],
     "processes.py": ["n3 listens at", "killed: True", "greeting: b'hello world'", "greeting, another day: b'hello"],
     "redis_py.py": ["b'hello world' {b'name': b'Ada', b'born': b'1815'}", "[1, 2]", "[3, 4]", "[5, 6]"],
+    "watch.py": [
+        "reset",
+        "expired flags:sale {'flags:search': 'on'}",
+        "[('flags:search', 'off'), ('flags:chat', 'on')]",
+    ],
 }
-PROCESSES = ("backup.py", "client_async.py", "client_sync.py", "processes.py", "redis_py.py")
+PROCESSES = ("backup.py", "client_async.py", "client_sync.py", "processes.py", "redis_py.py", "watch.py")
 
 
 def test_the_state_machine_of_the_example_comes_back_from_its_snapshot() -> None:

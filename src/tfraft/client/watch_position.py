@@ -10,6 +10,7 @@ from tfraft.client.conversion import Text, Word, value_of, words_of
 from tfraft.errors import CommandError, Refused, SettingError
 
 _NOW: Final = -1
+_OLDEST: Final = -2
 _NO_PAGE: Final = -1
 _CURSOR: Final = re.compile(r"(?:(\w*):)?([0-9]{1,18})", re.ASCII)
 _SPECIAL: Final = re.compile(rb"[*?[\\]")
@@ -47,9 +48,18 @@ class WatchPosition:
         return self._revision != _NOW
 
     @property
+    def revision(self) -> int:
+        """The revision up to which `read` has returned all changes; negative at the start and during a reset."""
+        return self._revision if self._page == _NO_PAGE else _NOW
+
+    def rewind(self) -> None:
+        """Continue with the oldest change that the server has."""
+        self._revision = _OLDEST
+
+    @property
     def cursor(self) -> str | None:
         """The cursor after all changes that `read` has returned; None at the start and during a reset."""
-        return f"{self._cluster_id}:{self._revision}" if self.has_begun and self._page == _NO_PAGE else None
+        return f"{self._cluster_id}:{self._revision}" if self.revision >= 0 else None
 
     def poll(self, wait_s: float) -> bytes:
         """The next query. If there are no changes, the server answers it after `wait_s` seconds."""

@@ -5,9 +5,9 @@ or lost client. It is confirmed like any read (§6.4): otherwise, a server that 
 
     TF.CHANGES pattern cluster revision wait-ms position
 
-`revision` is -1 for the current one. It counts only in the `cluster` with this id, unless that is empty: restoring a
-backup turns revisions back. `position` asks for a page of the current contents, starting with 0; otherwise it is -1.
-The reply is an array:
+`revision` is -1 for the current one, and -2 for the oldest in the history. It counts only in the `cluster` with this
+id, unless that is empty: restoring a backup turns revisions back. `position` asks for a page of the current contents,
+starting with 0; otherwise it is -1. The reply is an array:
 
     cluster    the id of this cluster
     revision   for the next poll
@@ -171,8 +171,8 @@ class Watches:
         elif len(self._waiting.all) >= MAX_WAITING:
             poll.on_answer(Answer(AnswerStatus.OVERLOADED, reason=f"{MAX_WAITING:,} watches are already waiting"))
         else:
-            if poll.revision < 0:
-                poll.revision = self._store.first_database.revision
+            special = {-1: self._store.first_database.revision, -2: self._feed.oldest_revision}
+            poll.revision = special.get(poll.revision, poll.revision)
             self._answer_or_wait(poll)
 
     def _answer_or_wait(self, poll: _Poll) -> None:

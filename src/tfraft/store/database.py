@@ -350,7 +350,7 @@ class Database:
         """When `key` expires; None if it has no deadline or does not exist."""
         return self._buckets[crc32(key) & _MASK].deadlines.get(key)
 
-    def set_deadline(self, key: bytes, deadline_ms: int | None, event: bytes = b"") -> None:
+    def set_deadline(self, key: bytes, deadline_ms: int | None) -> None:
         """Set the deadline of an existing key, or remove it with None.
 
         If the deadline is not later than log time, the key is removed."""
@@ -359,7 +359,7 @@ class Database:
         if self.shared.deliveries.holders:
             self.shared.deliveries.set_expiry((self.number, key), deadline_ms)
         if deadline_ms is None or deadline_ms > self.time_ms:
-            self.note(key, event or (b"persist" if deadline_ms is None else b"expire"))
+            self.note(key, b"persist" if deadline_ms is None else b"expire")
         self._set_deadline(place, key, deadline_ms, b"del")
 
     def field_deadline_of(self, key: bytes) -> int | None:

@@ -15,10 +15,16 @@ from prompt_toolkit.shortcuts import CompleteStyle
 from tfraft.cli.prompt import style
 from tfraft.cli.prompt.completion import LineCompleter, UsageHint
 from tfraft.cli.prompt.session import Result, UserSession
+from tfraft.cli.prompt.verbs.changes import line_of
 from tfraft.cli.prompt.verbs.election_progress import event_lines, now_s
 from tfraft.cli.signals import Signals
+from tfraft.client.watchers import AsyncWatcher
+from tfraft.errors import TfRaftError
 from tfraft.node.status import Event
 from tfraft.store import COMMANDS
+from tfraft.terminal.escapes import safe
+
+_CHANGES_AT_ONCE = 1_000
 
 
 class LineCleared(Exception):
@@ -46,6 +52,7 @@ class Prompt:
     ) -> None:
         self._session = session
         self._write = write
+        self._changes_task: asyncio.Task[None] | None = None
         context = session.context
         usages = {known.name: known.usage for known in COMMANDS.values()}
         usages.update((verb.name, verb.usage) for verb in context.verbs.values())
@@ -77,6 +84,7 @@ class Prompt:
     async def run(self, signals: Signals) -> None:
         """Answer lines until the user ends the session."""
         context = self._session.context
+        context.follow = self._follow
         stop_following = context.watcher.follow(lambda event: self._prompt.app.invalidate())
         with context.watcher.events() as events:
             show_task = asyncio.create_task(self._show_events(events))
@@ -85,6 +93,7 @@ class Prompt:
                     await self._answer_lines(signals)
             finally:
                 stop_following()
+                self._follow(None)
                 show_task.cancel()
                 await asyncio.gather(show_task, self._session.keys.close(), return_exceptions=True)
 
@@ -128,6 +137,25 @@ class Prompt:
                     raise
         self._session.interrupted()
         return Result.FAILED
+
+    def _follow(self, changes: AsyncWatcher | None) -> None:
+        if self._changes_task is not None:
+            self._changes_task.cancel()
+        self._changes_task = None if changes is None else asyncio.create_task(self._show_changes(changes))
+
+    async def _show_changes(self, changes: AsyncWatcher) -> None:
+        """After CHANGES, print every change above the current input."""
+        try:
+            async with changes:
+                while (change := await changes.get()) is not None:
+                    lines = [line_of(change)]
+                    while len(lines) < _CHANGES_AT_ONCE and (change := await changes.get(0)) is not None:
+                        lines.append(line_of(change))
+                    async with in_terminal():  # This draws the prompt again, which takes milliseconds.
+                        self._write("".join(f"{line}\n" for line in lines))
+        except TfRaftError as error:
+            async with in_terminal():
+                self._write(f"no longer showing changes: {safe(str(error))}\n")
 
     async def _show_events(self, events: "asyncio.Queue[Event]") -> None:
         """With VERBOSE on, print every event above the current input."""

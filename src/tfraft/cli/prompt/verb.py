@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from tfraft.cli.output.answers import Output
 from tfraft.cli.prompt.event_watcher import EventWatcher
+from tfraft.client.watchers import AsyncWatcher
 from tfraft.clusters.cluster import Cluster
 from tfraft.core.requests import Consistency
 from tfraft.record import record
@@ -16,7 +17,8 @@ Confirm = Callable[[str], Awaitable[bool]]
 class Context:
     """The cluster, and the user's settings for answers.
 
-    `confirm` asks a yes/no question; None if the user must not be asked."""
+    `confirm` asks a yes/no question; None if the user must not be asked. On a terminal, `follow` shows the changes of
+    a watch from now on, instead of those of the last one."""
 
     cluster: Cluster
     output: Output
@@ -24,6 +26,7 @@ class Context:
     verbs: "Mapping[str, Verb]"
     timeout_s: float
     confirm: Confirm | None = None
+    follow: Callable[[AsyncWatcher | None], None] | None = None
     verbose: bool = False
     consistency: Consistency = Consistency.LINEARIZABLE
     max_staleness_s: float = 0.0

@@ -187,10 +187,15 @@ def restore(database: Database, args: list[bytes]) -> bytes:
         raise CommandFailed(b"ERR Bad data format") from None
     if time_ms and b"ABSTTL" not in options:
         time_ms = min(time_ms + database.time_ms, MAX_INTEGER)
-    if isinstance(value, ExpiringHashValue):
+    if is_complete and 0 < time_ms <= database.time_ms:
+        database.remove(key)
+    elif isinstance(value, ExpiringHashValue):
         _restore_expiring(database, key, value, time_ms or None)
+    elif is_complete:
+        database.shared.is_extended |= not isinstance(value, bytes | dict)
+        database.put_existing(key, value, time_ms or None, b"restore")
     elif isinstance(value, bytes | dict):
-        (database.put_existing if is_complete else database.put)(key, value, time_ms or None, b"restore")
+        database.put(key, value, time_ms or None, b"restore")
     else:
         database.shared.deliveries.forget_key((database.number, key))
         database.create(key, value, b"restore")

@@ -1,7 +1,7 @@
 """The table of verbs, used by the prompt, HELP and TAB completion."""
 
 from tfraft.cli.prompt.verb import Context, Verb
-from tfraft.cli.prompt.verbs import consistency, doctor, faults, help, log, membership, status, why
+from tfraft.cli.prompt.verbs import changes, consistency, doctor, faults, help, log, membership, status, why
 from tfraft.errors import CommandError
 from tfraft.trace.sections import TERMS
 
@@ -49,6 +49,15 @@ _ALL = (
         log.log,
         max_args=2,
         takes_nodes=True,
+        changes=False,
+    ),
+    Verb(
+        "CHANGES",
+        "CHANGES [prefix]",
+        "Show the latest changes of the keys with a prefix. The prompt then shows new ones, until CHANGES without one.",
+        "CHANGES flags:",
+        changes.changes,
+        max_args=1,
         changes=False,
     ),
     Verb(
