@@ -21,6 +21,9 @@ if TYPE_CHECKING:
     from tfraft.client.asynchronous import AsyncClient
     from tfraft.client.blocking import Client
     from tfraft.client.changes import ChangeKind, KeyChange
+    from tfraft.client.elections import AsyncElection, BlockingElection
+    from tfraft.client.leases import AsyncLease, Lease
+    from tfraft.client.locks import AsyncLock, BlockingLock, LockOwner
     from tfraft.client.routing import ClusterClient
     from tfraft.client.watchers import AsyncWatcher, Watcher
     from tfraft.clusters.cluster import Cluster, ClusterInfo, Member, NodeState
@@ -52,6 +55,8 @@ if TYPE_CHECKING:
         DataLocked,
         ExecutionFailed,
         ForeignData,
+        LeaseLost,
+        LockNotAcquired,
         MethodFailed,
         NotLeader,
         OutcomeUnknown,
@@ -79,7 +84,12 @@ __all__ = [
     "Answer",
     "AnswerStatus",
     "AsyncClient",
+    "AsyncElection",
+    "AsyncLease",
+    "AsyncLock",
     "AsyncWatcher",
+    "BlockingElection",
+    "BlockingLock",
     "ChangeKind",
     "Client",
     "ClientQuery",
@@ -102,7 +112,11 @@ __all__ = [
     "GrpcCluster",
     "GrpcServer",
     "KeyChange",
+    "Lease",
+    "LeaseLost",
     "LocalStateManager",
+    "LockNotAcquired",
+    "LockOwner",
     "LogEntry",
     "Member",
     "MemoryCluster",
@@ -157,6 +171,9 @@ _MODULES = {
     "tfraft.client.asynchronous": ["AsyncClient"],
     "tfraft.client.blocking": ["Client"],
     "tfraft.client.changes": ["ChangeKind", "KeyChange"],
+    "tfraft.client.elections": ["AsyncElection", "BlockingElection"],
+    "tfraft.client.leases": ["AsyncLease", "Lease"],
+    "tfraft.client.locks": ["AsyncLock", "BlockingLock", "LockOwner"],
     "tfraft.client.routing": ["ClusterClient"],
     "tfraft.client.watchers": ["AsyncWatcher", "Watcher"],
     "tfraft.clusters.cluster": ["Cluster", "ClusterInfo", "Member", "NodeState"],
@@ -190,6 +207,8 @@ _MODULES = {
         "ExecutionFailed",
         "ForeignData",
         "MethodFailed",
+        "LeaseLost",
+        "LockNotAcquired",
         "NotLeader",
         "OutcomeUnknown",
         "Overloaded",

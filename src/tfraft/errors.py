@@ -20,6 +20,8 @@
     │   ├── NotLeader           this node is not the leader; `leader_hint` is the server to try next
     │   ├── SessionExpired      the session has expired (§6.3)
     │   ├── Overloaded          the cluster is overloaded
+    │   ├── LeaseLost           the lease that fences the transaction has ended
+    │   ├── LockNotAcquired     the lock was not free in time
     │   └── WatchedKeyChanged   a key that the transaction watches has changed
     ├── OutcomeUnknown          the request may or may not be executed
     │   └── ExecutionFailed     the state machine raised an exception; the command may be partly executed
@@ -120,6 +122,14 @@ class SessionExpired(Refused):
 
 class Overloaded(Refused):
     """The cluster is overloaded. Try again later."""
+
+
+class LeaseLost(Refused):
+    """The lease that fences the transaction has ended, and another client may hold the lock."""
+
+
+class LockNotAcquired(Refused):
+    """The lock was not free within `wait_s`, or the candidate has resigned. The client has left the queue."""
 
 
 class WatchedKeyChanged(Refused):

@@ -9,7 +9,10 @@ from types import TracebackType
 from typing import Any, Literal, Self, overload
 
 from tfraft.client.conversion import Text, Word, or_raise, result_in, words_of
+from tfraft.client.elections import AsyncElection
 from tfraft.client.encoded_command import prepare
+from tfraft.client.leases import BaseLease
+from tfraft.client.locks import AsyncLock, LockRequest
 from tfraft.client.once import Once
 from tfraft.client.pipeline import AsyncPipeline
 from tfraft.client.request import Request, T
@@ -117,12 +120,14 @@ class AsyncClient(AwaitedScans):
             return self.transaction()
         return AsyncPipeline(self.cluster, self.settings, raise_errors)
 
-    def transaction(self, watch: Sequence[Text] = (), *, once: Text | None = None) -> AsyncTransaction:
+    def transaction(
+        self, watch: Sequence[Text] = (), *, once: Text | None = None, lease: BaseLease | None = None
+    ) -> AsyncTransaction:
         """Execute commands atomically, if no key in `watch` has changed since the block began.
 
         With `once` they are executed only if no write with this key was; otherwise the results are those of that
-        write."""
-        return AsyncTransaction(self.cluster, self.settings, watch, once)
+        write. With `lease` they are executed only while it holds its lock; otherwise `LeaseLost` is raised."""
+        return AsyncTransaction(self.cluster, self.settings, watch, once, lease)
 
     async def transact(
         self,
@@ -130,6 +135,7 @@ class AsyncClient(AwaitedScans):
         watch: Sequence[Text] = (),
         *,
         once: Text | None = None,
+        lease: BaseLease | None = None,
     ) -> list[Any]:
         """Run `change`, which queues commands, and execute them atomically; repeat this if a watched key has changed.
 
@@ -137,12 +143,24 @@ class AsyncClient(AwaitedScans):
         deadline = time.monotonic() + self.settings.left_s
         while True:
             try:
-                async with self.transaction(watch, once=once) as transaction:
+                async with self.transaction(watch, once=once, lease=lease) as transaction:
                     await change(transaction)
                 return transaction.results
             except WatchedKeyChanged:
                 if time.monotonic() >= deadline:
                     raise
+
+    # --- Locks and elections ---
+
+    def lock(self, name: Text, ttl_s: float = 10.0, *, wait_s: float | None = None, value: Word = b"") -> AsyncLock:
+        """A lock with one holder at a time, in the order of arrival. It expires `ttl_s` after its holder has failed.
+
+        Acquiring it waits for at most `wait_s`, or forever. Others can read the `value` of the holder."""
+        return AsyncLock(self.cluster, self.settings, LockRequest.of(name, ttl_s, wait_s, value))
+
+    def election(self, name: Text, ttl_s: float = 10.0) -> AsyncElection:
+        """An election of one leader among the clients that campaign. It uses the lock with this name."""
+        return AsyncElection(self.cluster, self.settings, LockRequest.of(name, ttl_s))
 
     # --- The end ---
 

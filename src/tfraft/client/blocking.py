@@ -10,7 +10,10 @@ from typing import Any, Literal, Self, overload
 
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.conversion import Text, Word
+from tfraft.client.elections import BlockingElection
 from tfraft.client.fork_safe import ForkSafeConnection
+from tfraft.client.leases import BaseLease
+from tfraft.client.locks import BlockingLock, LockRequest
 from tfraft.client.pipeline import BlockingPipeline
 from tfraft.client.request import Request, T
 from tfraft.client.retry_unknown import run_blocking
@@ -107,13 +110,15 @@ class Client(BlockingScans):
         cluster, _ = self._connection.current()
         return BlockingPipeline(cluster, self._settings, raise_errors).on(self._connection)
 
-    def transaction(self, watch: Sequence[Text] = (), *, once: Text | None = None) -> BlockingTransaction:
+    def transaction(
+        self, watch: Sequence[Text] = (), *, once: Text | None = None, lease: BaseLease | None = None
+    ) -> BlockingTransaction:
         """Execute commands atomically, if no key in `watch` has changed since the block began.
 
         With `once` they are executed only if no write with this key was; otherwise the results are those of that
-        write."""
+        write. With `lease` they are executed only while it holds its lock; otherwise `LeaseLost` is raised."""
         cluster, _ = self._connection.current()
-        return BlockingTransaction(cluster, self._settings, watch, once).on(self._connection)
+        return BlockingTransaction(cluster, self._settings, watch, once, lease).on(self._connection)
 
     def transact(
         self,
@@ -121,6 +126,7 @@ class Client(BlockingScans):
         watch: Sequence[Text] = (),
         *,
         once: Text | None = None,
+        lease: BaseLease | None = None,
     ) -> list[Any]:
         """Run `change`, which queues commands, and execute them atomically; repeat this if a watched key has changed.
 
@@ -128,12 +134,24 @@ class Client(BlockingScans):
         deadline = time.monotonic() + self._settings.left_s
         while True:
             try:
-                with self.transaction(watch, once=once) as transaction:
+                with self.transaction(watch, once=once, lease=lease) as transaction:
                     change(transaction)
                 return transaction.results
             except WatchedKeyChanged:
                 if time.monotonic() >= deadline:
                     raise
+
+    # --- Locks and elections ---
+
+    def lock(self, name: Text, ttl_s: float = 10.0, *, wait_s: float | None = None, value: Word = b"") -> BlockingLock:
+        """A lock with one holder at a time, in the order of arrival. It expires `ttl_s` after its holder has failed.
+
+        Acquiring it waits for at most `wait_s`, or forever. Others can read the `value` of the holder."""
+        return BlockingLock(self._connection, self._settings, LockRequest.of(name, ttl_s, wait_s, value))
+
+    def election(self, name: Text, ttl_s: float = 10.0) -> BlockingElection:
+        """An election of one leader among the clients that campaign. It uses the lock with this name."""
+        return BlockingElection(self._connection, self._settings, LockRequest.of(name, ttl_s))
 
     # --- The end ---
 

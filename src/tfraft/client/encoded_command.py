@@ -1,7 +1,7 @@
 """Checks and encodes commands before they are sent: the command must exist, and must not be too long."""
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
@@ -12,12 +12,13 @@ from tfraft.client.command_table import (
     MAX_VALUE_BYTES,
     WITH_LARGE_VALUES,
 )
-from tfraft.client.conversion import value_of
-from tfraft.errors import CommandError
+from tfraft.client.conversion import result_in, value_of
+from tfraft.errors import CommandError, LeaseLost
 from tfraft.record import record
 
 encode: Final[Callable[[list[bytes]], bytes]] = msgspec.msgpack.Encoder().encode
 """Encode a command as `store/codec.py` does, without importing the store."""
+_LEASE_LOST: Final = b"-LEASELOST"
 
 
 @record
@@ -61,10 +62,22 @@ def _check_with_store(words: list[bytes]) -> bool:
     return command.is_write(words)
 
 
-def transaction(watched: Iterable[tuple[bytes, int]], commands: list[bytes]) -> list[bytes]:
-    """The words of a transaction (see `store/transactions.py`) of encoded commands, with the versions of its keys."""
-    pairs = [word for key, version in watched for word in (key, b"%d" % version)]
+def transaction(
+    watched: Iterable[tuple[bytes, int]], commands: list[bytes], fence: Sequence[bytes] = ()
+) -> list[bytes]:
+    """The words of a transaction (see `store/transactions.py`) of encoded commands, with the versions of its keys.
+
+    `fence` is the result of `Contender.fence`."""
+    pairs = [*fence, *(word for key, version in watched for word in (key, b"%d" % version))]
     return [b"TF.EXEC", b"%d" % (len(pairs) // 2), *pairs, *commands]
+
+
+def values_in(reply: bytes) -> list[Any] | None:
+    """The values in the reply to a transaction; None if a watched key has changed. Raises `LeaseLost`."""
+    if reply.startswith(_LEASE_LOST):
+        raise LeaseLost(reply.removeprefix(_LEASE_LOST).decode().strip())
+    values: list[Any] | None = result_in(reply)
+    return values
 
 
 def prepare_transaction(words: list[bytes], *, writes: bool) -> EncodedCommand:

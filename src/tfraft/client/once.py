@@ -16,8 +16,8 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 
-from tfraft.client.conversion import Text, result_in, words_of
-from tfraft.client.encoded_command import encode, prepare_transaction, transaction
+from tfraft.client.conversion import Text, result_in, value_of, words_of
+from tfraft.client.encoded_command import encode, prepare_transaction, transaction, values_in
 from tfraft.client.leader_search import Deadline
 from tfraft.client.routing import ClusterClient
 from tfraft.errors import (
@@ -41,15 +41,21 @@ _OPEN, _DONE = b"?", b"="
 
 
 class Once:
-    """Executes the encoded `commands` atomically, if `key` is new and no watched key has changed."""
+    """Executes the encoded `commands` atomically, if `key` is new, no watched key has changed, and `fence` holds."""
 
     def __init__(
-        self, cluster: ClusterClient, key: Text, commands: Sequence[bytes], watched: Sequence[tuple[bytes, int]] = ()
+        self,
+        cluster: ClusterClient,
+        key: Text,
+        commands: Sequence[bytes],
+        watched: Sequence[tuple[bytes, int]] = (),
+        fence: Sequence[bytes] = (),
     ) -> None:
         self._cluster = cluster
         self._marker = PREFIX + words_of([key])[0]
         self._commands = list(commands)
         self._watched = list(watched)
+        self._fence = fence
         self._digest = hashlib.blake2b(encode(self._commands), digest_size=_DIGEST_BYTES).digest()
 
     async def execute(self, timeout_s: float) -> list[Any]:
@@ -69,7 +75,7 @@ class Once:
                 reply = await self._cluster.apply_numbered(
                     partial(self._write, watched), lambda reply: self._keep(reply, deadline), deadline
                 )
-                if (values := result_in(reply)) is not None:
+                if (values := values_in(reply)) is not None:
                     return _without_marker(values)
         except OutcomeUnknown as error:
             error.again = lambda given_s: self._again(given_s or timeout_s)
@@ -96,13 +102,13 @@ class Once:
         """The transaction, for this session and sequence number."""
         marker = self._digest + _OPEN + b"%d %d" % (client_id, number)
         marking = encode([b"SET", self._marker, marker, b"PX", b"%d" % REMEMBERED_MS])
-        return prepare_transaction(transaction(watched, [*self._commands, marking]), writes=True).encoded
+        return prepare_transaction(transaction(watched, [*self._commands, marking], self._fence), writes=True).encoded
 
     async def _keep(self, reply: bytes, deadline: Deadline) -> None:
         """Store the response in the marker. If there are only errors, nothing has changed, and the key can be used
         again."""
-        values = result_in(reply)
-        if values is None or len(reply) > MAX_KEPT_BYTES:
+        values = value_of(reply)
+        if not isinstance(values, list) or len(reply) > MAX_KEPT_BYTES:
             return
         if all(isinstance(value, CommandError) for value in _without_marker(values)):
             command = [b"DEL", self._marker]

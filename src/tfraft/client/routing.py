@@ -81,7 +81,7 @@ class ClusterClient:
         self._session: ClientSession | None = None
         self._session_lock = asyncio.Lock()
         self._next_member = 0
-        self._closed = False
+        self._closed = self._is_closing = False
         self._process_id = os.getpid()
         self._background: set[asyncio.Task[object]] = set()
         self.on_close: set[Callable[[], None]] = set()
@@ -98,7 +98,7 @@ class ClusterClient:
     @property
     def is_closed(self) -> bool:
         """Whether `close` was called."""
-        return self._closed
+        return self._is_closing
 
     @property
     def addresses(self) -> list[str]:
@@ -201,12 +201,14 @@ class ClusterClient:
             self._session = None
         return result
 
-    def apply_in_background(self, command: bytes, timeout_s: float) -> None:
-        """Like `apply`, without waiting for the outcome. `close` waits for it, but not for long."""
-        if not self._closed and self.is_of_this_process:
-            task = asyncio.create_task(self.apply_all([command], timeout_s), name="write of a tf-raft client")
-            self._background.add(task)
-            task.add_done_callback(self._background.discard)
+    def apply_in_background(self, command: bytes, timeout_s: float) -> asyncio.Task[object] | None:
+        """Like `apply`, in a task that raises no errors; None if nothing can be sent. `close` waits for it briefly."""
+        if self._closed or not self.is_of_this_process:
+            return None
+        task = asyncio.create_task(self.apply_all([command], timeout_s), name="write of a tf-raft client")
+        self._background.add(task)
+        task.add_done_callback(self._background.discard)
+        return task
 
     async def apply_numbered(
         self, make: Callable[[int, int], bytes], keep: Callable[[bytes], Coroutine[Any, Any, None]], deadline: Deadline
@@ -403,6 +405,7 @@ class ClusterClient:
 
     async def close(self) -> None:
         """Close all connections. Active requests end with an unknown outcome, later ones raise `Unavailable`."""
+        self._is_closing = True
         for on_close in list(self.on_close):
             on_close()
         if self._background:

@@ -12,22 +12,29 @@ from typing import Any
 
 from tfraft.client.command_queue import AsyncQueue, BlockingQueue, CommandQueue, set_results
 from tfraft.client.conversion import Text, result_in, words_of
-from tfraft.client.encoded_command import EncodedCommand, prepare_transaction, transaction
+from tfraft.client.encoded_command import EncodedCommand, prepare_transaction, transaction, values_in
+from tfraft.client.leases import BaseLease
 from tfraft.client.once import Once
 from tfraft.client.retry_unknown import convert_reply
 from tfraft.client.routing import ClusterClient
 from tfraft.client.settings import CallSettings
-from tfraft.errors import CommandError, WatchedKeyChanged
+from tfraft.errors import CommandError, LeaseLost, WatchedKeyChanged
 
 
 class Transaction(CommandQueue):
     """Commands that are executed atomically; created by `client.transaction`."""
 
     def __init__(
-        self, cluster: ClusterClient, settings: CallSettings, watch: Sequence[Text], once: Text | None = None
+        self,
+        cluster: ClusterClient,
+        settings: CallSettings,
+        watch: Sequence[Text],
+        once: Text | None = None,
+        lease: BaseLease | None = None,
     ) -> None:
         super().__init__(cluster, settings)
         self._once = once
+        self._lease = lease
         self._watch = words_of(watch)
         self._watched: list[tuple[bytes, int]] = []
 
@@ -38,10 +45,11 @@ class Transaction(CommandQueue):
             self._watched = list(zip(self._watch, result_in(reply), strict=True))
 
     async def finish(self) -> None:
-        """Execute all commands, or raise `WatchedKeyChanged`.
+        """Execute all commands, or raise `WatchedKeyChanged` or `LeaseLost`.
 
         A command that fails does not prevent the others from being executed. All results are then available, and the
         first error is raised."""
+        fence = () if self._lease is None else self._lease.contender.fence()
         if not self._commands:
             return
         if self._watch and not self._watched:
@@ -54,16 +62,21 @@ class Transaction(CommandQueue):
             set_results(results, values, raise_errors=True)
             return [result.outcome for result in results]
 
-        await convert_reply(self._values(), read, self._call.timeout_s)
+        try:
+            await convert_reply(self._values(fence), read, self._call.timeout_s)
+        except LeaseLost:
+            assert self._lease is not None, "only a lease adds a fence"
+            self._lease.contender.lapse()
+            raise
 
-    async def _values(self) -> list[Any] | None:
+    async def _values(self, fence: Sequence[bytes]) -> list[Any] | None:
         """The values of the answers; None if a watched key has changed."""
         commands = [command.encoded for command in self._commands]
         if self._once is not None:
-            return await Once(self._cluster, self._once, commands, self._watched).execute(self._call.left_s)
+            return await Once(self._cluster, self._once, commands, self._watched, fence).execute(self._call.left_s)
         writes = any(command.writes for command in self._commands)
-        request = prepare_transaction(transaction(self._watched, commands), writes=writes)
-        return await convert_reply(self._send_command(request), result_in)
+        request = prepare_transaction(transaction(self._watched, commands, fence), writes=writes)
+        return await convert_reply(self._send_command(request), values_in)
 
     def _clear(self) -> None:
         super()._clear()

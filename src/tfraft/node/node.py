@@ -66,7 +66,7 @@ from tfraft.node.shutdown import HAND_OVER_TIMEOUTS, GracefulShutdown
 from tfraft.node.slow_log import SlowLog
 from tfraft.node.snapshots import SnapshotTaker
 from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, log_entries, status_of
-from tfraft.node.waits import AWAIT, Waits
+from tfraft.node.waits import HELD_QUERIES, Waits
 from tfraft.node.watches import POLL, Watches
 from tfraft.node.work_clock import WorkClock
 from tfraft.ports import (
@@ -261,7 +261,7 @@ class RaftNode:
                     on_answer(Answer(AnswerStatus.OK, self.limits.measure_room().encode()))
                 case ClientQuery(query) if query.startswith(POLL) and self.watches.has_store:
                     self.watches.poll(request, on_answer)
-                case ClientQuery(query) if query.startswith(AWAIT) and self.watches.has_store:
+                case ClientQuery(query) if query.startswith(HELD_QUERIES) and self.watches.has_store:
                     self._waits.ask(request, on_answer)
                 case ClientQuery(_, consistency, max_staleness_s):
                     self.raft.query(Read.of(request, on_answer), self._loop.time(), consistency, max_staleness_s)

@@ -1,4 +1,4 @@
-"""Holds the requests of Python clients that wait for their turn, as with BLPOP.
+"""Holds the requests of Python clients that wait for their turn, as with BLPOP; for locks, see `lock_waits.py`.
 
 The client puts its command among the waiters of the store with TF.BLOCK (see `store.commands.serving`), under a ticket
 that ends with `@`, as it belongs to no server. It then sends this query to the leader:
@@ -21,15 +21,19 @@ from tfraft.core.state import Role
 from tfraft.errors import CommandError
 from tfraft.node.applying import Read
 from tfraft.node.cluster_version import ClusterVersion
+from tfraft.node.lock_waits import OWNER, LockWaits
 from tfraft.node.watches import POLL
 from tfraft.ports import OnAnswer
 from tfraft.store import codec, replies
+from tfraft.store.arguments import to_integer
 from tfraft.store.changes import ChangeRecords
 from tfraft.store.commands.waiting import LEAVE
+from tfraft.store.failures import CommandFailed
 from tfraft.store.store import Store
 
 AWAIT: Final = codec.encode([b"TF.AWAIT", b"", b""])[:-4]
 """The start of an encoded query."""
+HELD_QUERIES: Final = (AWAIT, OWNER)
 SINCE: Final = 4
 """The cluster version from which all servers know these queries and tickets."""
 MAX_WAIT_MS: Final = 60_000
@@ -39,7 +43,7 @@ SWEPT_PER_S: Final = 20_000
 GRACE_S: Final = 2.0
 """How long a waiter may be without a query, for example while its client looks for the new leader."""
 
-_WAITING_QUERIES: Final = (AWAIT, POLL)
+_WAITING_QUERIES: Final = (*HELD_QUERIES, POLL)
 
 
 def may_wait(request: NodeRequest) -> bool:
@@ -80,33 +84,45 @@ class Waits:
         self._held: dict[bytes, _Held] = {}
         self._unasked_since: dict[bytes, float] = {}
         self._next_sweep = 0.0
+        self._lock_waits = LockWaits(self._store, loop)
 
     def ask(self, request: ClientQuery, on_answer: OnAnswer) -> None:
-        """Answer a query that starts with `AWAIT`."""
+        """Answer a query that starts with one of `HELD_QUERIES`, once it is confirmed like any read (§6.4)."""
         try:
-            _, ticket, wait_ms = codec.decode(request.query)
-            wait_s = min(int(wait_ms), MAX_WAIT_MS) / 1000
-        except (CommandError, ValueError, OverflowError):
-            on_answer(Answer(AnswerStatus.REFUSED, reason="TF.AWAIT takes a ticket and a time in milliseconds"))
+            _, name, *numbers, wait_ms = codec.decode(request.query)
+            wait_s = min(to_integer(wait_ms), MAX_WAIT_MS) / 1000
+            if numbers:
+                lowest, highest = map(to_integer, numbers)
+                hold = partial(self._lock_waits.hold, name, range(lowest, highest + 1), wait_s)
+            else:
+                hold = partial(self._hold, name, wait_s)
+        except CommandFailed as failure:
+            on_answer(Answer(AnswerStatus.OK, failure.reply))
+        except CommandError as error:
+            on_answer(Answer(AnswerStatus.REFUSED, reason=str(error)))
         else:
-            self._raft.query(Read(None, partial(self._on_confirmed, ticket, wait_s, on_answer)), self._loop.time())
+            self._raft.query(Read(None, partial(self._on_confirmed, hold, on_answer)), self._loop.time())
 
-    def _on_confirmed(self, ticket: bytes, wait_s: float, on_answer: OnAnswer, answer: Answer) -> None:
+    def _on_confirmed(self, hold: Callable[[OnAnswer], None], on_answer: OnAnswer, answer: Answer) -> None:
         version = self._version
         if answer.status is not AnswerStatus.OK:
             on_answer(answer)
         elif version.allowed < SINCE:
             status = AnswerStatus.NOT_LEADER if version.is_pending else AnswerStatus.REFUSED
-            on_answer(Answer(status, reason=version.reason("waiting", SINCE)))
-        elif ticket not in self._store.waiting_tickets:
-            on_answer(Answer(AnswerStatus.OK, replies.integer(0)))
+            on_answer(Answer(status, reason=version.reason("waiting for locks and items", SINCE)))
         else:
-            if ticket in self._held:
-                self._answer(ticket)
-            self._unasked_since.pop(ticket, None)
-            if not self._held:
-                self._store.feed.listeners.append(self._on_changes)
-            self._held[ticket] = _Held(on_answer, self._loop.call_later(wait_s, self._answer, ticket))
+            hold(on_answer)
+
+    def _hold(self, ticket: bytes, wait_s: float, on_answer: OnAnswer) -> None:
+        if ticket not in self._store.waiting_tickets:
+            on_answer(Answer(AnswerStatus.OK, replies.integer(0)))
+            return
+        if ticket in self._held:
+            self._answer(ticket)
+        if not self._held:
+            self._store.feed.listeners.append(self._on_changes)
+        self._unasked_since.pop(ticket, None)
+        self._held[ticket] = _Held(on_answer, self._loop.call_later(wait_s, self._answer, ticket))
 
     def _answer(self, ticket: bytes) -> None:
         held = self._held.pop(ticket)
@@ -122,13 +138,14 @@ class Waits:
     def end_all(self) -> None:
         """Answer all queries now, so that their clients look for the leader again."""
         self._unasked_since = {}
+        self._lock_waits.end_all()
         for ticket in list(self._held):
             self._answer(ticket)
 
     def sweep(self, now: float) -> None:
         """Answer the queries of dismissed tickets, and dismiss those whose clients are gone. Call this often."""
         tickets = self._store.waiting_tickets
-        if now < self._next_sweep or not (tickets or self._held):
+        if now < self._next_sweep or not (tickets or self._held or self._lock_waits.locks):
             return
         self._next_sweep = now + max(SWEEP_S, len(tickets) / SWEPT_PER_S)
         if self._raft.state.role is not Role.LEADER:

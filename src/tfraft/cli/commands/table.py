@@ -30,6 +30,7 @@ SUMMARIES: Final = {
     "ready": "Check whether the server on this machine is ready.",
     "prompt": "Open a prompt on a running cluster.",
     **{name: verb.summary for name, verb in _VERBS.items()},
+    "lock": "Run a command on one machine at a time.",
     "backup": "Back up a running cluster, without interrupting it.",
     "restore": "Create the first server of a new cluster from a backup.",
     "recover": "Turn a surviving server into a new cluster.",

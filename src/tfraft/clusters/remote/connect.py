@@ -37,7 +37,7 @@ async def aconnect(
     Raises `SettingError` for invalid addresses and missing files, and `Unavailable` if no server answers."""
     settings = CallSettings(timeout_s, decode_responses=decode_responses)
     credentials = Credentials.of(user, password, tls_ca, tls_cert, tls_key)
-    cluster, close = await _open(addresses_in(addresses), credentials, timeout_s)
+    cluster, close = await open_connection(addresses_in(addresses), credentials, timeout_s)
     return AsyncClient(cluster, settings, close)
 
 
@@ -58,10 +58,11 @@ def connect(
     settings = CallSettings(timeout_s, decode_responses=decode_responses)
     credentials = Credentials.of(user, password, tls_ca, tls_cert, tls_key)
     seeds = addresses_in(addresses)
-    return Client(ForkSafeConnection(lambda known: _open([*seeds, *known], credentials, timeout_s)), settings)
+    return Client(ForkSafeConnection(lambda known: open_connection([*seeds, *known], credentials, timeout_s)), settings)
 
 
-async def _open(addresses: Sequence[str], credentials: Credentials, timeout_s: float) -> Connection:
+async def open_connection(addresses: Sequence[str], credentials: Credentials, timeout_s: float) -> Connection:
+    """Connect to the cluster at `addresses`. Raises the errors of `aconnect`."""
     seeds = tuple(dict.fromkeys(addresses))
     if not seeds:
         raise SettingError("no address is given: use that of at least one server")

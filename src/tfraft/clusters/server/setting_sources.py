@@ -19,6 +19,7 @@ from tfraft.user_text import items_in, text_of
 CONFIG_VARIABLE: Final = "TFRAFT_CONFIG"
 MAX_FILE_BYTES: Final = 1024 * 1024
 _PREFIX = "TFRAFT_"
+_SET_BY_LOCK = "TFRAFT_LOCK_TOKEN"
 _SERVICE_VARIABLE: Final = re.compile(
     r"TFRAFT_(?:\w+_)?(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?)"
 )
@@ -89,7 +90,7 @@ def from_environment(
     known = {setting.variable: setting for setting in SETTINGS.values()}
     values: Values = {}
     for name, text in sorted(environ.items()):
-        if not name.startswith(_PREFIX) or name == CONFIG_VARIABLE:
+        if not name.startswith(_PREFIX) or name in (CONFIG_VARIABLE, _SET_BY_LOCK):
             continue
         if name in known:
             if text:

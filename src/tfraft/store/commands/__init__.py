@@ -7,6 +7,7 @@ from tfraft.store.commands import (
     digest,
     expiry,
     feed,
+    fenced_locks,
     functions,
     geo,
     hash_expiry,
@@ -42,6 +43,6 @@ for _module in (
     *(sorted_sets, sorted_set_ranges, sorted_set_algebra),
     *(streams, stream_reads, stream_groups, stream_info),
     *(geo, hyperloglogs, scripts, functions, methods),
-    *(transactions, waiting, serving, feed, digest, locks),
+    *(transactions, waiting, serving, feed, digest, locks, fenced_locks),
 ):
     registry.register(_module.command)

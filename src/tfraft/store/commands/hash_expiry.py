@@ -40,7 +40,7 @@ def _parse_deadline(unit: bytes, text: bytes, database: Database, args: list[byt
     return deadline_ms
 
 
-def _expiring_for_change(database: Database, key: bytes, names: list[bytes]) -> ExpiringHashValue:
+def expiring_for_change(database: Database, key: bytes, names: list[bytes]) -> ExpiringHashValue:
     """The hash at `key` in a form that can have deadlines. Call `put_expiring` after changes."""
     fields = hash_for_change(database, key, names)
     return fields if isinstance(fields, ExpiringHashValue) else ExpiringHashValue(fields).with_index_of(fields)
@@ -110,7 +110,7 @@ def _expire(database: Database, args: list[bytes], unit: bytes) -> bytes:
     names = parse_fields(args[4:] if option in CONDITIONS else args[3:], error)
     if not any(name in fields for name in names):
         return replies.integers([_NO_FIELD] * len(names))
-    expiring = _expiring_for_change(database, args[1], names)
+    expiring = expiring_for_change(database, args[1], names)
     results = [_set_deadline(expiring, name, option, deadline_ms, database.time_ms) for name in names]
     if max(results) > _REFUSED:
         database.put_expiring(args[1], expiring, _event_of(deadline_ms, database))
@@ -211,7 +211,7 @@ def hpersist(database: Database, args: list[bytes]) -> bytes:
     names = parse_fields(args[2:])
     if not isinstance(fields, ExpiringHashValue):
         return replies.integers([_NO_DEADLINE if name in fields else _NO_FIELD for name in names])
-    fields = _expiring_for_change(database, args[1], names)
+    fields = expiring_for_change(database, args[1], names)
     results = [_persist(fields, name) for name in names]
     if _SET in results:
         database.put_expiring(args[1], fields, b"hpersist")
@@ -305,12 +305,12 @@ def hgetex(database: Database, args: list[bytes]) -> bytes:
     if reply is replies.TOO_LARGE or not names:
         return reply
     if deadline_ms is not None:
-        expiring = _expiring_for_change(database, args[1], names)
+        expiring = expiring_for_change(database, args[1], names)
         for name in names:
             _set_deadline(expiring, name, b"", deadline_ms, database.time_ms)
         database.put_expiring(args[1], expiring, _event_of(deadline_ms, database))
     elif b"PERSIST" in request.options and isinstance(fields, ExpiringHashValue):
-        expiring = _expiring_for_change(database, args[1], names)
+        expiring = expiring_for_change(database, args[1], names)
         if sum([expiring.deadlines.remove(name) for name in names]):
             database.put_back(args[1], expiring, b"hpersist")
     return reply
@@ -336,7 +336,7 @@ def hsetex(database: Database, args: list[bytes]) -> bytes:
     if (b"FNX" in request.options and any(exist)) or (b"FXX" in request.options and not all(exist)):
         return replies.integer(0)
     if deadline_ms is not None:
-        expiring = _expiring_for_change(database, args[1], names)
+        expiring = expiring_for_change(database, args[1], names)
         for name, value in zip(names, values, strict=True):
             expiring.replace(name, value)
             _set_deadline(expiring, name, b"", deadline_ms, database.time_ms)

@@ -1,0 +1,104 @@
+"""What the holder of a lock has: a lease, with its fencing token."""
+
+import asyncio
+from collections.abc import Coroutine, Generator
+from contextlib import suppress
+from functools import cached_property
+from typing import Any, Self
+
+from tfraft.client.background import BackgroundLoop
+from tfraft.client.contender import Contender
+from tfraft.errors import Unavailable
+
+
+class BaseLease:
+    """The right to a lock. It is renewed in the background until it is released or lost, or its client is closed."""
+
+    def __init__(self, contender: Contender) -> None:
+        self.contender = contender
+
+    @property
+    def token(self) -> int:
+        """The fencing token: higher than that of all earlier holders. Needs 64 bits."""
+        return self.contender.token
+
+    @property
+    def remaining_s(self) -> float:
+        """The time until the lease is lost, unless it is renewed; 0 if it has ended."""
+        return self.contender.remaining_s
+
+
+class LeaseEnd(Coroutine[Any, Any, bool]):
+    """The result of `AsyncLease.lost`: true if the lease has ended. Can also be awaited, or run as a task."""
+
+    def __init__(self, contender: Contender) -> None:
+        self._contender = contender
+
+    def __bool__(self) -> bool:
+        return not self._contender.remaining_s
+
+    def __repr__(self) -> str:
+        return repr(bool(self))
+
+    @cached_property
+    def _waiting(self) -> Coroutine[Any, Any, bool]:
+        """Created on first use: Python warns of a coroutine that is never awaited."""
+        return self._contender.ended.wait()
+
+    def __await__(self) -> Generator[Any, None, bool]:
+        return self._waiting.__await__()
+
+    def send(self, value: Any) -> Any:
+        return self._waiting.send(value)
+
+    def throw(self, *error: Any) -> Any:
+        return self._waiting.throw(*error)
+
+    def close(self) -> None:
+        self._waiting.close()
+
+
+class AsyncLease(BaseLease):
+    """The lease of an `AsyncClient`. `async with` releases it at the end of the block."""
+
+    def lost(self) -> LeaseEnd:
+        """`if lease.lost():` checks whether the lease has ended, and `await lease.lost()` waits for that.
+
+        Neither needs a server."""
+        return LeaseEnd(self.contender)
+
+    async def release(self) -> None:
+        """Pass the lock on. Never fails: if no server can be reached, the lock expires."""
+        await self.contender.leave()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        await self.release()
+
+
+class Lease(BaseLease):
+    """The lease of a `Client`, for any thread. `with` releases it at the end of the block."""
+
+    def __init__(self, contender: Contender, background: BackgroundLoop) -> None:
+        super().__init__(contender)
+        self._background = background
+
+    def lost(self, timeout_s: float | None = 0) -> bool:
+        """Whether the lease has ended; waits for that for up to `timeout_s`, or forever with None. Needs no server."""
+        if timeout_s != 0 and self.remaining_s:
+            with suppress(TimeoutError, Unavailable):
+                self._background.run(lambda: asyncio.wait_for(self.contender.ended.wait(), timeout_s))
+        return not self.remaining_s
+
+    def release(self) -> None:
+        """Pass the lock on. Never fails: if no server can be reached, the lock expires. Does nothing after a fork."""
+        with suppress(Unavailable):
+            self._background.run(self.contender.leave)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.release()

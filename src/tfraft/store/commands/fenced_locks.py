@@ -1,0 +1,88 @@
+"""The locks and elections of the Python client (`client/contender.py`).
+
+A lock is a hash with one expiring field for each *contender*, which holds it or waits for it. The name of the field is
+chosen by the client. Its value is a *token* in 20 digits, followed by a value of the client's. The contender with the
+lowest token owns the lock. HDEL releases it, or leaves the queue.
+
+Each token is higher than all earlier ones, so contenders become owners in the order in which they came, and never a
+second time. A transaction that is *fenced* by a token is executed only while that one owns the lock. Clocks decide
+when a lock ends, but only the order of the log decides whether a write comes before that.
+"""
+
+from typing import Final
+
+from tfraft.record import record
+from tfraft.store import replies
+from tfraft.store.arguments import to_integer
+from tfraft.store.command import Declarations
+from tfraft.store.commands.hash_expiry import MAX_DEADLINE_MS, expiring_for_change
+from tfraft.store.commands.hashes import hash_at
+from tfraft.store.database import Database
+from tfraft.store.failures import CommandFailed
+from tfraft.store.types.values import HashValue
+
+command = Declarations("hash")
+
+SINCE: Final = 4
+FENCE: Final = b"#"
+"""In TF.EXEC, this and a token take the place of the version of a watched key."""
+LEASE_LOST: Final = b"LEASELOST nothing was executed: the lease has ended"
+_DIGITS: Final = 20
+
+
+@record
+class Ownership:
+    """The token and the value of the owner of a lock. The token is 0 if there is none."""
+
+    token: int = 0
+    value: bytes = b""
+
+
+def owner_of(database: Database, key: bytes) -> Ownership:
+    """The owner of the lock at `key`. A key with other contents has none."""
+    contenders = database.get(key)
+    first = min(contenders.values()) if isinstance(contenders, HashValue) else b""
+    return Ownership(int(first[:_DIGITS]), first[_DIGITS:]) if first[:_DIGITS].isdigit() else Ownership()
+
+
+def check_fence(database: Database, key: bytes, fence: bytes) -> None:
+    """Raise CommandFailed unless the token in `fence` owns the lock at `key`."""
+    token = owner_of(database, key).token
+    if not token or fence != b"%b%d" % (FENCE, token):
+        raise CommandFailed(LEASE_LOST)
+
+
+def next_token(database: Database) -> int:
+    """A token above all earlier ones. Neither part ever decreases, not even with FLUSHALL. The revision makes tokens
+    differ; the time keeps them growing when a backup is restored, which turns the revision back."""
+    return 1000 * database.time_ms + database.revision + 1
+
+
+@command("TF.ACQUIRE lock contender milliseconds value", since=SINCE, arity=5, flags="write denyoom")
+def tf_acquire(database: Database, args: list[bytes]) -> bytes:
+    """Append a contender to the queue of a lock. Returns its token, and that of the owner."""
+    _, key, contender, duration, value = args
+    token = next_token(database)
+    _put(database, key, contender, b"%0*d%b" % (_DIGITS, token, value), duration)
+    return replies.integers([token, owner_of(database, key).token])
+
+
+@command("TF.RENEW lock contender milliseconds", since=SINCE, arity=4, flags="write")
+def tf_renew(database: Database, args: list[bytes]) -> bytes:
+    """Set the remaining time of a contender. Returns the token of the owner, or nil if the contender is gone.
+
+    Unlike HPEXPIRE, it is accepted when memory or disk space is short."""
+    _, key, contender, duration = args
+    entry = hash_at(database, key).get(contender)
+    if entry is None:
+        return replies.NIL
+    _put(database, key, contender, entry, duration)
+    return replies.integer(owner_of(database, key).token)
+
+
+def _put(database: Database, key: bytes, contender: bytes, entry: bytes, duration: bytes) -> None:
+    deadline_ms = min(database.time_ms + to_integer(duration, minimum=1), MAX_DEADLINE_MS)
+    contenders = expiring_for_change(database, key, [contender])
+    contenders[contender] = entry
+    contenders.deadlines.put(contender, deadline_ms)
+    database.put_expiring(key, contenders, b"hexpire")
