@@ -49,6 +49,27 @@ const small = {
       await store.set("id", { cookie: {}, n: 1 });
       assert.equal((await store.get("id")).n, 1);
     }),
+  "bee-queue": async () => {
+    const Queue = load("bee-queue");
+    const queue = new Queue("bees", { redis: { url }, activateDelayedJobs: true });
+    let attempts = 0;
+    queue.process(2, async (job) => {
+      if (job.data.fails && ++attempts === 1) throw new Error("again");
+      return 2 * job.data.number;
+    });
+    const jobs = [
+      queue.createJob({ number: 1 }),
+      queue.createJob({ number: 2 }).delayUntil(Date.now() + 500),
+      queue.createJob({ number: 3, fails: true }).retries(1),
+    ];
+    const results = jobs.map((job) => new Promise((resolve) => job.on("succeeded", resolve)));
+    await queue.ready();
+    await Promise.all(jobs.map((job) => job.save()));
+    assert.deepEqual(await Promise.all(results), [2, 4, 6]);
+    assert.equal(await queue.checkStalledJobs(), 0);
+    assert.equal((await queue.checkHealth()).succeeded, 3);
+    await queue.close();
+  },
   keyv: async () => {
     const { default: KeyvRedis } = load("@keyv/redis");
     const { default: Keyv } = load("keyv");

@@ -365,6 +365,35 @@ def dramatiq_results():
         pass
 
 
+def streaq():
+    """The job queue streaq, which needs functions: results, a delay, a dependency and a retry."""
+    import anyio
+    from streaq import StreaqRetry, Worker
+
+    worker, attempts = Worker(redis_url=URL), []
+
+    @worker.task
+    async def double(number):
+        return 2 * number
+
+    @worker.task
+    async def flaky():
+        attempts.append(1)
+        if len(attempts) == 1:
+            raise StreaqRetry("again", delay=1)
+        return len(attempts)
+
+    async def use():
+        async with anyio.create_task_group() as group:
+            await group.start(worker.run_async)
+            first = await double.enqueue(1).start(delay=1)
+            tasks = [first, await double.enqueue(2).start(after=first.id), await flaky.enqueue()]
+            assert [(await task.result(timeout=60)).result for task in tasks] == [2, 4, 2]
+            group.cancel_scope.cancel()
+
+    anyio.run(use)
+
+
 SMALL = {
     name: function
     for name, function in list(globals().items())
