@@ -150,7 +150,7 @@ def test_whole_node_is_checked_and_runs_as_a_cluster(site):
             await page.keyboard.press("Control+Enter")
             await expect(page.locator("#explanation")).to_contain_text("Is a vote saved", timeout=CHECK_MS)
             await expect(page.frame_locator("#replay").locator(".node")).to_have_count(3, timeout=CHECK_MS)
-            await take_picture(page, "course-node")
+            await take_picture(page, "course-node-failed")
 
             await write(page, NODE.answer)
             await page.keyboard.press("Control+Enter")
@@ -160,7 +160,6 @@ def test_whole_node_is_checked_and_runs_as_a_cluster(site):
             await page.locator("#client input").fill("SET greeting hello")
             await page.keyboard.press("Enter")
             await expect(page.locator("#client")).to_contain_text("OK", timeout=CHECK_MS)
-            await take_picture(page, "course-node-run")
 
     run(story(), limit_s=LIMIT_S)
 

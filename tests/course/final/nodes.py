@@ -26,15 +26,32 @@ ONLY_ON_TIMER = (
     *("        save(me)\n        send_heartbeats(me)", "        save(me)"),
     *('reply["index"]\n        send_entries(me, follower)', 'reply["index"]'),
 )
+EMPTY_HEARTBEATS = (
+    *("def send_entries(me, server):", "def send_entries(me, server, count=0):"),
+    *("me.log[previous + 1 :]", "me.log[previous + 1 :][:count]"),
+    "            commit(me, index)\n",
+    "            commit(me, index)\n        if index + 1 < len(me.log):\n            send_entries(me, follower, 5)\n",
+)
 SLOW = ("HEARTBEAT_MS = 50\nELECTION_MS = 150", "HEARTBEAT_MS = 120\nELECTION_MS = 490")
 
 CORRECT = {
     "the solution": ANSWER,
     "a no-op in each term": edited(ANSWER, *NO_OP),
+    "heartbeats without entries": edited(ANSWER, *EMPTY_HEARTBEATS),
     "long timeouts": edited(ANSWER, *SLOW),
     "short timeouts": edited(ANSWER, SLOW[0], "HEARTBEAT_MS = 20\nELECTION_MS = 60"),
     "one entry with each heartbeat": edited(ANSWER, *ONE_ENTRY, *ONLY_ON_TIMER, *NO_OP),
     "slow in every way": edited(ANSWER, *SLOW, *ONLY_ON_TIMER, "index=min(index, len(me.log))", "index=index"),
+    "each higher term restarts the timer": edited(
+        ANSWER, '        if me.role == "leader":\n            restart_election', "        restart_election"
+    ),
+    "indexes as in Figure 2, which may go back": edited(
+        ANSWER,
+        *('max(me.match_index[follower], reply["index"])', 'reply["index"]'),
+        *("max(me.commit_index, index)", "index"),
+        *('me.match_index[follower] < reply["index"] < me.next_index[follower]', "me.next_index[follower] > 1"),
+        *('me.next_index[follower] = reply["index"]', "me.next_index[follower] -= 1"),
+    ),
     "the leader sends before it saves": edited(
         ANSWER, "        save(me)\n        send_heartbeats(me)", "        send_heartbeats(me)\n        save(me)"
     ),
@@ -92,6 +109,7 @@ PROGRESS_MISTAKES = {
         '    index = request["previous"]\n    restart_election_timer(me)\n',
     ),
     "no timer after a restart": ("{}\n    restart_election_timer(me)", "{}\n    saved or restart_election_timer(me)"),
+    "every message restarts the timer": ("    HANDLERS[", "    restart_election_timer(me)\n    HANDLERS["),
     "a vote lasts for ever": ('"follower", None\n', '"follower", me.voted_for\n'),
     "next_index never goes back": (
         'me.next_index[follower] = reply["index"]\n        send_entries(me, follower)',
@@ -173,6 +191,11 @@ SAFETY_MISTAKES = {
         "        save(me)\n        commit(me, len(me.log) - 1)\n        send_heartbeats(me)",
     ),
     "a follower commits all it has": ('min(request["commit"], index)', "index"),
+    "a follower commits entries that the leader has not checked": (
+        *EMPTY_HEARTBEATS,
+        *('min(request["commit"], index)', 'min(request["commit"], len(me.log) - 1)'),
+    ),
+    "a follower counts votes": ('me.role == "candidate" and reply', "reply"),
     "the leader reads without the log": (READ, LOCAL_READ.format('me.role == "leader"')),
     "followers read without the log": (READ, LOCAL_READ.format('me.role == "follower"')),
     "a repeated request is executed again": ("if number > me.sessions.get(client, (0, None))[0]:", "if True:"),

@@ -42,8 +42,7 @@ class NodeHost:
     term: int = 0
     disk: Any = None
     clock_ms: int = 0
-    speed: int = 1
-    """The speed of the clock; at 0 no timer elapses."""
+    clock_runs: bool = True
     timers: dict[Any, float] = field(default_factory=dict)
     is_fragile: bool = False
     """Whether it crashes when it is about to save after it has sent something in the same call."""
@@ -165,7 +164,7 @@ class NodeNetwork:
             if source is not None:
                 if (source, target) in self.links:
                     self._call(target, "on_message", source, what)
-            elif host.speed and host.timers.get(what, inf) <= host.clock_ms:
+            elif host.clock_runs and host.timers.get(what, inf) <= host.clock_ms:
                 del host.timers[what]
                 self._call(target, "on_timer", what)
         return True
@@ -177,7 +176,7 @@ class NodeNetwork:
             facts = f"the servers have sent {len(self.sent):,} messages in {self.now_ms / 1000:.1f} s"
             raise Broken(Mistake(FEW_MESSAGES, facts))
         for name, host in self.hosts.items():
-            host.clock_ms += TICK_MS * host.speed
+            host.clock_ms += TICK_MS * host.clock_runs
             for timer, at_ms in host.timers.items():
                 if at_ms <= host.clock_ms:
                     self._due.append((None, name, timer))

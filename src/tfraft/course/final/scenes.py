@@ -11,7 +11,7 @@ from typing import Final
 
 from tfraft.course.final.network import TICK_MS, ClientCall, NodeNetwork, Packet
 from tfraft.course.server import CANDIDATE, LEADER
-from tfraft.course.student import Broken, Guarantee, Mistake, Rule
+from tfraft.course.student import USES_WHAT_EXISTS, Broken, Guarantee, Mistake, Rule
 from tfraft.record import record
 
 NODE_SEEDS: Final = 40
@@ -42,7 +42,7 @@ class DirectedNetwork(NodeNetwork):
     def run_clocks(self, names: Iterable[str]) -> None:
         """From now on, only the clocks of these servers run."""
         for name, host in self.hosts.items():
-            host.speed = int(name in names)
+            host.clock_runs = name in names
 
     def elect(self, name: str, *voters: str, role: str = LEADER) -> None:
         """Try to give a server this role in the latest term, and stop before others hear of it.
@@ -159,6 +159,8 @@ def _quiet(world: DirectedNetwork) -> None:
     before = [(host.role, host.term) for host in world.hosts.values()]
     if len(world.leaders) != 1:
         raise Broken(Mistake(KEEPS_LEADER, f"{len(world.leaders)} servers lead, although no message was lost"))
+    if not world.hosts[world.leaders[0]].term:
+        raise Broken(Mistake(USES_WHAT_EXISTS, f"{world.leaders[0]} leads, and its me.current_term is still 0"))
     if world.run(2 * ATTEMPT_MS, lambda: before != [(host.role, host.term) for host in world.hosts.values()]):
         name, host = max(world.hosts.items(), key=lambda item: item[1].term)
         raise Broken(Mistake(KEEPS_LEADER, f"{name} becomes a {host.role} in term {host.term}, without any fault"))
@@ -182,7 +184,7 @@ def _failed_elections(world: DirectedNetwork) -> None:
 
 
 def _only_one_can_win(world: DirectedNetwork, winner: str) -> None:
-    """s3 lacks an entry, and always times out first. The winner is the old leader, or its follower."""
+    """s3 lacks an entry, and asks for votes in vain. The winner is the old leader, or its follower."""
     world.lead("s1", "s2")
     world.run(ATTEMPT_MS // 2)
     world.crash("s2" if winner == "s1" else "s1")
@@ -191,13 +193,15 @@ def _only_one_can_win(world: DirectedNetwork, winner: str) -> None:
     world.run(ATTEMPT_MS)
     world.connect([winner, "s3"])
     world.run_clocks([winner])
-    world.hosts["s3"].speed = 4
-    world.tell("Tell", "s3", f"s3 reaches {winner} again, and its clock runs four times as fast")
-    term = world.hosts["s3"].term
-    if not world.run(PATIENCE_MS, lambda: world.hosts[winner].role == LEADER and world.hosts[winner].term >= term):
-        facts = f"{winner} has the only complete log, and has not won an election in {PATIENCE_MS // 1000} s"
-        raise Broken(Mistake(ANSWERS, facts))
-    world.serve(winner, "s3")
+    world.tell("Tell", winner, f"s3 reaches {winner} again, and its last request for a vote keeps arriving")
+    host, term, request = world.hosts[winner], world.hosts["s3"].term, world.between("s3", winner)[-1:]
+    for _ in range(PATIENCE_MS // (2 * TICK_MS)):
+        world.repeat(request)
+        if world.run(2 * TICK_MS, lambda: host.role == LEADER and host.term >= term):
+            world.serve(winner, "s3")
+            return
+    facts = f"{winner} has the only complete log, and has not won an election in {PATIENCE_MS // 1000} s"
+    raise Broken(Mistake(ANSWERS, facts))
 
 
 def _old_heartbeats(world: DirectedNetwork) -> None:
@@ -390,6 +394,15 @@ def _forgotten_entry(world: DirectedNetwork, name: str) -> None:
     world.lead("s3", name)
 
 
+def _messages_after_a_restart(world: DirectedNetwork) -> None:
+    world.lead("s1", "s2", "s3")
+    world.lead("s2", "s1", "s3")
+    for name in world.names:
+        world.restart(name)
+    for source, target in product(world.names, repeat=2):
+        world.delayed(world.between(source, target))
+
+
 def _forgotten_term(world: DirectedNetwork, writes: int) -> None:
     world.lead("s1", "s2", "s3")
     world.run(RETRY_MS)
@@ -478,7 +491,7 @@ SCENES: Final = (
         [_short_candidate, *_variants(_stale_candidate, (False,), (True,))],
     ),
     NodeScene(
-        "only one server can win, and another times out sooner",
+        "only one server can win, and another keeps asking for votes",
         "Does a leader that steps down start its election timer, and does a refused candidate leave it running?",
         _variants(_only_one_can_win, ("s1",), ("s2",)),
     ),
@@ -525,6 +538,11 @@ SCENES: Final = (
         "a server crashes after a write",
         "Do the leader and the follower save an entry before they count or confirm it?",
         _variants(_forgotten_entry, ("s1",), ("s2",)),
+    ),
+    NodeScene(
+        "old messages arrive after a restart",
+        "Does a server ignore votes unless it is a candidate, and confirmations unless it leads?",
+        [_messages_after_a_restart],
     ),
     NodeScene(
         "an entry of an earlier term is on a majority (Figure 8)",
