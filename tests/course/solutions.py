@@ -1,8 +1,11 @@
 """Checks files as students could have written them."""
 
 import re
+from difflib import SequenceMatcher
 from functools import cache
+from pathlib import Path
 
+from tests.course.mistakes import MISTAKES
 from tfraft.course.check import Report, check, explanation
 from tfraft.course.steps import STEPS
 
@@ -10,6 +13,12 @@ from tfraft.course.steps import STEPS
 @cache
 def answer(step):
     return STEPS[step].answer
+
+
+def correct_files(step):
+    """Correct solutions of a step in different styles, by name."""
+    files = sorted(Path(__file__).with_name("correct").glob(f"{step}_*.py"))
+    return {"answer": STEPS[step].answer_file} | {path.stem.removeprefix(f"{step}_"): path for path in files}
 
 
 def changed(step, before, after):
@@ -30,4 +39,17 @@ def explained(tmp_path, step, report):
 
 def line_of(tmp_path, step, report):
     """The line of code that the explanation refers to."""
-    return re.sub(r"^Line \d+: *", "", explained(tmp_path, step, report)[-1])
+    return re.search(r"^Line \d+: *(.*)", "\n".join(explained(tmp_path, step, report)), re.MULTILINE)[1]
+
+
+def with_mistake(step, name):
+    """The code with a mistake of `MISTAKES`, and the lines in which it differs: none if something is missing."""
+    *original, before, after = MISTAKES[step][name]
+    code = correct_files(step)[original[0] if original else "answer"].read_text(encoding="utf-8")
+    assert code.count(before) == 1, f"{before!r} is in the solution {code.count(before)} times"
+    wrong = code.replace(before, after)
+    old, new = code.split("\n"), wrong.split("\n")
+    if len(old) == len(new):
+        return wrong, [number for number, line in enumerate(new, 1) if line != old[number - 1]]
+    opcodes = SequenceMatcher(None, old, new, autojunk=False).get_opcodes()
+    return wrong, [line + 1 for kind, _, _, first, end in opcodes if kind != "equal" for line in range(first, end)]

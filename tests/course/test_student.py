@@ -19,7 +19,6 @@ START = "me.request_votes()"
         ("raise SystemExit", rules.RAISES_NOTHING, "SystemExit"),
         ("input()", rules.RAISES_NOTHING, "on s1 has raised"),
         ("me.curent_term", rules.USES_WHAT_EXISTS, "did you mean current_term?"),
-        ("me.votedfor = None", rules.USES_WHAT_EXISTS, "did you mean voted_for?"),
         ("me.servers = 3", rules.USES_WHAT_EXISTS, "me.servers cannot be changed"),
         ("me.request_votes = 3", rules.USES_WHAT_EXISTS, "me.request_votes cannot be changed"),
         ('me.current_term = "2"', rules.USES_WHAT_EXISTS, "me.current_term must be a whole number, not '2'"),
@@ -76,7 +75,7 @@ def test_missing_function_is_reported(tmp_path):
 
 def test_report_contains_the_output_of_the_failed_run(tmp_path):
     code = changed("election", START, 'print("no votes for", me)')
-    assert checked(tmp_path, "election", code, 0).failure.printed == "no votes for <s1: candidate in term 1>\n"
+    assert checked(tmp_path, "election", code, 0).failure.printed.startswith("no votes for <s1: candidate in term 1>\n")
 
 
 def test_check_gives_the_same_report_each_time(tmp_path):
@@ -115,8 +114,7 @@ def test_invalid_values_set_by_the_code_are_reported(tmp_path):
         "log", "    follower = reply.server_id\n", "    follower = reply.server_id\n    me.next_index['s3'] = 'x'\n"
     )
     report = checked(tmp_path, "log", code, 0)
-    assert report.failure.mistake.rule == rules.USES_WHAT_EXISTS
-    assert "the cluster cannot go on with what your code has set (TypeError" in report.failure.mistake.facts
+    assert "s1 has next_index['s3'] = 'x'" in report.failure.mistake.facts
 
 
 def test_binary_file_is_reported(tmp_path):
@@ -136,3 +134,18 @@ def test_report_names_the_broken_rules_and_whether_safety_is_among_them(tmp_path
     incomplete = checked(tmp_path, "election", STEPS["election"].start, 0)
     assert [rule.guarantee for rule in unsafe.broken_rules] == [rules.Guarantee.ELECTION_SAFETY]
     assert (unsafe.is_unsafe, incomplete.is_unsafe) == (True, False)
+
+
+def test_misspelt_field_is_reported_when_it_matters(tmp_path):
+    report = checked(tmp_path, "election", changed("election", "me.voted_for = req", "me.votedfor = req"), 0)
+    assert report.failure.mistake.facts.endswith("The code sets me.votedfor; did you mean voted_for?")
+    assert line_of(tmp_path, "election", report) == "me.votedfor = request.candidate_id"
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be", "utf-32", "cp1252"])
+def test_file_from_any_editor_gets_the_same_explanation(encoding, tmp_path):
+    code = changed("election", START, "1 / 0  # für §3.4")
+    report = checked(tmp_path, "election", code, 0)
+    expected = explained(tmp_path, "election", report)
+    (tmp_path / "election.py").write_bytes(code.replace("\n", "\r\n").encode(encoding))
+    assert explained(tmp_path, "election", check(STEPS["election"], tmp_path / "election.py", 0)) == expected

@@ -44,7 +44,7 @@ def test_wrong_election_is_explained_and_passes_after_the_correction(site):
             await write(page, changed("election", VOTES, VOTES.replace(">", ">=")))
             await page.keyboard.press("Control+Enter")
             await expect(page.locator("#explanation")).to_contain_text("s1 has 2 of 4 votes", timeout=CHECK_MS)
-            await expect(page.locator(".cm-lintRange-error")).to_have_text('me.role = "leader"')
+            await expect(page.locator(".cm-lintRange-error")).to_have_text(f"if {VOTES.replace('>', '>=')}:")
             replay = page.frame_locator("#replay")
             await expect(replay.locator(".node")).to_have_count(4, timeout=CHECK_MS)
             for width in SIZES:

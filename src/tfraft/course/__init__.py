@@ -2,8 +2,11 @@
 
 server      a server, its log, and the messages between servers
 student_api a server as the student sees it: the argument `me` of all functions
-student     the student's file: loads it, calls its functions, and records which line decided
+source      the text of the student's file, and what its lines do
+student     loads that file, calls its functions, and records which lines ran
 world       a cluster that performs one action at a time
+guarantees  what is checked in this cluster after every call, whichever function ran
+progress    the check that it does not get stuck
 runs        runs of this cluster: scenes made for the step, random actions by seed, and the reduction of a failing run
 election, log, persistence, snapshots, membership
             the five steps, each with its rules, the scenes that show typical mistakes, and its hints
@@ -12,6 +15,8 @@ final/      the sixth step, in which students write the whole node
 syllabus    all six steps, and the check for each
 carry       begins the file of a step with the student's code from earlier ones
 observers   record a run as sentences and as a trace
+edits       small edits of the student's code
+diagnosis   finds the harm of a mistake, and with those edits its line
 check       checks a file with all of these, and explains the first mistake
 check_process
             does the same in a separate process, with time limits

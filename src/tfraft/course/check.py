@@ -2,20 +2,25 @@
 
 import io
 import textwrap
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import redirect_stdout
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from tfraft.course.diagnosis import with_cause, with_harm
 from tfraft.course.observers import CourseStory
-from tfraft.course.runs import Run, random_run, run_actions, shrink
+from tfraft.course.runs import Run, random_run, replayed, run_actions, run_scene, shrink
+from tfraft.course.source import source_of
 from tfraft.course.steps import CourseStep
-from tfraft.course.student import Broken, Mistake, Rule, Student
+from tfraft.course.student import Mistake, Rule, Student
 from tfraft.record import inspected, record
 
 SEEDS: Final = 200
 MAX_LINES: Final = 15
-"""Maximum number of lines of an explanation. The beginning of a longer one is left out."""
+"""Maximum number of lines of an explanation up to the mistake. The beginning of a longer one is left out."""
+MAX_LINES_AFTER: Final = 12
+"""The same for the story from the mistake to its harm."""
 _WIDTH: Final = 100
 
 
@@ -29,6 +34,8 @@ class FailedRun:
     printed: str = ""
     """What the student's code printed during this run."""
     trace: str = ""
+    aftermath: Sequence[str] = ()
+    """What happened between the mistake, with which `story` ends, and its harm."""
 
 
 @inspected
@@ -77,59 +84,72 @@ def check(
 def _check(step: CourseStep, path: Path, seeds: int, before_run: Callable[[], None], on_result: OnResult) -> Report:
     student = Student(path, step.world.functions, before_run)
     passed: list[str] = []
-    failed: list[str] = []
-    failure: FailedRun | None = None
-    rules: dict[Rule, None] = {}
+    failed: dict[str, list[Run]] = {}
     for scene in step.scenes:
-        run = run_actions(step.world, student, scene.logs, scene.play)
-        (passed if run.mistake is None else failed).append(scene.title)
-        on_result(scene.title, run.mistake is None)
-        if run.mistake is not None:
-            rules[run.mistake.rule] = None
-            failure = failure or _explained(step, student, scene.title, run)
-    if failure is not None:
-        return Report(passed, failed, 0, seeds, failure, tuple(rules))
-    for seed in range(1, seeds + 1):
-        title = f"random cluster {seed}"
-        run = run_actions(step.world, student, *random_run(step.world, seed))
+        if runs := [run for run in run_scene(step.world, student, scene) if run.mistake is not None]:
+            failed[scene.title] = runs
+        else:
+            passed.append(scene.title)
+        on_result(scene.title, not runs)
+    titles, passed_seeds = list(failed), 0
+    while not failed and passed_seeds < seeds:
+        title = f"random cluster {passed_seeds + 1}"
+        run = run_actions(step.world, student, *random_run(step.world, passed_seeds + 1))
         on_result(title, run.mistake is None)
-        if run.mistake is not None:
-            return Report(passed, failed, seed - 1, seeds, _explained(step, student, title, run), (run.mistake.rule,))
-    return Report(passed, failed, seeds, seeds, None)
+        if run.mistake is None:
+            passed_seeds += 1
+        else:
+            failed[title] = [run]
+    if not failed:
+        return Report(passed, [], seeds, seeds, None)
+    failure, first_rules = _explained(step, student, failed)
+    rules = (rule for runs in failed.values() for run in runs for rule in run.rules)
+    return Report(passed, titles, passed_seeds, seeds, failure, tuple(dict.fromkeys((*first_rules, *rules))))
 
 
-def _explained(step: CourseStep, student: Student, title: str, run: Run) -> FailedRun:
-    """Shorten the run, and repeat it to record what happens."""
-    run = shrink(step.world, student, run)
-    assert run.mistake is not None
+def _explained(step: CourseStep, student: Student, failed: dict[str, list[Run]]) -> tuple[FailedRun, Sequence[Rule]]:
+    """Play the first mistake on to its harm, shorten the run, and record it. Also returns the rules that it breaks."""
+    world, first = step.world, next(iter(failed.values()))[0]
+    alike = [(title, run) for title, runs in failed.items() for run in runs if run.rules[0] == first.rules[0]]
+    place, run = with_harm(world, student, [run for _, run in alike])
+    title, run = alike[place][0], shrink(world, student, run)
     story = CourseStory()
     with redirect_stdout(io.StringIO()) as printed:
-        try:
-            step.world(student, run.logs, story).replay(run.actions)
-        except Broken as broken:
-            run = Run(run.logs, run.actions, broken.mistake)
-    assert run.mistake is not None
-    trace = story.trace(f"{step.name}: {title}", run.mistake).decode()
-    return FailedRun(title, story.sentences, run.mistake, printed.getvalue(), trace)
+        again = replayed(world, student, run.logs, run.actions, story)
+    run = run if again.mistake is None else again  # The student's code may depend on the clock.
+    # An edit must repair the scenes that have failed. For the others, a sample shows that it breaks nothing.
+    scenes = [scene for scene in step.scenes if scene.title in failed]
+    scenes += [replace(scene, also=scene.also[::5]) for scene in step.scenes if scene.title not in failed]
+    mistake = with_cause(world, scenes, student, run)
+    before, after = story.split(run.evidence.reports if run.evidence else 0)
+    if run.harmed is None or not run.harmed.is_safety:
+        after = []  # The same attempts, again and again.
+    trace = story.trace(f"{step.name}: {title}", mistake).decode()
+    return FailedRun(title, before, mistake, printed.getvalue(), trace, after), run.rules
 
 
 def explanation(failure: FailedRun, path: Path, width: int = _WIDTH) -> list[str]:
-    """What the student's code did, the rule that it broke, and the line that decided it, in at most 15 lines."""
+    """What the student's code did, the rule that it broke, the line that caused it, and the harm that follows."""
     mistake = failure.mistake
     section = f" ({mistake.rule.section})" if mistake.rule.section else ""
     facts = mistake.facts if mistake.facts.endswith("?") else f"{mistake.facts}."
     lines = wrapped("Your code: ", facts, width) + wrapped("Rule:      ", mistake.rule.text + section, width)
     if mistake.line is not None:
         lines.append(f"Line {mistake.line}:".ljust(11) + _line_of(path, mistake.line))
-    story = failure.story
-    room = MAX_LINES - len(lines) - 1
-    if len(story) > room:
-        story = ["…", *story[-room + 1 :]]
-    return [
-        f"What happened in “{failure.title}”:" if story else f"In “{failure.title}”:",
-        *(f"  {line}" for line in story),
-        *lines,
-    ]
+    elif mistake.function:
+        where = f"{mistake.helper}(), called by " if mistake.helper else ""
+        lines += wrapped("Look at:   ", f"{where}{mistake.function}(). Something seems to be missing there.", width)
+    story = _shortened(failure.story, MAX_LINES - len(lines) - 1)
+    lines = [f"What happened in “{failure.title}”:" if story else f"In “{failure.title}”:", *story, *lines]
+    if failure.aftermath:
+        lines += ["What this leads to:", *_shortened(failure.aftermath, MAX_LINES_AFTER)]
+    if mistake.harm and mistake.harm != mistake.facts:
+        lines += wrapped("Harm:      ", f"{mistake.harm}.", width)
+    return lines
+
+
+def _shortened(story: Sequence[str], room: int) -> list[str]:
+    return [f"  {line}" for line in (story if len(story) <= room else ["…", *story[-max(room, 3) + 1 :]])]
 
 
 def wrapped(label: str, text: str, width: int = _WIDTH) -> list[str]:
@@ -139,5 +159,5 @@ def wrapped(label: str, text: str, width: int = _WIDTH) -> list[str]:
 
 
 def _line_of(path: Path, number: int) -> str:
-    lines = path.read_text(encoding="utf-8", errors="replace").splitlines()
+    lines = source_of(path).split("\n")
     return lines[number - 1].strip()[:89] if 0 < number <= len(lines) else ""

@@ -1,13 +1,15 @@
 """Step 1, election: what a student's server must do when it times out, is asked for its vote, and gets votes."""
 
+from collections.abc import Collection
 from typing import ClassVar, Final
 
+from tfraft.course.guarantees import REMEMBERS_VOTE, CheckedWorld, StateBefore
+from tfraft.course.progress import listed
 from tfraft.course.runs import CourseScene
-from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER, RequestVote, RequestVoteReply, Server
-from tfraft.course.student import Call, Guarantee, Rule, Student
-from tfraft.course.student_api import Received, Voter
-from tfraft.course.world import EMPTY, CourseWorld, Logs, Observer, Sent
-from tfraft.record import record
+from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER, Message, RequestVote, RequestVoteReply, Server
+from tfraft.course.student import Call, Guarantee, Rule
+from tfraft.course.student_api import Me, Received, Voter
+from tfraft.course.world import Sent
 
 NEW_TERM: Final = Rule(
     "Each election has a new term: a candidate first increments its term.", "§3.4", Guarantee.PROGRESS
@@ -20,15 +22,13 @@ ASKS_FOR_VOTES: Final = Rule(
     "A candidate asks all other servers for their votes, in its new term.", "§3.4", Guarantee.PROGRESS
 )
 ADOPTS_TERM: Final = Rule("A server that sees a higher term adopts it.", "§3.3", Guarantee.PROGRESS)
-KEEPS_TERM: Final = Rule(
-    "A message changes a server's term only if it has a higher one.", "§3.3", Guarantee.ELECTION_SAFETY
+FOLLOWS: Final = Rule("A server that sees a higher term becomes a follower.", "§3.3", Guarantee.PROGRESS)
+FORGETS_OLD_VOTE: Final = Rule("A server that adopts a term has not voted in it yet.", "§3.3", Guarantee.PROGRESS)
+KEEPS_VOTE_FREE: Final = Rule(
+    "A server that refuses a candidate can still vote for another one.", "§3.4", Guarantee.PROGRESS
 )
-FOLLOWS: Final = Rule("A server that sees a higher term becomes a follower.", "§3.3", Guarantee.ELECTION_SAFETY)
-KEEPS_ROLE: Final = Rule(
-    "A request or an answer ends a server's role only if it has a higher term.", "§3.3", Guarantee.PROGRESS
-)
-ANSWERS_YES_OR_NO: Final = Rule("on_request_vote() returns True to vote for the candidate, and False to refuse.")
-REFUSES_OLD_TERMS: Final = Rule("A server refuses requests of older terms.", "§3.3", Guarantee.ELECTION_SAFETY)
+STAYS_CANDIDATE: Final = Rule("A candidate waits for votes until its term is over.", "§3.4", Guarantee.PROGRESS)
+REFUSES_OLD_TERMS: Final = Rule("A server votes only in its current term.", "§3.3", Guarantee.ELECTION_SAFETY)
 VOTES_ONCE: Final = Rule(
     "A server votes once in a term. Otherwise two servers could lead in the same term.",
     "§3.4",
@@ -39,162 +39,150 @@ COMPARES_LOGS: Final = Rule(
     "§3.6.1",
     Guarantee.LEADER_COMPLETENESS,
 )
-REMEMBERS_VOTE: Final = Rule(
-    "A server remembers its vote, so that it votes only once in a term.", "§3.4", Guarantee.ELECTION_SAFETY
-)
 VOTES_IF_IT_CAN: Final = Rule(
     "In each term a server votes for the first candidate that asks and whose log is up-to-date.",
     "§3.4",
     Guarantee.PROGRESS,
 )
-MAJORITY_LEADS: Final = Rule("A candidate with the votes of a majority becomes the leader.", "§3.4", Guarantee.PROGRESS)
-ONLY_MAJORITY_LEADS: Final = Rule(
-    "A candidate leads only when a majority has voted for it in its current term. Each server counts once.",
+COUNTS_ONLY_VOTES: Final = Rule(
+    "A candidate counts only votes that were granted in its current term, and each of them once.",
     "§3.4",
     Guarantee.ELECTION_SAFETY,
 )
+MAJORITY_LEADS: Final = Rule("A candidate with the votes of a majority becomes the leader.", "§3.4", Guarantee.PROGRESS)
 
 
-@record
-class _Before:
-    """The state of a server before a call."""
-
-    term: int
-    role: str
-
-
-class Election(CourseWorld):
+class Election(CheckedWorld):
     """A cluster whose elections are the student's."""
 
     functions: ClassVar[tuple[str, ...]] = ("on_election_timeout", "on_request_vote", "on_request_vote_reply")
-
-    def __init__(self, student: Student, logs: Logs = EMPTY, observer: Observer | None = None) -> None:
-        self.votes: dict[tuple[str, int], str] = {}
-        """The candidate for which a server has voted in a term."""
-        self._arrived: dict[tuple[str, int], set[str]] = {}
-        """The servers whose votes have reached a candidate in a term."""
-        super().__init__(student, logs, observer)
-
-    def voter(self, server: Server) -> Voter:
-        """`me` for a call."""
-        return Voter(server)
+    api: ClassVar[type[Me]] = Voter
 
     def on_election_timeout(self, server: Server) -> None:
-        """Call the student's function, and check that it starts an election."""
-        before = server.current_term
-        me = self.voter(server)
-        call = self.student.call("on_election_timeout", me)
-        name, term, requests = server.server_id, server.current_term, me._requests
-        self.report_action("Timeout", server, f"{name} times out: it is a {server.role} in term {term}", "§3.4")
-        if term <= before:
-            raise call.breaks(NEW_TERM, f"on_election_timeout() has left {name} in term {before}", "current_term")
-        if server.role != CANDIDATE:
-            raise call.breaks(BECOMES_CANDIDATE, f"{name} has timed out, and is a {server.role}", "role")
-        if server.voted_for != name:
-            facts = f"{name} is a candidate in term {term}, and its voted_for is {server.voted_for}"
-            raise call.breaks(VOTES_FOR_ITSELF, facts, "voted_for")
-        if not requests:
-            raise call.breaks(ASKS_FOR_VOTES, f"{name} is a candidate, and me.request_votes() was not called")
-        if requests[-1].term != term:
-            facts = f"{name} asks for votes in term {requests[-1].term}, and is a candidate in term {term}"
-            raise call.breaks(ASKS_FOR_VOTES, facts, "request_votes")
-        self.votes[name, term] = name
+        """Call the student's function, and send its request."""
+        with self.calling("on_election_timeout", server) as (call, before):
+            name, term, requests = server.server_id, server.current_term, self.me(server)._requests
+            self.report_action("Timeout", server, f"{name} times out: it is a {server.role} in term {term}", "§3.4")
+            if term == before.term and requests:
+                self.violates(
+                    call, NEW_TERM, f"{name} asks for votes, and is still in term {term}", call.wrote("current_term")
+                )
+            elif term == before.term:
+                self.suspects(call, NEW_TERM, f"{name} has timed out, and is still in term {term}", call.decided())
+            elif server.role != CANDIDATE:
+                self.violates(
+                    call, BECOMES_CANDIDATE, f"{name} has timed out, and is a {server.role}", call.wrote("role")
+                )
+            elif not requests:
+                self.suspects(call, ASKS_FOR_VOTES, f"{name} is a candidate, and me.request_votes() was not called")
+            elif requests[-1].term != term:
+                facts = f"{name} asks for votes in term {requests[-1].term}, and is a candidate in term {term}"
+                self.suspects(call, ASKS_FOR_VOTES, facts, call.wrote("request_votes"))
+            if requests and server.role == CANDIDATE:
+                if server.voted_for != name:
+                    facts = f"{name} is a candidate in term {term}, and its voted_for is {server.voted_for}"
+                    self.violates(call, VOTES_FOR_ITSELF, facts, call.wrote("voted_for"))
+                self._record_vote(call, server, term, name)
         self.broadcast(server, requests[-1:])
 
     def on_request_vote(self, server: Server, request: RequestVote, sent: Sent) -> bool:
         """Call the student's function, and check the vote."""
-        before = _Before(server.current_term, server.role)
-        call = self.student.call("on_request_vote", self.voter(server), Received(request))
-        granted = call.result
-        if granted is not None and type(granted) is not bool:
-            raise call.breaks(ANSWERS_YES_OR_NO, f"on_request_vote() has returned {granted!r:.60}")
-        self.report_vote(server, request, bool(granted), sent)
-        _check_term(server, before, request, call)
-        if server.role == LEADER and before.role != LEADER:
-            raise call.breaks(ONLY_MAJORITY_LEADS, f"{server.server_id} leads because it was asked for a vote", "role")
-        if granted:
-            self._check_vote(server, request, call)
-            self.votes[server.server_id, request.term] = request.candidate_id
-        else:
-            self._check_refusal(server, request, call)
-        return bool(granted)
+        with self.calling("on_request_vote", server, Received(request), message=request) as (call, before):
+            self.report_vote(server, request, call.answer, sent)
+            self._check_term(server, before, request, call)
+            if call.answer:
+                self._check_vote(server, request, call)
+            else:
+                self._check_refusal(server, before, request, call)
+        return call.answer
 
     def on_request_vote_reply(self, server: Server, reply: RequestVoteReply, sent: Sent) -> None:
-        """Call the student's function, and check that the server leads if it has a majority, and only then."""
-        before = _Before(server.current_term, server.role)
-        if reply.vote_granted:
-            self._arrived.setdefault((server.server_id, reply.term), set()).add(reply.server_id)
-        call = self.student.call("on_request_vote_reply", self.voter(server), Received(reply))
-        answer = "vote" if reply.vote_granted else "refusal"
-        text = f"{server.server_id} receives the {answer} of {reply.server_id} from term {reply.term}"
-        self.report_action("HandleRequestVoteResponse", server, text, "§3.4", sent)
-        _check_term(server, before, reply, call)
-        self._check_majority(server, before, call)
+        """Call the student's function, which may make the server the leader."""
+        with self.calling("on_request_vote_reply", server, Received(reply), message=reply) as (call, before):
+            name, term, answer = server.server_id, server.current_term, "vote" if reply.vote_granted else "refusal"
+            text = f"{name} receives the {answer} of {reply.server_id} from term {reply.term}"
+            self.report_action("HandleRequestVoteResponse", server, text, "§3.4", sent)
+            if before.role == CANDIDATE or term != before.term:  # Others have no use for the reply.
+                self._check_term(server, before, reply, call)
+            if (before.role, before.term, server.role) == (CANDIDATE, term, FOLLOWER):
+                facts = f"{name} was a candidate in term {term}, and is a follower in it now"
+                self.suspects(call, STAYS_CANDIDATE, facts, call.allowed("role"))
+            elif server.role == CANDIDATE and server.is_majority(len(voters := self.voters(server))):
+                facts = f"{name} has {len(voters)} of {len(server.servers)} votes in term {term} ({listed(voters)})"
+                is_counted = {*voters} <= {*server.votes_granted} or not call.wrote("votes_granted")
+                line = call.decided() if is_counted else None
+                self.violates(call, MAJORITY_LEADS, f"{facts}, and does not lead", line)
+
+    def check_call(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
+        """Also checks the votes that a candidate has collected. A new leader then begins its work."""
+        votes: Collection[str] = server.votes_granted
+        if server.role != FOLLOWER and before.role != LEADER and not isinstance(votes, dict):
+            voters = self.voters(server)
+            counted = [one for one in votes if one in server.servers]
+            if len(counted) > len(voters) or not {*counted} <= {*voters}:
+                facts = (
+                    f"{server.server_id} counts the votes of {listed(sorted(counted))} in term {server.current_term}"
+                )
+                line = call.wrote("votes_granted")
+                if line and call.function == "on_request_vote_reply":
+                    line = call.outline.guard_of(line)
+                self.violates(call, COUNTS_ONLY_VOTES, f"{facts}, and has got those of {listed(voters)}", line)
+        super().check_call(server, before, call, message)
         if server.role == LEADER and before.role != LEADER:
-            self.become_leader(server, sent)
+            self.become_leader(server, None)
 
     # --- Rules ---
+
+    def _check_term(
+        self, server: Server, before: StateBefore, message: RequestVote | RequestVoteReply, call: Call
+    ) -> None:
+        """§3.3: a higher term is adopted, by a follower."""
+        name, term = server.server_id, server.current_term
+        if before.term <= term < message.term:
+            facts = f"{name} has received a message of term {message.term}, and is still in term {term}"
+            self.violates(call, ADOPTS_TERM, facts, call.wrote("current_term"))
+        elif term > before.term and server.role != FOLLOWER:
+            facts = f"{name} has seen term {term} for the first time, and is a {server.role} in it"
+            self.violates(call, FOLLOWS, facts, call.wrote("role"), call.wrote("current_term"))
 
     def _check_vote(self, server: Server, request: RequestVote, call: Call) -> None:
         name, candidate, term = server.server_id, request.candidate_id, request.term
         if term < server.current_term:
             facts = f"{name} is in term {server.current_term}, and votes for {candidate} in term {term}"
-            raise call.breaks(REFUSES_OLD_TERMS, facts)
-        if (earlier := self.votes.get((name, term), candidate)) != candidate:
-            facts = f"{name} votes for {candidate} in term {term}, but has voted for {earlier} in that term"
-            raise call.breaks(VOTES_ONCE, facts)
+            self.violates(call, REFUSES_OLD_TERMS, facts, call.outline.guard_of(call.wrote("voted_for")))
+        self._record_vote(call, server, term, candidate)
         theirs = (request.last_log_term, request.last_log_index)
         if theirs < server.log_end:
-            ours = f"{name}, whose log ends with {_end(server.log_end)}"
-            raise call.breaks(COMPARES_LOGS, f"{ours}, votes for {candidate}, whose log ends with {_end(theirs)}")
+            facts = f"{name}, whose log ends with {_end(server.log_end)}, votes for {candidate}, whose log ends with "
+            self.violates(call, COMPARES_LOGS, facts + _end(theirs), call.tested("last_log_term", "last_log_index"))
         if server.voted_for != candidate:
             facts = f"{name} votes for {candidate} in term {term}, and its voted_for is {server.voted_for}"
-            raise call.breaks(REMEMBERS_VOTE, facts, "voted_for")
+            line = call.wrote("voted_for")
+            is_reset = line and call.outline.condition_of(line) == call.outline.condition_of(call.wrote("current_term"))
+            self.violates(call, REMEMBERS_VOTE, facts, None if is_reset and server.voted_for is None else line)
 
-    def _check_refusal(self, server: Server, request: RequestVote, call: Call) -> None:
-        """A server that can vote must do so. Otherwise the cluster may stay without a leader."""
+    def _record_vote(self, call: Call, server: Server, term: int, candidate: str) -> None:
+        name = server.server_id
+        if (earlier := self.votes.setdefault((name, term), candidate)) != candidate:
+            facts = f"{name} votes for {candidate} in term {term}, but has voted for {earlier} in that term"
+            self.violates(call, VOTES_ONCE, facts, call.tested("voted_for"))
+
+    def _check_refusal(self, server: Server, before: StateBefore, request: RequestVote, call: Call) -> None:
         name, candidate, term = server.server_id, request.candidate_id, request.term
         theirs = (request.last_log_term, request.last_log_index)
+        if before.voted_for != server.voted_for == candidate:
+            facts = f"{name} refuses {candidate}, and sets its voted_for to {candidate} all the same"
+            self.violates(call, KEEPS_VOTE_FREE, facts, call.wrote("voted_for"))
         if term < server.current_term or (name, term) in self.votes or theirs < server.log_end:
             return
         facts = f"{name} has not voted in term {term}, and refuses {candidate}, whose log is up-to-date"
-        if server.voted_for is not None:
-            facts += f"; its voted_for is {server.voted_for}"
-        raise call.breaks(VOTES_IF_IT_CAN, facts)
-
-    def _check_majority(self, server: Server, before: _Before, call: Call) -> None:
-        name, term = server.server_id, server.current_term
-        votes = self._arrived.get((name, term), set()) | {name}
-        has_won = before.role == CANDIDATE and before.term == term and server.is_majority(len(votes))
-        facts = f"{name} has {len(votes)} of {len(server.servers)} votes in term {term} ({' '.join(sorted(votes))})"
-        if server.role == LEADER and before.role != LEADER and not has_won:
-            if before.role == FOLLOWER:
-                facts = f"{name} is no candidate in term {term}"
-            raise call.breaks(ONLY_MAJORITY_LEADS, f"{facts}, and becomes the leader", "role")
-        if server.role != LEADER and has_won:
-            raise call.breaks(MAJORITY_LEADS, f"{facts}, and does not lead")
-
-
-def _check_term(server: Server, before: _Before, message: RequestVote | RequestVoteReply, call: Call) -> None:
-    """§3.3: a higher term is adopted, by a follower; any other message changes neither term nor role."""
-    name, term = server.server_id, server.current_term
-    if message.term > before.term:
-        if term < message.term:
-            facts = f"{name} has received a message of term {message.term}, and is still in term {term}"
-            raise call.breaks(ADOPTS_TERM, facts, "current_term")
-        if server.role != FOLLOWER:
-            facts = f"{name} has seen term {message.term} for the first time, and is a {server.role} in it"
-            raise call.breaks(FOLLOWS, facts, "role")
-    if term != max(before.term, message.term):
-        facts = (
-            f"{name} was in term {before.term}, received a message of term {message.term}, and is in term {term} now"
-        )
-        raise call.breaks(KEEPS_TERM, facts, "current_term")
-    if message.term <= before.term and server.role not in (before.role, LEADER):
-        facts = (
-            f"{name} was a {before.role} in term {term}, and became a {server.role} by a message of term {message.term}"
-        )
-        raise call.breaks(KEEPS_ROLE, facts, "role")
+        if term > before.term and server.voted_for not in (None, candidate):
+            facts += f"; its voted_for is still {server.voted_for}"
+            self.violates(call, FORGETS_OLD_VOTE, facts, call.wrote("voted_for"), call.wrote("current_term"))
+        elif term == before.term and before.voted_for is not None:  # It may have given up its vote, to be safe.
+            self.suspects(call, VOTES_IF_IT_CAN, facts)
+        else:
+            self.violates(call, VOTES_IF_IT_CAN, facts, call.decided() if call.can_say_yes() else None)
 
 
 def _end(log_end: tuple[int, int]) -> str:
@@ -221,6 +209,22 @@ def _two_candidates(world: Election) -> None:
     world.timeout("s2")
     world.deliver("s1", "s3")
     world.deliver("s2", "s3")
+    world.deliver_all()
+
+
+def _a_rival_of_the_leader(world: Election) -> None:
+    """The request of s3 is slow, and reaches the others when s1 leads in the same term."""
+    world.timeout("s3")
+    world.elect("s1", "s2")
+    world.replicate("s1", "s2")
+
+
+def _a_voter_times_out(world: Election) -> None:
+    """The same request arrives before and after that."""
+    world.timeout("s1")
+    world.deliver_twice("s1", "s2")
+    world.elect("s2", "s3")
+    world.deliver_all()
 
 
 def _a_refusal(world: Election) -> None:
@@ -228,6 +232,7 @@ def _a_refusal(world: Election) -> None:
     world.timeout("s2")
     world.deliver("s1", "s2")
     world.deliver_last("s2", "s1")
+    world.elect("s3")
 
 
 def _a_late_request(world: Election) -> None:
@@ -238,12 +243,25 @@ def _a_late_request(world: Election) -> None:
     world.deliver("s1", "s3")
 
 
+def _a_request_from_the_past(world: Election) -> None:
+    """It reaches a leader, and a follower that has not voted in its term."""
+    world.timeout("s1")
+    world.timeout("s2")
+    world.elect("s2", "s3", "s4")
+    world.send("s2", "s5")
+    world.deliver_last("s2", "s5")
+    for server in ("s5", "s2", "s3"):
+        world.deliver("s1", server)
+    world.deliver_all()
+
+
 def _a_late_vote(world: Election) -> None:
     """In term 2 a vote of term 1 does not count."""
     world.timeout("s1")
     world.deliver("s1", "s2")
     world.timeout("s1")
     world.deliver("s2", "s1")
+    world.elect("s1", "s3")
 
 
 def _a_second_attempt(world: Election) -> None:
@@ -256,10 +274,35 @@ def _a_second_attempt(world: Election) -> None:
     world.deliver("s3", "s1")
 
 
+def _votes_after_a_defeat(world: Election) -> None:
+    """s1 has one of the two votes that it needs when its term ends. The other one arrives after that."""
+    world.elect("s1", "s2")
+    world.deliver("s1", "s3")
+    world.timeout("s2")
+    world.deliver_last("s2", "s1")
+    world.deliver("s3", "s1")
+    world.deliver_all()
+    world.elect("s1", "s4")
+
+
 def _a_vote_twice(world: Election) -> None:
     world.timeout("s1")
     world.deliver("s1", "s2")
     world.deliver_twice("s2", "s1")
+    world.deliver("s1", "s3")
+    world.deliver("s3", "s1")
+
+
+def _a_request_between_two_votes(world: Election) -> None:
+    """s1 refuses a request of an old term and one of its own, and must keep the vote that it has."""
+    world.timeout("s5")
+    world.timeout("s1")
+    world.elect("s1", "s2")
+    world.timeout("s5")
+    world.deliver("s5", "s1")
+    world.deliver("s5", "s1")
+    world.deliver_among(("s1", "s5"))
+    world.deliver_among(("s1", "s3"))
 
 
 def _half_the_votes(world: Election) -> None:
@@ -272,38 +315,76 @@ def _an_old_leader(world: Election) -> None:
     world.elect("s1")
     world.timeout("s2")
     world.deliver("s2", "s1")
+    world.timeout("s2")
+    world.elect("s2", "s3")
 
 
 def _an_answer_with_a_higher_term(world: Election) -> None:
-    world.timeout("s2")
-    world.timeout("s2")
-    world.timeout("s1")
-    world.deliver("s1", "s2")
-    world.deliver_last("s2", "s1")
+    """It is one term ahead, and then many."""
+    for timeouts in (2, 8):
+        for _ in range(timeouts):
+            world.timeout("s2")
+        world.lose_all()
+        world.elect("s1", "s2")
 
 
 def _logs(world: Election) -> None:
-    """s1 has the longest log, but s2 has the later last term. s3 has an early end of s1's log."""
-    for candidate, others in {"s1": ("s2", "s3"), "s2": ("s1", "s3"), "s3": ("s1", "s2")}.items():
+    """Each server asks each other one."""
+    for candidate in world.servers:
         world.timeout(candidate)
-        for other in others:
+        for other in world.servers:
             world.deliver_last(candidate, other)
         world.lose_all()
+
+
+def _an_outdated_log(world: Election) -> None:
+    """s3 misses a committed entry, and asks twice. s2 then needs its vote."""
+    world.elect("s1")
+    world.write("s1")
+    world.catch_up("s1", "s2")
+    world.timeout("s3")
+    world.deliver_twice("s3", "s2")
+    world.deliver_all()
+
+
+def _a_long_outdated_log(world: Election) -> None:
+    """s1 has two entries that no other server has got. It misses a committed entry of the next term, and asks s3."""
+    world.elect("s1")
+    world.write("s1")
+    world.write("s1")
+    world.elect("s2")
+    world.write("s2")
+    world.catch_up("s2", "s3")
+    world.elect("s1", "s3")
+
+
+def _nothing(world: Election) -> None:
+    """Only the check of progress follows."""
 
 
 SCENES: Final = (
     CourseScene("one server times out, and is elected", _one_candidate),
     CourseScene("a later election has a new term and new votes", _a_new_term),
     CourseScene("two candidates ask for votes in the same term", _two_candidates),
+    CourseScene("a request arrives when its term has a leader", _a_rival_of_the_leader),
+    CourseScene("a server votes, and then times out", _a_voter_times_out),
     CourseScene("a candidate is refused", _a_refusal),
     CourseScene("a request arrives when its term is over", _a_late_request),
+    CourseScene("a request of an old term reaches a leader", _a_request_from_the_past, ((),) * 5),
     CourseScene("a vote arrives when its term is over", _a_late_vote),
+    CourseScene("a vote arrives when the candidate has given up", _votes_after_a_defeat, ((),) * 5),
     CourseScene("a candidate tries again in the next term", _a_second_attempt, ((),) * 5),
     CourseScene("a vote arrives twice", _a_vote_twice, ((),) * 5),
+    CourseScene("a candidate is asked for its vote", _a_request_between_two_votes, ((),) * 5),
     CourseScene("two of four servers are no majority", _half_the_votes, ((),) * 4),
     CourseScene("a leader is asked for a vote in a higher term", _an_old_leader),
     CourseScene("a candidate gets an answer with a higher term", _an_answer_with_a_higher_term),
-    CourseScene("candidates have logs of different age and length", _logs, ((1, 1, 1, 1), (1, 2), (1, 1))),
+    CourseScene("a candidate lacks a committed entry", _an_outdated_log),
+    CourseScene("a candidate with a longer log lacks a committed entry", _a_long_outdated_log),
+    CourseScene(
+        "candidates have logs of different age and length", _logs, ((1, 1, 1, 1), (1, 2), (1, 1), (1, 2, 2), (1, 1, 3))
+    ),
+    CourseScene("only a short log is up-to-date", _nothing, ((1, 1, 1, 1), (1, 2), (1,))),
 )
 HINTS: Final = (
     "Start with on_election_timeout. Section 3.4 lists what a new candidate does: it increments its term, votes for "

@@ -1,14 +1,17 @@
 """Step 2, the log: how a student's followers store entries, and which of them the leader commits."""
 
+from collections.abc import Iterator
+from functools import partial
+from itertools import product
 from typing import ClassVar, Final
 
+from tfraft.course.guarantees import CheckedWorld, StateBefore, changed
 from tfraft.course.runs import CourseScene
-from tfraft.course.server import AppendEntries, AppendEntriesReply, Entry, Server
+from tfraft.course.server import LEADER, AppendEntries, AppendEntriesReply, Entry, Server
 from tfraft.course.student import Call, Guarantee, Rule
-from tfraft.course.student_api import Received, Replica
-from tfraft.course.world import CourseWorld, Sent, committed, log_after, stored
+from tfraft.course.student_api import Me, Received, Replica
+from tfraft.course.world import Sent, log_after
 
-ANSWERS_YES_OR_NO: Final = Rule("on_append_entries() returns True to accept the entries, and False to refuse.")
 NEEDS_ENTRY_BEFORE: Final = Rule(
     "A follower accepts entries only if its log has the entry before them, with the same term.",
     "§3.5",
@@ -28,182 +31,137 @@ KEEPS_THE_REST: Final = Rule(
     "§3.5",
     Guarantee.DURABILITY,
 )
-COMMIT_GROWS: Final = Rule(
-    "The commit index never goes down. Messages may arrive late.", "§3.5", Guarantee.STATE_MACHINE_SAFETY
-)
-COMMITS_WHAT_MATCHES: Final = Rule(
-    "A follower commits only up to the last entry that the request confirms. Later ones may be others.",
-    "§3.5",
-    Guarantee.STATE_MACHINE_SAFETY,
-)
 LEARNS_COMMIT: Final = Rule(
     "A follower commits what the leader has committed, as far as its log matches.", "§3.5", Guarantee.PROGRESS
 )
-MATCH_GROWS: Final = Rule("match_index never goes down. Replies may arrive late.", "§3.5", Guarantee.PROGRESS)
-KNOWS_MATCH: Final = Rule(
-    "After a success, match_index is the last index that the follower has confirmed.",
-    "§3.5",
-    Guarantee.LEADER_COMPLETENESS,
+MATCH_GROWS: Final = Rule(
+    "After a success, match_index is the last index that the follower has acknowledged.", "§3.5", Guarantee.PROGRESS
 )
 NEXT_FALLS: Final = Rule(
     "After a refusal the leader tries an earlier entry: next_index goes down.", "§3.5", Guarantee.PROGRESS
 )
-NEXT_IS_VALID: Final = Rule(
-    "next_index is the index of the next entry to send: from 1 to the one after the leader's last entry.",
-    "§3.5",
-    Guarantee.PROGRESS,
-)
-NEXT_GROWS: Final = Rule("After a success the leader goes on behind what the follower has.", "§3.5", Guarantee.PROGRESS)
-NEEDS_MAJORITY: Final = Rule(
-    "An entry is committed when a majority of the servers has it, the leader included.",
-    "§3.5",
-    Guarantee.LEADER_COMPLETENESS,
-)
-OWN_TERM_ONLY: Final = Rule(
-    "A leader counts copies only for entries of its own term. Older ones can still be overwritten, see Figure 3.7; "
-    "they are committed together with a newer one.",
-    "§3.6.2",
-    Guarantee.LEADER_COMPLETENESS,
-)
+NEXT_GROWS: Final = Rule("After a success the leader goes on with the entries that follow.", "§3.5", Guarantee.PROGRESS)
 COMMITS_WHAT_IT_CAN: Final = Rule(
     "A leader commits the last entry of its term that a majority has.", "§3.6.2", Guarantee.PROGRESS
 )
 
 
-class Replication(CourseWorld):
+class Replication(CheckedWorld):
     """A cluster whose logs are the student's."""
 
     functions: ClassVar[tuple[str, ...]] = ("on_append_entries", "on_append_entries_reply", "advance_commit_index")
-
-    def replica(self, server: Server) -> Replica:
-        """`me` for a call."""
-        return Replica(server)
+    api: ClassVar[type[Me]] = Replica
 
     def store_entries(self, server: Server, request: AppendEntries, sent: Sent) -> bool:
-        """Call the student's function, and check the log and the commit index of the follower."""
-        log, commit_index = list(server.log), server.commit_index
-        call = self.student.call("on_append_entries", self.replica(server), Received(request))
-        if call.result is not None and type(call.result) is not bool:
-            raise call.breaks(ANSWERS_YES_OR_NO, f"on_append_entries() has returned {call.result!r:.60}")
-        success = bool(call.result)
-        self.report_entries(server, request, success, sent)
-        _check_answer(server, log, request, success, call)
-        _check_log(server, log, request, success, call)
-        _check_follower_commit(server, commit_index, request, success, call)
-        return success
+        """Call the student's function, and check the answer and the log of the follower."""
+        with self.calling("on_append_entries", server, Received(request), message=request) as (call, before):
+            self.report_entries(server, request, call.answer, sent)
+            if call.answer:
+                self._check_accepted(server, before, request, call)
+            else:
+                self._check_refused(server, before, request, call)
+        return call.answer
 
     def process_reply(self, server: Server, reply: AppendEntriesReply, sent: Sent) -> None:
-        """Call the student's functions, and check what the leader knows and commits."""
-        follower = reply.server_id
+        """Call the student's functions for a reply, and for the commit index."""
+        name, follower = server.server_id, reply.server_id
         following, match = server.next_index[follower], server.match_index[follower]
-        call = self.student.call("on_append_entries_reply", self.replica(server), Received(reply))
-        answer = f"has its log up to entry {reply.match_index}" if reply.success else "has refused its entries"
-        self.report_action(
-            "HandleAppendEntriesResponse", server, f"{server.server_id} learns that {follower} {answer}", "§3.5", sent
-        )
-        _check_indexes(server, following, match, reply, call)
-        before = server.commit_index
-        call = self.student.call("advance_commit_index", self.replica(server))
-        if server.commit_index != before:
-            text = f"{server.server_id} commits its log up to entry {server.commit_index}"
-            self.report_action("AdvanceCommitIndex", server, text, "§3.6.2")
-        _check_leader_commit(server, before, call)
-
-
-def _check_answer(server: Server, log: list[Entry], request: AppendEntries, success: bool, call: Call) -> None:
-    name, index = server.server_id, request.prev_log_index
-    own = log[index - 1].term if 0 < index <= len(log) else None
-    fits = index == 0 or own == request.prev_log_term
-    has = f"{name} has no entry {index}" if own is None else f"{name}'s entry {index} is of term {own}"
-    if success and not fits:
-        facts = f"{has}, and it accepts what follows entry {index} of term {request.prev_log_term}"
-        raise call.breaks(NEEDS_ENTRY_BEFORE, facts)
-    if fits and not success:
-        before = f"{has}, as {request.leader_id}'s is" if index else "there is no entry before entry 1"
-        raise call.breaks(ACCEPTS_WHAT_FITS, f"{before}, and {name} refuses")
-
-
-def _check_log(server: Server, log: list[Entry], request: AppendEntries, success: bool, call: Call) -> None:
-    name, end = server.server_id, request.prev_log_index + len(request.entries)
-    if not success:
-        # It may delete an entry that it has found to be in conflict, though it need not.
-        kept = min(len(log), request.prev_log_index - 1)
-        if server.log != log[: len(server.log)] or len(server.log) < kept:
-            raise call.breaks(KEEPS_THE_REST, f"{name} refuses, and its log {_changed(log, server.log)}", "log")
-        return
-    expected = log_after(log, request)
-    if server.log == expected:
-        return
-    facts = f"{name}'s log {_changed(log, server.log)}, and {request.leader_id} has sent {_sent(request)}"
-    if server.log[:end] != expected[:end]:
-        raise call.breaks(STORES_ENTRIES, facts, "log")
-    if len(server.log) > len(expected):
-        raise call.breaks(DELETES_CONFLICTS, facts, "log")
-    raise call.breaks(KEEPS_THE_REST, facts, "log")
-
-
-def _check_follower_commit(server: Server, before: int, request: AppendEntries, success: bool, call: Call) -> None:
-    name, commit_index = server.server_id, server.commit_index
-    confirmed = request.prev_log_index + len(request.entries) if success else 0
-    expected = max(before, min(request.leader_commit, confirmed))
-    moved = f"{name}'s commit_index goes from {before} to {commit_index}"
-    told = (
-        f"the request confirms its log up to {confirmed}, and {request.leader_id} has committed {request.leader_commit}"
-    )
-    if commit_index < before:
-        raise call.breaks(COMMIT_GROWS, moved, "commit_index")
-    if commit_index > expected:
-        raise call.breaks(COMMITS_WHAT_MATCHES, f"{moved}; {told}", "commit_index")
-    if commit_index < expected:
-        raise call.breaks(LEARNS_COMMIT, f"{name}'s commit_index is {commit_index}; {told}", "commit_index")
-
-
-def _check_indexes(server: Server, following: int, match: int, reply: AppendEntriesReply, call: Call) -> None:
-    name, follower = server.server_id, reply.server_id
-    next_now, match_now = server.next_index.get(follower), server.match_index.get(follower)
-    if type(next_now) is not int or not 1 <= next_now <= server.last_index + 1:
-        facts = f"{name} has next_index[{follower!r}] = {next_now!r:.60}, and {server.last_index} entries"
-        raise call.breaks(NEXT_IS_VALID, facts)
-    moved = f"{name} changes match_index[{follower!r}] from {match} to {match_now!r:.60}"
-    if type(match_now) is int and match_now < match:
-        raise call.breaks(MATCH_GROWS, moved)
-    if match_now != max(match, reply.match_index):
-        confirmed = f"{follower} has confirmed {reply.match_index}" if reply.success else f"{follower} has refused"
-        raise call.breaks(
-            KNOWS_MATCH, f"{moved if match_now != match else f'{name} leaves match_index at {match}'}; {confirmed}"
-        )
-    if reply.success and reply.match_index > match and next_now <= match_now:
-        raise call.breaks(NEXT_GROWS, f"{follower} has entry {match_now}, and {name} would send entry {next_now} next")
-    if not reply.success and next_now >= following > match + 1:
-        raise call.breaks(NEXT_FALLS, f"{follower} has refused, and {name} would send entry {next_now} next again")
-
-
-def _check_leader_commit(server: Server, before: int, call: Call) -> None:
-    name, index = server.server_id, server.commit_index
-    if index < before:
-        raise call.breaks(COMMIT_GROWS, f"{name}'s commit_index goes from {before} to {index}", "commit_index")
-    if index > before:
-        if index > server.last_index or not server.is_majority(stored(server, index)):
-            count = 0 if index > server.last_index else stored(server, index)
-            facts = f"{name} commits entry {index}, which {count} of {len(server.servers)} servers have"
-            raise call.breaks(NEEDS_MAJORITY, facts, "commit_index")
-        if server.term_at(index) != server.current_term:
-            facts = (
-                f"{name} leads in term {server.current_term}, and commits entry {index} of term {server.term_at(index)}"
+        with self.calling("on_append_entries_reply", server, Received(reply), message=reply) as (call, earlier):
+            answer = f"has its log up to entry {reply.match_index}" if reply.success else "has refused its entries"
+            self.report_action(
+                "HandleAppendEntriesResponse", server, f"{name} learns that {follower} {answer}", "§3.5", sent
             )
-            raise call.breaks(OWN_TERM_ONLY, facts, "commit_index")
-    if (possible := committed(server)) > index:
-        owners = f"{stored(server, possible)} of {len(server.servers)} servers"
-        facts = f"{owners} have entry {possible} of term {server.current_term}"
-        raise call.breaks(COMMITS_WHAT_IT_CAN, f"{facts}, and {name}'s commit_index is {index}", "commit_index")
+        self._check_reply(server, following, match, reply, call)
+        if server.role != LEADER:
+            return
+        with self.calling("advance_commit_index", server) as (call, _):
+            if server.commit_index != earlier.commit_index:
+                self.report_commit(server)
+            index, term = server.last_index, server.current_term
+            if (
+                server.commit_index < index
+                and server.term_at(index) == term
+                and server.is_majority(copies := self.copies(server, index))
+            ):
+                facts = f"{copies} of {len(server.servers)} servers have entry {index} of term {term}, and {name}'s "
+                line = call.computed("commit_index") or call.skipped("commit_index")
+                self.suspects(call, COMMITS_WHAT_IT_CAN, f"{facts}commit_index is {server.commit_index}", line)
+
+    # --- Rules ---
+
+    def _check_accepted(self, server: Server, before: StateBefore, request: AppendEntries, call: Call) -> None:
+        name, index = server.server_id, request.prev_log_index
+        if not _fits(before.log, request):
+            facts = f"{_has(name, before.log, index)}, and it accepts what follows entry {index} of term "
+            line = call.tested("prev_log_term") or call.compared("prev_log_index")
+            self.violates(call, NEEDS_ENTRY_BEFORE, f"{facts}{request.prev_log_term}", line)
+            return
+        expected, end = log_after(before.log, request), index + len(request.entries)
+        if server.log != expected:
+            facts = f"{name}'s log {changed(before.log, server.log)}, and {request.leader_id} has sent {_sent(request)}"
+            rule, line = _wrong_log(server.log, expected, end, call)
+            self.violates(call, rule, facts, line)
+        if server.commit_index < min(request.leader_commit, end):
+            facts = f"{name}'s commit_index is {server.commit_index}; the request confirms its log up to entry {end}"
+            facts += f", and {request.leader_id} has committed entry {request.leader_commit}"
+            self.suspects(call, LEARNS_COMMIT, facts, call.computed("commit_index") or call.skipped("commit_index"))
+
+    def _check_refused(self, server: Server, before: StateBefore, request: AppendEntries, call: Call) -> None:
+        name, index, log = server.server_id, request.prev_log_index, before.log
+        # It may delete from a conflict on, though it need not.
+        kept = min(len(log), index - 1)
+        if _fits(log, request):
+            conflicts = (one for one, entry in enumerate(request.entries, index) if log[one : one + 1] != [entry])
+            kept = min(len(log), next(conflicts, len(log)))
+            has = f"{_has(name, log, index)}, as {request.leader_id}'s is" if index else "no entry is before entry 1"
+            line = call.decided() if call.can_say_yes() else None
+            self.suspects(call, ACCEPTS_WHAT_FITS, f"{has}, and {name} refuses", line)
+        allowed = (log, log_after(log, request)) if _fits(log, request) else (log,)
+        if len(server.log) < kept or all(server.log != one[: len(server.log)] for one in allowed):
+            self.violates(
+                call, KEEPS_THE_REST, f"{name} refuses, and its log {changed(log, server.log)}", call.wrote("log")
+            )
+
+    def _check_reply(self, server: Server, following: int, match: int, reply: AppendEntriesReply, call: Call) -> None:
+        name, follower = server.server_id, reply.server_id
+        next_now, match_now = server.next_index[follower], server.match_index[follower]
+        sends = f"{name} would send entry {next_now} next"
+        if reply.success and match_now < reply.match_index:
+            facts = f"{follower} has acknowledged entry {reply.match_index}, and {name} has match_index {match_now}"
+            self.suspects(call, MATCH_GROWS, facts, call.computed("match_index") or call.skipped("match_index"))
+        if match < reply.match_index == match_now and next_now <= min(following, match_now):
+            # The leader sends a limited number of entries, so it would send the same ones for ever.
+            self.violates(
+                call, NEXT_GROWS, f"{follower} has entry {match_now}, and {sends}", call.computed("next_index")
+            )
+        if not reply.success and next_now >= following:
+            line = call.computed("next_index")
+            self.suspects(call, NEXT_FALLS, f"{follower} has refused entry {following}, and {sends}", line)
 
 
-def _changed(before: list[Entry], after: list[Entry]) -> str:
-    return f"had the terms {_terms(before)}, and has {_terms(after)} now"
+def _wrong_log(log: list[Entry], expected: list[Entry], end: int, call: Call) -> tuple[Rule, int | None]:
+    """The rule that a follower's log breaks after a request that ends at `end`, and the line."""
+    deleted, appended = call.tested("delete_from"), call.tested("append")
+    if log[:end] == expected[:end] and len(log) <= len(expected):
+        return KEEPS_THE_REST, call.outline.condition_of(deleted) or deleted or call.wrote("log")
+    if log[:end] == expected[:end]:
+        return DELETES_CONFLICTS, deleted or call.skipped("delete_from")
+    if len(log) < end:
+        return STORES_ENTRIES, (deleted or appended) if appended else call.skipped("append")
+    return STORES_ENTRIES, deleted or call.skipped("delete_from")
 
 
-def _terms(log: list[Entry]) -> str:
-    return " ".join(str(entry.term) for entry in log) or "(empty)"
+def _fits(log: list[Entry], request: AppendEntries) -> bool:
+    index = request.prev_log_index
+    return index == 0 or (0 < index <= len(log) and log[index - 1].term == request.prev_log_term)
+
+
+def _has(name: str, log: list[Entry], index: int) -> str:
+    return (
+        f"{name}'s entry {index} is of term {log[index - 1].term}"
+        if 0 < index <= len(log)
+        else f"{name} has no entry {index}"
+    )
 
 
 def _sent(request: AppendEntries) -> str:
@@ -230,14 +188,63 @@ def _missing_entries(world: Replication) -> None:
 
 
 def _late_request(world: Replication) -> None:
-    """The first request has one entry, the second one has two and arrives first."""
+    """The requests have no, one, two and three entries. The last one arrives first, and is acknowledged."""
+    world.elect("s1")
+    world.send("s1", "s2")
+    for _ in range(3):
+        world.write("s1")
+        world.send("s1", "s2")
+    world.deliver_last("s1", "s2")
+    world.deliver("s2", "s1")
+    for _ in range(3):
+        world.deliver_last("s1", "s2")
+    world.deliver_all()
+
+
+def _request_twice(world: Replication) -> None:
+    """The second request overlaps with the first."""
+    world.elect("s1")
+    for _ in range(2):
+        world.write("s1")
+        world.write("s1")
+        world.send("s1", "s2")
+        world.deliver_twice("s1", "s2")
+    world.deliver_twice("s2", "s1")
+    world.deliver_twice("s2", "s1")
+
+
+def _a_part_of_the_entries(world: Replication) -> None:
+    """The leader has committed more than it sends, and s3 has other entries after those that it gets."""
     world.elect("s1")
     world.write("s1")
-    world.send("s1", "s2")
     world.write("s1")
+    world.catch_up("s1", "s2")
+    for most in (0, 0, 0, 0, 1, 0, 1, 1, 0, 1, 1):
+        world.send("s1", "s3", most)
+        world.deliver_all()
+
+
+def _conflict_in_the_middle(world: Replication) -> None:
+    """s2 refuses, and the refusal arrives often. So the leader sends entries that s2 has, and then others."""
+    world.elect("s1")
     world.send("s1", "s2")
-    world.deliver_last("s1", "s2")
     world.deliver("s1", "s2")
+    for _ in range(3):
+        world.copy("s2", "s1")
+    world.replicate("s1", "s2", 2)
+
+
+def _commit_beyond_the_request(world: Replication) -> None:
+    """s2 has committed entry 2 when a request with the first entry alone brings a higher commit index."""
+    world.elect("s1")
+    world.write("s1")
+    world.write("s1")
+    for _ in range(2):
+        world.catch_up("s1", "s3")
+        world.write("s1")
+        world.send("s1", "s2", 9 if world.servers["s2"].last_index == 0 else 1)
+        world.deliver("s1", "s2")
+        world.lose_all()
 
 
 def _late_heartbeat(world: Replication) -> None:
@@ -251,6 +258,19 @@ def _late_heartbeat(world: Replication) -> None:
     world.send("s1", "s2")
     world.deliver_last("s1", "s2")
     world.deliver("s1", "s2")
+
+
+def _late_commit_index(world: Replication) -> None:
+    """Both requests confirm the whole log, and the one with the lower commit index arrives last."""
+    world.elect("s1")
+    world.write("s1")
+    world.catch_up("s1", "s3")
+    world.write("s1")
+    world.send("s1", "s2")
+    world.catch_up("s1", "s3")
+    world.send("s1", "s2")
+    world.deliver_last("s1", "s2")
+    world.deliver_all()
 
 
 def _heartbeat_before_old_entries(world: Replication) -> None:
@@ -275,6 +295,27 @@ def _late_reply(world: Replication) -> None:
     world.deliver("s2", "s1")
 
 
+def _late_refusal(world: Replication) -> None:
+    """Copies of it arrive when the follower has acknowledged all entries."""
+    world.elect("s1")
+    world.send("s1", "s2")
+    world.deliver("s1", "s2")
+    world.write("s1")
+    world.catch_up("s1", "s2")
+    for _ in range(4):
+        world.copy("s2", "s1")
+
+
+def _more_than_was_sent(world: Replication) -> None:
+    """The leader has a second entry when the first is acknowledged. Then the followers have different numbers."""
+    world.elect("s1")
+    for follower in ("s2", "s3", "s4", "s2", "s3"):
+        world.write("s1")
+        world.send("s1", follower)
+        world.write("s1")
+        world.deliver_all()
+
+
 def _refused_twice(world: Replication) -> None:
     world.elect("s1")
     world.send("s1", "s2")
@@ -289,26 +330,81 @@ def _half_the_servers(world: Replication) -> None:
 
 
 def _figure_3_7(world: Replication) -> None:
-    """An entry of an older term reaches a majority; then one of the leader's own term does."""
-    world.elect("s1")
-    world.replicate("s1", "s2", 2)
+    """An entry of an older term reaches a majority, before and after the leader has one of its own term."""
+    world.elect("s1", "s2")
+    world.catch_up("s1", "s2")
     world.write("s1")
-    world.replicate("s1", "s2")
+    world.send("s1", "s2", 0)
+    world.deliver_among(("s1", "s2"))
+
+
+def _a_leader_again(world: Replication) -> None:
+    """What s1 knew in its first term is no longer true in its second: s2 has lost the entries."""
+    world.elect("s1")
+    world.write("s1")
+    world.write("s1")
+    world.catch_up("s1", "s2")
+    world.elect("s3", "s4", "s5")
+    world.lose_all()
+    world.write("s3")
+    world.catch_up("s3", "s1", "s2")
+    world.elect("s1", "s2", "s4")
+    world.write("s1")
+    world.catch_up("s1", "s4")
+
+
+def _a_new_leader(world: Replication) -> None:
+    """It knows that the first entry is committed, and has a second one of the old term."""
+    world.elect("s1")
+    for _ in range(2):
+        world.write("s1")
+        world.catch_up("s1", "s2")
+    world.elect("s2", "s3")
+    world.catch_up("s2", "s3")
+
+
+def _all_requests() -> Iterator[CourseScene]:
+    """For many logs of s3, each request that fits, after all that do not. The leader has committed its whole log."""
+    leader = (1, 2, 2, 4)
+
+    def play(fitting: int, first: int, most: int, world: Replication) -> None:
+        world.elect("s1", "s2")
+        world.write("s1")
+        world.catch_up("s1", "s2")
+        for one in (*(range(fitting + 2, 7) if first == most == 1 else ()), first):
+            world.act("send_from", "s1", "s3", str(most), str(one))
+            world.deliver_last("s1", "s3")
+
+    for terms in ("1", "11", "111111", "133", "12", "1222", "12333", "122333", "1224", "122444"):
+        log = tuple(map(int, terms))
+        fitting = sum(ours == theirs for ours, theirs in zip(leader, log, strict=False))
+        for first, most in product(range(1, fitting + 2), (0, 1, 2, 9)):
+            yield CourseScene("", partial(play, fitting, first, most), (leader, leader, log), checks_progress=False)
 
 
 SCENES: Final = (
     CourseScene("a leader sends its first entries", _first_entries),
     CourseScene("a follower lacks entries", _missing_entries, ((1, 1, 1), (), (1, 1, 1))),
     CourseScene("a follower has entries of an old leader", _missing_entries, ((1, 2), (1, 1, 1), (1,))),
+    CourseScene("logs differ in many ways", _missing_entries, ((1, 3), (1, 2, 2), (1,)), also=tuple(_all_requests())),
+    CourseScene("a conflict is in the middle of a request", _conflict_in_the_middle, ((1, 1, 2, 2), (1,) * 6, (1, 1))),
+    CourseScene("a request arrives twice", _request_twice, ((),) * 5),
     CourseScene("a request with fewer entries arrives late", _late_request),
+    CourseScene("a request has only a part of the entries", _a_part_of_the_entries, ((1, 1, 2), (1, 1, 2), (1,) * 5)),
+    CourseScene("a request ends before the commit index", _commit_beyond_the_request),
     CourseScene("a heartbeat arrives late", _late_heartbeat),
+    CourseScene("an old commit index arrives late", _late_commit_index),
     CourseScene(
         "a heartbeat reaches a follower with old entries", _heartbeat_before_old_entries, ((1, 2), (1, 1, 1), (1, 2))
     ),
     CourseScene("replies arrive in another order", _late_reply),
     CourseScene("a refusal arrives twice", _refused_twice, ((1,), (), ())),
+    CourseScene("a refusal arrives late", _late_refusal, ((1, 1), (), ())),
+    CourseScene("the log grows while a request is in flight", _more_than_was_sent, ((),) * 5),
     CourseScene("two of four servers have an entry", _half_the_servers, ((),) * 4),
-    CourseScene("a majority has an entry of an older term (Figure 3.7)", _figure_3_7, ((1, 2), (1,), (1,))),
+    CourseScene("a majority has an entry of an older term (Figure 3.7)", _figure_3_7, ((1, 2), (1,), (1, 3))),
+    CourseScene("a new leader has an entry that is not committed", _a_new_leader),
+    CourseScene("a server leads a second time", _a_leader_again, ((),) * 5),
 )
 HINTS: Final = (
     "on_append_entries begins with a comparison: does your log have an entry at prev_log_index with the term "

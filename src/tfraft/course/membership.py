@@ -1,12 +1,14 @@
 """Step 5, membership: which servers a student's Raft counts while servers are added and removed.
 
-The student's functions only answer questions. The cluster compares their answers with the correct ones, and continues
-with those."""
+The student's functions only answer questions, and the cluster acts on the answers. Each "yes" must be safe. A
+leader may be more careful than necessary with changes, but not refuse them for ever."""
 
 import random
 import re
+from collections.abc import Collection, Sequence
 from typing import Any, ClassVar, Final
 
+from tfraft.course.guarantees import CheckedWorld, harm
 from tfraft.course.runs import CourseScene
 from tfraft.course.server import (
     CANDIDATE,
@@ -15,17 +17,18 @@ from tfraft.course.server import (
     AppendEntries,
     AppendEntriesReply,
     Entry,
+    Message,
     RequestVoteReply,
     Server,
 )
-from tfraft.course.student import Call, Guarantee, Rule, Student
+from tfraft.course.student import Broken, Call, Guarantee, Rule, Student
 from tfraft.course.student_api import Member
-from tfraft.course.world import EMPTY, CourseWorld, Logs, Observer, Sent
+from tfraft.course.world import EMPTY, Logs, Observer, Sent
 
 FIRST_SERVERS: Final = 3
 """The number of initial members. The other servers can be added."""
 
-ANSWERS_YES_OR_NO: Final = Rule("may_change, has_won, is_committed and steps_down return True or False.")
+HAS_CONFIGURATION: Final = Rule("configuration() returns a set of server ids.")
 USES_LATEST: Final = Rule(
     "A server uses the latest configuration in its log, committed or not.", "§4.1", Guarantee.ELECTION_SAFETY
 )
@@ -41,17 +44,24 @@ WAITS_FOR_OWN_ENTRY: Final = Rule(
     "A leader changes the configuration only after it has committed an entry of its own term. Until then, a change "
     "of an earlier leader may still come back.",
     "§4.1",
-    Guarantee.ELECTION_SAFETY,
+    Guarantee.LEADER_COMPLETENESS,
 )
 ALLOWS_CHANGES: Final = Rule("A leader accepts a change if nothing speaks against it.", "§4.1", Guarantee.PROGRESS)
 MAJORITY_WINS: Final = Rule(
-    "A candidate needs the votes of a majority of its latest configuration.", "§4.1", Guarantee.ELECTION_SAFETY
+    "A candidate needs the votes of a majority of its latest configuration. Even its own counts only as a member.",
+    "§4.2.2",
+    Guarantee.ELECTION_SAFETY,
 )
 MAJORITY_COMMITS: Final = Rule(
-    "An entry is committed when a majority of the latest configuration has it. A leader that is being removed does not "
-    "count itself.",
+    "An entry is committed only when a majority of the latest configuration has it. A leader that is being removed "
+    "does not count itself.",
     "§4.2.2",
     Guarantee.LEADER_COMPLETENESS,
+)
+MAJORITY_IS_ENOUGH: Final = Rule(
+    "A majority of the latest configuration is enough to win an election, and to commit an entry.",
+    "§4.1",
+    Guarantee.PROGRESS,
 )
 REMOVED_LEADER_ENDS: Final = Rule(
     "A leader that is removed goes on until its removal is committed, and no longer.", "§4.2.2", Guarantee.PROGRESS
@@ -59,10 +69,11 @@ REMOVED_LEADER_ENDS: Final = Rule(
 _FEWEST: Final = 2
 
 
-class Membership(CourseWorld):
+class Membership(CheckedWorld):
     """A cluster whose configurations are the student's."""
 
     functions: ClassVar[tuple[str, ...]] = ("configuration", "may_change", "has_won", "is_committed", "steps_down")
+    api = Member
     starts_empty = True
 
     def __init__(self, student: Student, logs: Logs = EMPTY, observer: Observer | None = None) -> None:
@@ -74,19 +85,26 @@ class Membership(CourseWorld):
         """An operator asks the leader for a change, such as "+s4" or "-s1+s4"."""
         self.act("change", leader_id, what)
 
-    def random_action(self, rng: random.Random) -> tuple[str, ...]:
-        """A random action, which is sometimes a membership change."""
-        leaders = [server.server_id for server in self.servers.values() if server.role == LEADER]
-        if not leaders or rng.random() < 0.85:
-            return super().random_action(rng)
-        changes = rng.sample(list(self.servers), rng.choice((1, 1, 1, 2)))
-        leader = rng.choice(leaders)
-        members = self.servers[leader].servers
-        return "change", leader, "".join(f"{'-' if server in members else '+'}{server}" for server in changes)
+    def special_action(self, rng: random.Random) -> tuple[str, ...]:
+        """A membership change."""
+        leaders = [server for server in self.servers.values() if server.role == LEADER]
+        if not leaders:
+            return ()
+        leader, changes = rng.choice(leaders), rng.sample(list(self.servers), rng.choice((1, 1, 1, 2)))
+        return "change", leader.server_id, "".join(f"{'-' if one in leader.servers else '+'}{one}" for one in changes)
 
-    def _timeout(self, server_id: str) -> None:
-        if server_id in self.servers[server_id].servers:
-            super()._timeout(server_id)
+    def may_campaign(self, server: Server) -> bool:
+        """A server that is being removed may still be needed as a leader, until that is committed (§4.2.2)."""
+        before = (entry.servers for entry in server.log if entry.servers)
+        was_member = any(server.server_id in servers for servers in (server.first_servers, *before))
+        return server.server_id in server.servers or (was_member and _latest(server) > server.commit_index)
+
+    def broadcast(self, server: Server, messages: Sequence[Message]) -> None:
+        """A candidate also asks servers that are not in its configuration."""
+        for message in messages:
+            for target in self.servers:
+                if target != server.server_id:
+                    self.post(server, target, message)
 
     def _change(self, leader_id: str, what: str) -> None:
         leader = self.servers[leader_id]
@@ -102,46 +120,56 @@ class Membership(CourseWorld):
 
     # --- Questions to the student's code ---
 
-    def _ask(self, server: Server, function: str, *arguments: Any) -> tuple[bool, Call]:
-        call = self.student.call(function, Member(server), *arguments)
-        if type(call.result) is not bool:
-            raise call.breaks(ANSWERS_YES_OR_NO, f"{function}() has returned {call.result!r:.60}")
-        return call.result, call
+    def _ask(self, server: Server, function: str, *arguments: Any) -> Call:
+        """`me` has nothing that the function could change."""
+        return self.student.call(function, self.me(server), *arguments)
 
     def _use_latest(self, server: Server) -> None:
         """Update the configuration of a server after a change of its log."""
-        latest = _latest(server)
+        name, latest, call = server.server_id, _latest(server), self._ask(server, "configuration")
         right = server.log[latest - 1].servers if latest else server.first_servers
         assert right is not None
-        if right != server.servers:
-            text = f"{server.server_id} has the configuration {_names(right)} in entry {latest}"
-            self.report_action("ChangeConfiguration", server, text, "§4.1")
-        server.servers = right
-        call = self.student.call("configuration", Member(server))
         result = call.result
-        if type(result) not in (set, frozenset, list, tuple) or set(result) != set(right):
-            shown = _names(result) if type(result) is set else f"{result!r:.60}"
-            facts = f"{server.server_id}'s latest configuration is {_names(right)}, and configuration() returns {shown}"
-            raise call.breaks(USES_LATEST, facts)
+        if not isinstance(result, Collection) or not result or not set(result) <= self.servers.keys():
+            raise Broken(call.mistake(HAS_CONFIGURATION, f"it has returned {result!r:.60} on {name}", call.decided()))
+        if set(result) != set(server.servers):
+            server.servers = tuple(sorted(set(result)))
+            self.report_action("ChangeConfiguration", server, f"{name} uses the configuration {_names(result)}", "§4.1")
+        if set(result) != set(right):
+            facts = f"{name}'s latest configuration is {_names(right)}, and configuration() returns {_names(result)}"
+            self.violates(call, USES_LATEST, facts, call.tested("commit_index") or call.decided())
 
     def _may_change(self, leader: Server, servers: set[str]) -> bool:
-        changed, latest = len(servers ^ set(leader.servers)), _latest(leader)
-        has_committed = leader.term_at(leader.commit_index) == leader.current_term
-        right = changed == 1 and latest <= leader.commit_index and has_committed
-        allowed, call = self._ask(leader, "may_change", set(servers))
-        begins = f"{leader.server_id} begins a change from {_names(leader.servers)} to {_names(servers)}"
-        if allowed and changed > 1:
-            raise call.breaks(ONE_AT_A_TIME, begins)
-        if allowed and latest > leader.commit_index:
-            facts = f"{begins}, while entry {latest} with the last change is not committed"
-            raise call.breaks(WAITS_FOR_LAST_CHANGE, facts)
-        if allowed and not has_committed:
-            facts = f"{begins}, and has committed nothing in its term {leader.current_term}"
-            raise call.breaks(WAITS_FOR_OWN_ENTRY, facts)
-        if right and not allowed:
-            facts = f"{leader.server_id} refuses a change from {_names(leader.servers)} to {_names(servers)}"
-            raise call.breaks(ALLOWS_CHANGES, facts)
-        return right
+        name, latest, call = leader.server_id, _latest(leader), self._ask(leader, "may_change", set(servers))
+        change = f"a change from {_names(leader.servers)} to {_names(servers)}"
+        if len(servers ^ set(leader.servers)) > 1:
+            rule, reason, line = ONE_AT_A_TIME, "", call.used_argument(1)
+        elif latest > leader.commit_index:
+            rule, reason = WAITS_FOR_LAST_CHANGE, f", while entry {latest} with the last change is not committed"
+            line = None
+        elif leader.term_at(leader.commit_index) != leader.current_term:
+            rule, reason = WAITS_FOR_OWN_ENTRY, f", and has committed nothing in its term {leader.current_term}"
+            line = call.tested("current_term", "term_at")
+        else:
+            # A careful leader may wait until all is committed and a new server has caught up, and may keep three.
+            up_to_date = {name} | {one for one, match in leader.match_index.items() if match == leader.last_index}
+            is_ready = servers - set(leader.servers) <= up_to_date and 2 * len(servers & up_to_date) > len(servers)
+            if not call.answer and is_ready and leader.commit_index == leader.last_index and len(servers) > _FEWEST:
+                self.violates(
+                    call, ALLOWS_CHANGES, f"{name} has committed its whole log, and refuses {change}", call.decided()
+                )
+                raise harm(ALLOWS_CHANGES, f"the operator cannot change the servers to {_names(servers)}")
+            return call.answer
+        if call.answer:
+            self.violates(call, rule, f"{name} begins {change}{reason}", line)
+        return call.answer
+
+    def _is_majority(self, server: Server, call: Call, agreeing: set[str], rule: Rule, facts: str) -> bool:
+        """The answer to a question about a majority, which these servers may or may not be."""
+        if call.answer != server.is_majority(len(agreeing & set(server.servers))):
+            facts += f", {server.server_id}'s configuration is {_names(server.servers)}, and {call.function}() returns "
+            self.violates(call, rule if call.answer else MAJORITY_IS_ENOUGH, f"{facts}{call.result}", call.decided())
+        return call.answer
 
     def on_request_vote_reply(self, server: Server, reply: RequestVoteReply, sent: Sent) -> None:
         """Ask whether the votes are enough."""
@@ -149,17 +177,12 @@ class Membership(CourseWorld):
         if server.role != CANDIDATE or reply.term != server.current_term or not reply.vote_granted:
             return
         server.votes_granted.add(reply.server_id)
-        has_won, call = self._ask(server, "has_won")
-        right = server.is_majority(len(server.votes_granted & set(server.servers)))
-        if has_won is not right:
-            votes = f"{server.server_id} has the votes of {_names(server.votes_granted)}"
-            facts = f"{votes}, its configuration is {_names(server.servers)}, and has_won() returns {has_won}"
-            raise call.breaks(MAJORITY_WINS, facts)
-        if right:
+        facts = f"{server.server_id} has the votes of {_names(server.votes_granted)}"
+        if self._is_majority(server, self._ask(server, "has_won"), server.votes_granted, MAJORITY_WINS, facts):
             server.role = LEADER
             self.become_leader(server, sent)
 
-    def become_leader(self, server: Server, sent: Sent) -> None:
+    def become_leader(self, server: Server, sent: Sent | None) -> None:
         """A leader keeps indexes for all servers, as any of them may be added."""
         super().become_leader(server, sent)
         others = [other for other in self.servers if other != server.server_id]
@@ -177,31 +200,33 @@ class Membership(CourseWorld):
         for index in range(server.last_index, server.commit_index, -1):
             if server.term_at(index) != server.current_term:
                 break
-            is_committed, call = self._ask(server, "is_committed", index)
             owners = {other for other, match in server.match_index.items() if match >= index} | {server.server_id}
-            right = server.is_majority(len(owners & set(server.servers)))
-            if is_committed is not right:
-                facts = f"entry {index} is on {_names(owners)}, and {server.server_id}'s configuration is "
-                facts += f"{_names(server.servers)}; is_committed() returns {is_committed}"
-                raise call.breaks(MAJORITY_COMMITS, facts)
-            if right:
-                self.report_action("AdvanceCommitIndex", server, f"{server.server_id} commits entry {index}", "§3.6.2")
+            facts = f"entry {index} is on {_names(owners)}"
+            if self._is_majority(server, self._ask(server, "is_committed", index), owners, MAJORITY_COMMITS, facts):
                 return index
         return server.commit_index
 
     def process_reply(self, server: Server, reply: AppendEntriesReply, sent: Sent) -> None:
         """After each reply, ask whether a removed leader steps down."""
         super().process_reply(server, reply, sent)
-        steps_down, call = self._ask(server, "steps_down")
-        latest = _latest(server)
-        right = server.server_id not in server.servers and latest <= server.commit_index
-        if steps_down is not right:
-            state = "committed" if latest <= server.commit_index else "not committed"
-            facts = f"{server.server_id}'s latest configuration is {_names(server.servers)}, which is {state}"
-            raise call.breaks(REMOVED_LEADER_ENDS, f"{facts}, and steps_down() returns {steps_down}")
-        if right:
+        name, call = server.server_id, self._ask(server, "steps_down")
+        is_committed = _latest(server) <= server.commit_index
+        is_removed = is_committed and name not in server.servers
+        # It may first commit the entries that it has accepted meanwhile.
+        if call.answer != is_removed and (call.answer or server.commit_index == server.last_index):
+            facts = (
+                f"{name}'s latest configuration is {_names(server.servers)}, which is {'' if is_committed else 'not '}"
+            )
+            self.violates(
+                call, REMOVED_LEADER_ENDS, f"{facts}committed, and steps_down() returns {call.result}", call.decided()
+            )
+            stays = f"{name} still leads a cluster that it is no member of, and cannot be shut down"
+            raise harm(
+                REMOVED_LEADER_ENDS, "the cluster has no leader until the next election" if call.answer else stays
+            )
+        if call.answer:
             server.role = FOLLOWER
-            self.report_action("StepDown", server, f"{server.server_id} steps down: it is removed", "§4.2.2")
+            self.report_action("StepDown", server, f"{name} steps down: it is removed", "§4.2.2")
 
 
 def _latest(server: Server) -> int:
@@ -217,80 +242,211 @@ def _names(servers: Any) -> str:
 
 
 def _lead(world: Membership) -> None:
-    """s1 leads, and has committed an entry of its term."""
+    """s1 leads, and has committed an entry of its term. All servers have it, also those that may be added."""
     world.elect("s1")
     world.write("s1")
-    world.replicate("s1", "s2")
+    world.catch_up("s1", *list(world.servers)[1:])
+
+
+def _change(world: Membership, what: str) -> None:
+    """A change that reaches all servers. Those that are no members answer first."""
+    world.change("s1", what)
+    world.catch_up("s1", *sorted(list(world.servers)[1:], key=lambda name: name in world.servers["s1"].servers))
 
 
 def _a_server_is_added(world: Membership) -> None:
     _lead(world)
-    world.change("s1", "+s4")
-    world.replicate("s1", "s2")
-    world.replicate("s1", "s3")
-    world.replicate("s1", "s4", 3)
+    _change(world, "+s4")
     world.elect("s4")
+
+
+def _the_cluster_grows_and_shrinks(world: Membership) -> None:
+    """The server that is removed last is down."""
+    _lead(world)
+    for what in ("+s4", "+s5", "-s2"):
+        _change(world, what)
+    world.write("s1")
+    world.catch_up("s1", "s3", "s4")
+    _change(world, "-s5")
+
+
+def _five_servers(world: Membership) -> None:
+    _lead(world)
+    _change(world, "+s4")
+    _change(world, "+s5")
+    world.elect("s5")
+
+
+def _followers_at_different_entries(world: Membership) -> None:
+    _five_servers(world)
+    for follower in ("s1", "s2"):
+        world.write("s5")
+        world.catch_up("s5", follower)
+    world.write("s5")
+    world.catch_up("s5", "s3")
+    world.catch_up("s5", "s1", "s2", "s3", "s4")
+    world.change("s5", "-s1")
+    world.catch_up("s5", "s2", "s3")
+    world.elect("s2", "s1")
 
 
 def _two_at_once(world: Membership) -> None:
     _lead(world)
-    world.change("s1", "+s4+s5")
-    world.change("s1", "-s3+s4")
+    for what in ("+s4+s5", "-s3+s4", "-s2-s3+s4", "-s3+s4+s5"):
+        world.change("s1", what)
+
+
+def _two_removed_at_once(world: Membership) -> None:
+    _lead(world)
+    _change(world, "+s4")
+    _change(world, "+s5")
+    world.change("s1", "-s4-s5")
 
 
 def _two_in_a_row(world: Membership) -> None:
+    """Also when the first change is not the last entry, and for removals."""
     _lead(world)
     world.change("s1", "+s4")
-    world.change("s1", "+s5")
+    for _ in range(2):
+        for what in ("+s5", "-s2"):
+            world.change("s1", what)
+        world.write("s1")
 
 
 def _a_new_leader(world: Membership) -> None:
-    """It has committed entries, but none of its own term."""
+    """It has committed entries, but none of its own term: first it has none, then one that is not committed."""
     _lead(world)
     world.replicate("s1", "s2")
-    world.elect("s2")
-    world.change("s2", "+s4")
+    world.change("s1", "+s5")
+    world.elect("s2", "s3")
+    for _ in range(2):
+        for what in ("+s4", "-s1"):
+            world.change("s2", what)
+        world.write("s2")
+
+
+def _the_first_leader(world: Membership) -> None:
+    """Nothing at all is committed."""
+    world.elect("s1")
+    world.change("s1", "+s4")
+    world.catch_up("s1", "s4", "s2", "s3")
+    world.change("s1", "-s3")
 
 
 def _the_leader_is_removed(world: Membership) -> None:
     _lead(world)
+    _change(world, "+s4")
+    _change(world, "-s1")
+
+
+def _two_servers_remain(world: Membership) -> None:
+    """The leader that is removed has an earlier entry to commit first, and a later one."""
+    _lead(world)
+    world.write("s1")
     world.change("s1", "-s1")
-    world.replicate("s1", "s2")
-    world.replicate("s1", "s3")
+    world.write("s1")
+    for _ in range(3):
+        for follower in ("s2", "s3"):
+            world.send("s1", follower, 1)
+            world.deliver_all()
+
+
+def _the_removed_leader_writes(world: Membership) -> None:
+    """All servers have the removal, but s1 does not know that. Only s2 gets the next entry, and then s3 is elected."""
+    _lead(world)
+    _change(world, "+s4")
+    world.change("s1", "-s1")
+    for follower in ("s2", "s3", "s4"):
+        world.send("s1", follower)
+        world.deliver("s1", follower)
+    world.lose_all()
+    world.write("s1")
+    world.catch_up("s1", "s2")
+    world.elect("s3", "s4")
+
+
+def _a_change_comes_back(world: Membership) -> None:
+    """s1 adds s5, which only s5 gets. The next leader removes s1, which only s3 gets. Then s1 is elected again."""
+    _lead(world)
+    _change(world, "+s4")
+    world.catch_up("s1", "s2")
+    world.change("s1", "+s5")
+    world.catch_up("s1", "s5")
+    world.elect("s2", "s3", "s4")
+    world.lose_all()
+    world.write("s2")
+    world.change("s2", "-s1")
+    world.catch_up("s2", "s3")
+    world.send("s1", "s4")
+    world.deliver_among(("s1", "s4"))
+    world.elect("s1", "s4", "s5")
 
 
 def _a_change_is_undone(world: Membership) -> None:
     """Only s1 has the entry with the change, and the next leader replaces it."""
     _lead(world)
-    world.replicate("s1", "s3", 2)
     world.change("s1", "+s4")
-    world.timeout("s2")
-    world.deliver("s2", "s3")
-    world.deliver("s3", "s2")
+    world.elect("s2", "s3")
     world.lose_all()
     world.write("s2")
-    world.replicate("s2", "s1", 3)
+    world.catch_up("s2", "s1")
 
 
 def _a_removed_server_answers(world: Membership) -> None:
     """s3 has the entry, but is no longer a member."""
     _lead(world)
-    world.change("s1", "+s4")
-    world.replicate("s1", "s2")
-    world.replicate("s1", "s3", 2)
+    _change(world, "+s4")
     world.change("s1", "-s3")
-    world.send("s1", "s3")
-    world.deliver_all()
+    world.catch_up("s1", "s3")
 
 
+def _a_removed_server_votes(world: Membership) -> None:
+    _lead(world)
+    _change(world, "+s4")
+    _change(world, "-s3")
+    world.elect("s2", "s3")
+    world.elect("s4", "s1")
+
+
+def _a_removed_server_campaigns(world: Membership) -> None:
+    """Only s1 has the entry that removes it. It has lost its leadership, and must not count its own vote."""
+    _lead(world)
+    _change(world, "+s4")
+    world.change("s1", "-s1")
+    world.elect("s2", "s1")
+    world.lose_all()
+    world.elect("s1", "s3")
+
+
+def _an_election_during_a_change(world: Membership) -> None:
+    """s2 has the entry that adds s4, and does not know whether it is committed: it needs three votes."""
+    _lead(world)
+    world.change("s1", "+s4")
+    world.catch_up("s1", "s2")
+    world.elect("s2", "s3", "s4")
+
+
+_FOUR: Final = ((),) * 4
+_FIVE: Final = ((),) * 5
 SCENES: Final = (
-    CourseScene("a fourth server is added", _a_server_is_added, ((),) * 4),
-    CourseScene("an operator wants to change two servers at once", _two_at_once, ((),) * 5),
-    CourseScene("an operator wants a second change before the first is committed", _two_in_a_row, ((),) * 5),
-    CourseScene("a new leader is asked for a change", _a_new_leader, ((),) * 4),
-    CourseScene("the leader is removed", _the_leader_is_removed),
-    CourseScene("a new leader deletes the entry with a change", _a_change_is_undone, ((),) * 4),
-    CourseScene("a server that is being removed has the entry", _a_removed_server_answers, ((),) * 4),
+    CourseScene("a fourth server is added", _a_server_is_added, _FOUR),
+    CourseScene("the cluster grows to five servers", _five_servers, _FIVE),
+    CourseScene("a later leader commits, and changes the cluster", _followers_at_different_entries, _FIVE),
+    CourseScene("the cluster grows and shrinks", _the_cluster_grows_and_shrinks, _FIVE),
+    CourseScene("an operator wants to change two servers at once", _two_at_once, _FIVE),
+    CourseScene("an operator wants to remove two servers at once", _two_removed_at_once, _FIVE),
+    CourseScene("an operator wants a second change before the first is committed", _two_in_a_row, _FIVE),
+    CourseScene("a new leader is asked for a change", _a_new_leader, _FIVE),
+    CourseScene("the first leader is asked for a change", _the_first_leader, _FOUR),
+    CourseScene("the leader is removed", _the_leader_is_removed, _FOUR),
+    CourseScene("the leader is removed while clients write", _two_servers_remain),
+    CourseScene("a leader that is being removed has an entry", _the_removed_leader_writes, _FOUR),
+    CourseScene("the change of an earlier leader comes back", _a_change_comes_back, _FIVE),
+    CourseScene("a new leader deletes the entry with a change", _a_change_is_undone, _FOUR),
+    CourseScene("a server that is being removed has the entry", _a_removed_server_answers, _FOUR),
+    CourseScene("a removed server votes", _a_removed_server_votes, _FOUR),
+    CourseScene("a server that is being removed is a candidate", _a_removed_server_campaigns, _FOUR),
+    CourseScene("an election is held during a change", _an_election_during_a_change, _FOUR),
 )
 HINTS: Final = (
     "Start with a function that finds the index of the latest configuration: go back from me.last_log_index until "

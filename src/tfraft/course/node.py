@@ -11,7 +11,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
-from tfraft.course.log import ANSWERS_YES_OR_NO
 from tfraft.course.membership import USES_LATEST
 from tfraft.course.persistence import APPENDS_COMMAND
 from tfraft.course.server import (
@@ -260,9 +259,7 @@ class StudentNode:
                 entries=request.entries[covered:],
             )
         call = self._functions.call("on_append_entries", Durable(server), Received(request))
-        if call.result is not None and type(call.result) is not bool:
-            raise call.breaks(ANSWERS_YES_OR_NO, f"on_append_entries() has returned {call.result!r:.60}")
-        success = bool(call.result)
+        success = call.answer
         last = request.prev_log_index + len(request.entries)
         self._use_latest()
         what = f"entries up to {last}" if request.entries else "a heartbeat"

@@ -64,6 +64,7 @@ class CourseStory:
 
     def __init__(self) -> None:
         self.sentences: list[str] = []
+        self._reported_at: list[int] = []
         self._maker = StepMaker()
         self._steps: list[Step] = []
 
@@ -72,13 +73,21 @@ class CourseStory:
         # A follower that adopts a term needs no sentence, because the next one contains the reason.
         if text and not (action == "UpdateTerm" and self._maker.role_of(server.server_id) == FOLLOWER):
             self.sentences.append(text)
+            self._reported_at.append(len(self._steps))
         self._steps.append(self._maker.step(self._time_of(action), action, server, text, section, message))
+
+    def split(self, reports: int) -> tuple[list[str], list[str]]:
+        """The sentences of the first `reports` actions, and the others."""
+        count = sum(at < reports for at in self._reported_at)
+        return self.sentences[:count], self.sentences[count:]
 
     def trace(self, title: str, mistake: Mistake) -> bytes:
         """The run as a trace, with the broken rule at its end."""
         servers = self._maker.servers
         where = next((server for server in servers if mistake.facts.startswith(server)), None)
         text = f"Broken rule: {mistake.rule.text} {mistake.facts}"
+        if mistake.harm and mistake.harm != mistake.facts:
+            text = f"{text.removesuffix('.')}. Harm: {mistake.harm}"
         self._steps.append(Step(self._time_of(""), "Violation", where, text=text, section=mistake.rule.section))
         header = Header(source="simulator", title=title, servers=servers)
         lines = [line_of(header), *(line_of(step) for step in self._steps)]

@@ -1,25 +1,31 @@
 """Step 3, persistence: what a student's server must have saved before others may rely on it.
 
-After each promise of a server (a candidacy, a vote, confirmed entries, a client's command), the student's `on_restart`
-builds a second server from the contents of the disk at that moment. This second server must keep the promise.
+A server makes promises: a candidacy, a vote, acknowledged entries, and as a leader its own copy of what it commits.
+After each promise and each save, the student's `on_restart` builds a second server from the contents of the disk. This
+second server must keep all promises.
 """
 
+import ast
 import random
-from copy import deepcopy
-from typing import Any, Final
+import re
+from dataclasses import dataclass, field, replace
+from typing import Any, ClassVar, Final
 
+from tfraft.course import election, log
 from tfraft.course.election import Election
+from tfraft.course.guarantees import StateBefore, changed
 from tfraft.course.log import Replication
 from tfraft.course.runs import CourseScene
-from tfraft.course.server import FOLLOWER, AppendEntries, Entry, RequestVote, Server
+from tfraft.course.server import FOLLOWER, LEADER, AppendEntries, Entry, Message, Server
+from tfraft.course.source import reads
 from tfraft.course.student import Call, Guarantee, Rule, Student
-from tfraft.course.student_api import Durable
-from tfraft.course.world import EMPTY, Logs, Observer, Sent
+from tfraft.course.student_api import Durable, Me
+from tfraft.course.world import EMPTY, Logs, Observer
 
 SAVES_TERM: Final = Rule(
-    "A server saves its term before others rely on it. Otherwise it could follow an old leader.",
+    "A server saves its term before others rely on it. Otherwise it could vote twice, or follow an old leader.",
     "§3.8",
-    Guarantee.DURABILITY,
+    Guarantee.ELECTION_SAFETY,
 )
 SAVES_VOTE: Final = Rule(
     "A server saves its vote before others rely on it. Otherwise it could vote twice in a term.",
@@ -32,111 +38,163 @@ SAVES_LOG: Final = Rule(
     Guarantee.DURABILITY,
 )
 STARTS_AS_FOLLOWER: Final = Rule("A server that starts again is a follower.", "§3.4", Guarantee.ELECTION_SAFETY)
-APPENDS_COMMAND: Final = Rule(
-    "A leader appends the command of a client to its log, in its own term.", "§3.5", Guarantee.PROGRESS
-)
+RESTORES_LOG: Final = Rule("A server starts again with a log that it has had.", "§3.8", Guarantee.LOG_MATCHING)
+APPENDS_COMMAND: Final = Rule("A leader appends the command of a client to its log, once.", "§3.5", Guarantee.PROGRESS)
+_SAVES: Final = {"current_term": SAVES_TERM, "voted_for": SAVES_VOTE, "log": SAVES_LOG}
+
+
+@dataclass(slots=True)
+class _Promises:
+    """What others rely on, and the calls that last changed and saved it."""
+
+    term: int = 0
+    entries: list[Entry] = field(default_factory=list)
+    logs: list[list[Entry]] = field(default_factory=lambda: [[]])
+    """All logs that the server has had."""
+    appended_by: Call | None = None
+    saved_by: Call | None = None
+    copy: tuple[Server, Call | None] | None = None
 
 
 class Persistence(Election, Replication):
     """A cluster whose elections, logs and disks are the student's."""
 
     functions = (*Election.functions, *Replication.functions, "on_client_request", "on_restart")
+    api: ClassVar[type[Me]] = Durable
     starts_empty = True
 
     def __init__(self, student: Student, logs: Logs = EMPTY, observer: Observer | None = None) -> None:
-        self._confirmed: dict[str, list[Entry]] = {}
-        """The entries of each server that others may rely on."""
         super().__init__(student, logs, observer)
-
-    def voter(self, server: Server) -> Durable:
-        """`me` for a call."""
-        return Durable(server)
-
-    def replica(self, server: Server) -> Durable:
-        """`me` for a call."""
-        return Durable(server)
+        self._promises = {name: _Promises() for name in self.servers}
+        self._own_of_copy: dict[str, Any] = {}
 
     def restart(self, server_id: str) -> None:
         """Restart a server, which loses everything that was only in memory."""
         self.act("restart", server_id)
 
-    def random_action(self, rng: random.Random) -> tuple[str, ...]:
-        """A random action, which is sometimes a restart."""
-        return ("restart", rng.choice(list(self.servers))) if rng.random() < 0.04 else super().random_action(rng)
+    def special_action(self, rng: random.Random) -> tuple[str, ...]:
+        """A restart, unless the servers began with logs that the student's code has never saved."""
+        return () if any(self.logs) else ("restart", rng.choice(list(self.servers)))
 
     def _restart(self, server_id: str) -> None:
-        again, call = self._restarted(server_id, self.servers[server_id].disk)
-        again.disk = self.servers[server_id].disk
-        self.servers[server_id] = again
-        self.report_action(
-            "Restart", again, f"{server_id} stops, and starts again in term {again.current_term}", "§3.8"
-        )
-        if call is not None and again.role != FOLLOWER:
-            raise call.breaks(STARTS_AS_FOLLOWER, f"{server_id} starts again as a {again.role}", "role")
+        old = self.servers[server_id]
+        self.servers[server_id] = server = replace(_empty(old, {}), disk=old.disk, state_at_save=old.state_at_save)
+        if old.disk is None:
+            self.report_action("Restart", server, f"{server_id} stops, and starts again with nothing", "§3.8")
+            return
+        with self.calling("on_restart", server, self.student.read_back(old.disk, self.me(server))) as (call, _):
+            text = f"{server_id} stops, and starts again in term {server.current_term} with {len(server.log)} entries"
+            self.report_action("Restart", server, text, "§3.8")
+            if server.role != FOLLOWER:
+                facts = f"{server_id} starts again as a {server.role}"
+                self.violates(call, STARTS_AS_FOLLOWER, facts, call.wrote("role"))
+            if all(server.log != had[: len(server.log)] for had in self._promises[server_id].logs):
+                facts = f"{server_id}'s log {changed(old.log, server.log)}"
+                self.violates(call, RESTORES_LOG, facts, call.wrote("log"))
 
-    def _restarted(self, server_id: str, disk: Any) -> tuple[Server, Call | None]:
-        """The server as it would be after a restart from this disk."""
-        again = Server(server_id, self.servers[server_id].servers, [], 0)
-        if disk is None:
-            return again, None
-        return again, self.student.call("on_restart", Durable(again), deepcopy(disk))
+    def on_client_request(self, server: Server, command: str) -> None:
+        """Call the student's function, which appends the command."""
+        with self.calling("on_client_request", server, command) as (call, before):
+            self.report_write(server, command)
+            count = sum(entry.command == command for entry in server.log[len(before.log) :])
+            if count != 1:
+                facts = f"{server.server_id} has appended {command!r} to its log {count} times"
+                self.violates(call, APPENDS_COMMAND, facts, call.wrote("log"))
 
     # --- Promises ---
 
-    def on_election_timeout(self, server: Server) -> None:
-        """After the rules of step 1: the candidate has saved its vote for itself before it asks others."""
-        super().on_election_timeout(server)
-        what = f"{server.server_id} asks for votes in term {server.current_term}"
-        decided_by = "save" if server.disk is server.disk_at_request else "request_votes"
-        self._check_disk(server, server.disk_at_request, what, 0, decided_by)
+    def check_call(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
+        """After the rules of the first two steps: the disk has all that the server has promised."""
+        super().check_call(server, before, call, message)
+        if any(self.logs):
+            return
+        name, term, promises = server.server_id, server.current_term, self._promises[server.server_id]
+        if server.log[: len(promises.entries)] != promises.entries:  # A leader has replaced some.
+            promises.entries = [old for old, new in zip(promises.entries, server.log, strict=False) if old == new]
+        if server.log != before.log:
+            promises.logs.append(server.log[:])
+            promises.appended_by = call
+        if server.disk is not before.disk:
+            promises.saved_by = call
+        what, count, disk = "", 0, server.disk
+        if call.function == "on_election_timeout" and self.me(server)._requests:
+            what, disk = f"{name} asks for votes in term {term}", server.disk_at_request
+        elif call.function == "on_request_vote" and call.answer:
+            what = f"{name} votes for {server.voted_for} in term {term}"
+        elif isinstance(message, AppendEntries) and call.answer:
+            count = message.prev_log_index + len(message.entries)
+            what = f"{name} acknowledges {f'entry {count}' if count else 'a heartbeat'} in term {term}"
+        elif server.commit_index > before.commit_index and self._counts_itself(server):
+            what, count = f"{name} counts its own copy to commit entry {server.commit_index}", server.commit_index
+        is_new = what and (term > promises.term or count > len(promises.entries) or not count)
+        if what:
+            promises.term, promises.entries = term, max(promises.entries, server.log[:count], key=len)
+        if is_new and disk is not server.disk:
+            self._check_disk(server, disk, what, call)
+        if is_new or server.disk is not before.disk:
+            self._check_disk(server, server.disk, what or f"{name} saves", call)
 
-    def on_request_vote(self, server: Server, request: RequestVote, sent: Sent) -> bool:
-        """After the rules of step 1: a vote is saved before it is given."""
-        granted = super().on_request_vote(server, request, sent)
-        if granted:
-            what = f"{server.server_id} votes for {request.candidate_id} in term {request.term}"
-            self._check_disk(server, server.disk, what, 0)
-        return granted
+    def _counts_itself(self, server: Server) -> bool:
+        """Like a follower's, the leader's copy of an entry counts only when it is saved (§10.2.1)."""
+        return server.role == LEADER and not server.is_majority(self.copies(server, server.commit_index) - 1)
 
-    def store_entries(self, server: Server, request: AppendEntries, sent: Sent) -> bool:
-        """After the rules of step 2: entries are saved before they are confirmed."""
-        success = super().store_entries(server, request, sent)
-        if success:
-            confirmed = request.prev_log_index + len(request.entries)
-            what = f"{server.server_id} confirms its log up to entry {confirmed} in term {request.term}"
-            self._check_disk(server, server.disk, what, confirmed)
-        return success
+    def _restarted_copy(self, server: Server, disk: Any) -> tuple[Server, Call | None]:
+        """The server as it would be after a restart from this disk, and the call of on_restart."""
+        promises = self._promises[server.server_id]
+        # Most solutions save the same again after each heartbeat.
+        if promises.copy is None or type(disk) not in (dict, list, tuple, str) or disk != promises.copy[0].disk:
+            self._own_of_copy.clear()
+            me = Durable(again := replace(_empty(server, self._own_of_copy), disk=disk))
+            call = None if disk is None else self.student.call("on_restart", me, self.student.read_back(disk, me))
+            promises.copy = again, call
+        return promises.copy
 
-    def on_client_request(self, server: Server, command: str) -> None:
-        """Call the student's function: the leader counts itself among those that have the entry."""
-        expected = [*server.log, Entry(server.current_term, command)]
-        call = self.student.call("on_client_request", Durable(server), command)
-        if server.log != expected:
-            facts = f"{server.server_id} has not appended {command!r} to its log, or not only that"
-            raise call.breaks(APPENDS_COMMAND, facts, "log")
-        self._check_disk(server, server.disk, f"{server.server_id} appends entry {len(expected)}", len(expected))
+    def _check_disk(self, server: Server, disk: Any, what: str, call: Call) -> None:
+        """Check that the server would keep its promises after a restart from this disk."""
+        name, promises = server.server_id, self._promises[server.server_id]
+        again, restart = self._restarted_copy(server, disk)
+        vote = self.votes.get((name, again.current_term))
+        if again.current_term < promises.term:
+            lost, state = "current_term", f"in term {again.current_term}"
+        elif vote and again.voted_for not in (vote, name, self.history.leaders.get(again.current_term, vote)):
+            lost, state = "voted_for", f"with voted_for {again.voted_for}, not {vote}"
+        elif again.log[: len(promises.entries)] != promises.entries:
+            kept = sum(old == new for old, new in zip(promises.entries, again.log, strict=False))
+            lost, state = "log", f"with {kept} of the {len(promises.entries)} entries that others rely on"
+        else:
+            return
+        gets = "nothing was saved" if disk is None else f"on_restart() would get {_shown(disk)}"
+        facts = f"{what}; {gets}, and it would start again {state}"
+        if disk is not server.disk:
+            self.violates(call, _SAVES[lost], facts, call.wrote("request_votes"))
+        elif restart is None or promises.saved_by is None or server.state_at_save[lost] != getattr(server, lost):
+            # A save is missing after the change.
+            self.violates((lost == "log" and promises.appended_by) or call, _SAVES[lost], facts)
+        elif not _saves_field(promises.saved_by, lost):
+            self.violates(promises.saved_by, _SAVES[lost], facts, promises.saved_by.wrote("save"))
+        else:
+            self.violates(restart, _SAVES[lost], facts, restart.wrote(lost))
 
-    def _check_disk(self, server: Server, disk: Any, what: str, confirmed: int, decided_by: str = "save") -> None:
-        """Check that the server would keep its promises after a restart. `what` is the latest one.
 
-        `confirmed` is the number of entries of its log on which others may rely because of this promise."""
-        call = self.student.last_call
-        name, term = server.server_id, server.current_term
-        earlier = self._confirmed.get(name, [])
-        if server.log[: len(earlier)] == earlier:
-            confirmed = max(confirmed, len(earlier))
-        self._confirmed[name] = promised = server.log[:confirmed]
-        again, _ = self._restarted(name, disk)
-        gets = "nothing was saved" if disk is None else f"on_restart() would get {disk!r:.70}"
-        would = f"{what}; {gets}, and it would start again"
-        if again.current_term < term:
-            raise call.breaks(SAVES_TERM, f"{would} in term {again.current_term}", decided_by)
-        vote = self.votes.get((name, term))
-        if again.current_term == term and vote not in (None, again.voted_for):
-            raise call.breaks(SAVES_VOTE, f"{would} with voted_for {again.voted_for}, not {vote}", decided_by)
-        if again.log[:confirmed] != promised:
-            facts = f"{would} with {len(again.log)} entries, and others rely on {confirmed}"
-            raise call.breaks(SAVES_LOG, facts, decided_by)
+def _empty(server: Server, own: dict[str, Any]) -> Server:
+    """The server without anything that it had in memory."""
+    return Server(server.server_id, server.servers, [], 0, own=own)
+
+
+def _saves_field(call: Call, name: str) -> bool:
+    """Whether the code that made the saved value has used this field."""
+    statements = call.outline.nodes[call.wrote("save") or 0]
+    if any(reads(statement, name) for statement in statements):
+        return True
+    saved = (node.args for node in statements if isinstance(node, ast.Call) and reads(node.func, "save"))
+    is_made_here = any(
+        isinstance(value, ast.Dict | ast.Tuple | ast.List | ast.Attribute) for args in saved for value in args
+    )
+    return not is_made_here and call.tested(name) is not None
+
+
+def _shown(disk: Any) -> str:
+    return re.sub(r"Entry\(term=\d+, command=('[^']*'), servers=None\)", r"\1", repr(disk))[:70]
 
 
 # --- The scenes that show typical mistakes, and the hints ---
@@ -144,6 +202,39 @@ class Persistence(Election, Replication):
 
 def _election(world: Persistence) -> None:
     world.elect("s1")
+    world.restart("s2")
+    world.restart("s1")
+
+
+def _a_voter_restarts(world: Persistence) -> None:
+    """s3 knows the term before it votes: it has refused s2, whose log is behind."""
+    world.elect("s1")
+    world.write("s1")
+    world.catch_up("s1", "s3")
+    world.send("s1", "s3")
+    world.deliver_all()
+    world.elect("s2", "s3")
+    world.timeout("s1")
+    world.deliver_last("s1", "s3")
+    world.restart("s3")
+    world.deliver_all()
+
+
+def _entries_are_replaced(world: Persistence) -> None:
+    """s1 gets one entry in place of one, in a term that it has saved. Then s2 gets one in place of two."""
+    world.elect("s1")
+    for leader, follower, writes in (("s1", "s2", 1), ("s2", "s3", 2)):
+        for _ in range(writes):
+            world.write(leader)
+        world.timeout(follower)
+        world.elect(follower, *(name for name in ("s3", "s4", "s5") if name != follower))
+        world.lose_all()
+        for _ in range(4):
+            world.send(follower, leader, 0)
+            world.deliver_all()
+        world.write(follower)
+        world.catch_up(follower, leader)
+        world.restart(leader)
 
 
 def _entries(world: Persistence) -> None:
@@ -183,12 +274,47 @@ def _restarts(world: Persistence) -> None:
     world.replicate("s2", "s1")
 
 
+def _restarts_twice(world: Persistence) -> None:
+    """The disk must stay complete after a restart, and what was not committed must not become so."""
+    world.elect("s1")
+    world.write("s1")
+    world.catch_up("s1", "s2", "s2")
+    world.write("s1")
+    for _ in range(2):
+        world.restart("s1")
+        world.restart("s2")
+        world.elect("s3")
+
+
+def _with_entries(scene: CourseScene) -> CourseScene:
+    """The scene in a cluster whose servers have an entry that is committed, and one that is not."""
+
+    def play(world: Persistence) -> None:
+        world.elect("s1")
+        world.write("s1")
+        world.catch_up("s1", *world.servers["s1"].others)
+        world.write("s1")
+        for follower in world.servers["s1"].others:
+            world.send("s1", follower)
+            world.deliver("s1", follower)
+        world.lose_all()
+        world.restart("s1")
+        scene.play(world)
+
+    return scene if any(scene.logs) else replace(scene, play=play)
+
+
 SCENES: Final = (
     CourseScene("servers stop during an election", _election),
     CourseScene("servers stop when they have new entries", _entries),
     CourseScene("a server stops after the first heartbeat of a term", _heartbeat_of_a_new_term),
     CourseScene("a server votes when it has entries, and stops", _entries_then_votes),
+    CourseScene("a server votes in a term that it knew, and stops", _a_voter_restarts),
+    CourseScene("a server stops after its entries were replaced", _entries_are_replaced, ((),) * 5),
     CourseScene("all servers stop, and start again", _restarts),
+    CourseScene("servers stop twice", _restarts_twice),
+    CourseScene("the scenes of step 1, with a disk", _election, also=tuple(map(_with_entries, election.SCENES))),
+    CourseScene("the scenes of step 2, with a disk", _entries, also=log.SCENES),
 )
 HINTS: Final = (
     "Three things must survive: the current term, the vote in it, and the log (Figure 3.1, “persistent state”). The "

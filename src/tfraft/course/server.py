@@ -115,6 +115,10 @@ class Server:
     """The value that the student's code has saved; None if there is none."""
     disk_at_request: Any = None
     """The saved value when the server last requested votes."""
+    state_at_save: dict[str, Any] = field(default_factory=dict)
+    """The term, the vote and the log when the student's code last saved something."""
+    own: dict[str, Any] = field(default_factory=dict)
+    """The attributes that the student's code has added to `me`."""
 
     @property
     def last_index(self) -> int:
@@ -126,6 +130,10 @@ class Server:
         if index == self.base_index:
             return self.base_term
         return self.log[index - self.base_index - 1].term if self.base_index < index <= self.last_index else None
+
+    def entry_at(self, index: int) -> Entry | None:
+        """The entry at `index`; None if there is none, or if it was discarded."""
+        return self.log[index - self.base_index - 1] if self.base_index < index <= self.last_index else None
 
     @property
     def log_end(self) -> tuple[int, int]:

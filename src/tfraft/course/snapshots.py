@@ -1,8 +1,13 @@
 """Step 4, snapshots: how a student's servers compact their logs, and install the snapshot of a leader."""
 
 import random
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+from itertools import product
 from typing import ClassVar, Final
 
+from tfraft.course.guarantees import CheckedWorld, StateBefore, harm
 from tfraft.course.runs import CourseScene
 from tfraft.course.server import (
     FOLLOWER,
@@ -11,17 +16,15 @@ from tfraft.course.server import (
     AppendEntriesReply,
     Entry,
     InstallSnapshot,
+    Message,
     Server,
     Snapshot,
 )
 from tfraft.course.student import Call, Guarantee, Rule
-from tfraft.course.student_api import Compactor, Received
-from tfraft.course.world import CourseWorld, Sent
-from tfraft.record import record
+from tfraft.course.student_api import Compactor, Me, Received
+from tfraft.course.world import Sent
 
-SAVES_FIRST: Final = Rule(
-    "Entries may be discarded only if a snapshot has them. take_snapshot() saves one.", "§5.1", Guarantee.DURABILITY
-)
+SAVES_FIRST: Final = Rule("Entries may be discarded only if a saved snapshot has them.", "§5.1", Guarantee.DURABILITY)
 ONLY_COMMITTED: Final = Rule(
     "A snapshot ends at the latest with the last committed entry. Later ones may still be replaced.",
     "§5.1",
@@ -34,16 +37,15 @@ KNOWS_LAST_TERM: Final = Rule(
 )
 STATE_FITS: Final = Rule("A snapshot has the state after its last entry.", "§5.1", Guarantee.STATE_MACHINE_SAFETY)
 DISCARDS: Final = Rule(
-    "The entries that a snapshot covers are discarded, and the log begins after them.", "§5.1", Guarantee.PROGRESS
+    "When the log is long, a server saves a snapshot and discards the entries that it covers.",
+    "§5.1",
+    Guarantee.PROGRESS,
 )
 KEEPS_LATER: Final = Rule(
     "Entries after the last one of a snapshot stay in the log: others rely on them.", "§5.1", Guarantee.DURABILITY
 )
-CHANGES_NOTHING_ELSE: Final = Rule(
-    "Taking a snapshot changes neither the state nor the commit index.", "§5.1", Guarantee.STATE_MACHINE_SAFETY
-)
 SENDS_IF_NEEDED: Final = Rule(
-    "A leader sends its snapshot if, and only if, it has discarded the next entry that a follower needs.",
+    "A leader sends its snapshot when it has discarded the next entry that a follower needs, and otherwise entries.",
     "§5.1",
     Guarantee.PROGRESS,
 )
@@ -51,73 +53,100 @@ NEVER_BACK: Final = Rule(
     "A snapshot that arrives late must not take the state back.", "§5.1", Guarantee.STATE_MACHINE_SAFETY
 )
 REPLACES_STATE: Final = Rule(
-    "A newer snapshot replaces the state, and all its entries are committed.", "§5.1", Guarantee.STATE_MACHINE_SAFETY
+    "me.state is the state after the entry at me.commit_index. A newer snapshot replaces both.",
+    "§5.1",
+    Guarantee.STATE_MACHINE_SAFETY,
 )
-SAVES_INSTALLED: Final = Rule(
-    "A snapshot of the leader is saved with its last index and term, like an own one.", "§5.1", Guarantee.DURABILITY
+INSTALLS: Final = Rule(
+    "A follower that acknowledges a snapshot has all that it covers, and its log goes on from there.",
+    "§5.1",
+    Guarantee.DURABILITY,
 )
 DELETES_CONFLICTS: Final = Rule(
     "If the log has another entry in the place of the snapshot's last one, the whole log is deleted.",
     "§5.1",
     Guarantee.LOG_MATCHING,
 )
+LONG_LOG: Final = 20
+"""The number of committed entries from which a log must get shorter. A solution may keep fewer, or wait for so many."""
 
 
-@record
-class _Before:
-    """The state of a server before a call."""
-
-    log: dict[int, Entry]
-    commit_index: int
-    state: dict[str, str]
-    base_index: int
-    last_index: int
-
-
-class Snapshots(CourseWorld):
+class Snapshots(CheckedWorld):
     """A cluster whose snapshots are the student's."""
 
     functions: ClassVar[tuple[str, ...]] = ("take_snapshot", "needs_snapshot", "on_install_snapshot")
+    api: ClassVar[type[Me]] = Compactor
 
     def snapshot(self, server_id: str) -> None:
         """Let a server take a snapshot."""
         self.act("snapshot", server_id)
 
-    def random_action(self, rng: random.Random) -> tuple[str, ...]:
-        """A random action, which is sometimes a snapshot."""
-        return ("snapshot", rng.choice(list(self.servers))) if rng.random() < 0.08 else super().random_action(rng)
+    def special_action(self, rng: random.Random) -> tuple[str, ...]:
+        """A snapshot."""
+        return "snapshot", rng.choice(list(self.servers))
+
+    def finish(self, *groups: str) -> None:
+        """Before the checks of progress, the log of the leader gets long while a follower is away."""
+        leader = max(self.servers.values(), key=lambda server: (server.current_term, server.role == LEADER))
+        self.act("writes", leader.server_id)
+        self.catch_up(leader.server_id, *leader.others[: len(self.servers) // 2])
+        self.snapshot(leader.server_id)
+        super().finish(*reversed(groups))
+
+    def _writes(self, server_id: str) -> None:
+        server = self.servers[server_id]
+        if server.role == LEADER:
+            first = server.last_index + 1
+            server.log += [Entry(server.current_term, f"x={index}") for index in range(first, first + LONG_LOG)]
+            self.report_action("ClientRequest", server, f"clients send {LONG_LOG} commands to {server_id}", "§3.5")
 
     def _snapshot(self, server_id: str) -> None:
         server = self.servers[server_id]
-        if server.commit_index == server.base_index:
+        if server.commit_index <= server.base_index:
             return
-        before = _before(server)
-        call = self.student.call("take_snapshot", Compactor(server))
-        text = f"{server_id} takes a snapshot; its log had {before.last_index} entries, {server.commit_index} committed"
-        self.report_action("Snapshot", server, text, "§5.1")
-        _check_snapshot(server, before, call)
+        text = f"{server_id} takes a snapshot; {server.commit_index} of its {server.last_index} entries are committed"
+        with self.calling("take_snapshot", server) as (call, before):
+            self.report_action("Snapshot", server, text, "§5.1")
+        if server.base_index == before.base_index <= server.commit_index - LONG_LOG:
+            facts = f"{server_id} has {len(server.log)} entries in its log, and has discarded none"
+            self.violates(call, DISCARDS, facts, call.wrote("log") or call.decided())
+            raise harm(DISCARDS, f"the log of {server_id} grows until its disk is full")
 
     def _send(self, leader_id: str, target: str, most: str) -> None:
         leader = self.servers[leader_id]
-        if leader.role != LEADER:
+        if leader.role != LEADER or target == leader_id:
             return
-        call = self.student.call("needs_snapshot", Compactor(leader), target)
-        following = leader.next_index[target]
-        if call.result is not (following <= leader.base_index):
-            facts = f"{target} needs entry {following}, {leader_id} has discarded those up to {leader.base_index}"
-            raise call.breaks(SENDS_IF_NEEDED, f"{facts}, and needs_snapshot() has returned {call.result!r:.60}")
-        if leader.snapshot is None or not call.result:
+        with self.calling("needs_snapshot", leader, target) as (call, _):
+            following, last = leader.next_index[target], leader.snapshot
+        is_needed = following <= leader.base_index
+        if call.answer != is_needed:
+            facts = f"{target} needs entry {following}, {leader_id} has discarded those up to {leader.base_index}, and "
+            record = self.violates if is_needed else self.suspects
+            record(call, SENDS_IF_NEEDED, f"{facts}needs_snapshot() returns {call.result}", call.decided())
+        if call.answer and last is not None:
+            self.post(
+                leader,
+                target,
+                InstallSnapshot(leader.current_term, leader_id, last.last_index, last.last_term, last.state),
+            )
+        elif not is_needed:
             super()._send(leader_id, target, most)
-            return
-        last = leader.snapshot
-        message = InstallSnapshot(leader.current_term, leader_id, last.last_index, last.last_term, last.state)
-        self.post(leader, target, message)
+
+    def _send_snapshot(self, leader_id: str, target: str, last_index: str) -> None:
+        """A leader sends a snapshot as it could have taken it, whether or not the student's code has."""
+        leader, index = self.servers[leader_id], int(last_index)
+        if leader.role == LEADER and index <= leader.commit_index:
+            term = self.history.committed[index].term
+            self.post(leader, target, InstallSnapshot(leader.current_term, leader_id, index, term, _state_at(index)))
 
     def _receive(self, sent: Sent) -> None:
-        if not isinstance(sent.message, InstallSnapshot):
-            super()._receive(sent)
-            return
         server, request = self.servers[sent.target], sent.message
+        if not isinstance(request, InstallSnapshot):
+            before = server.commit_index
+            super()._receive(sent)
+            for index in range(before + 1, server.commit_index + 1):
+                _apply(server.state, index)
+            return
         self.adopt_term(server, request.term)
         is_current = request.term == server.current_term
         if is_current:
@@ -129,109 +158,115 @@ class Snapshots(CourseWorld):
         )
 
     def on_install_snapshot(self, server: Server, request: InstallSnapshot, sent: Sent) -> None:
-        """Call the student's function, and check the state and the log."""
-        before = _before(server)
-        call = self.student.call("on_install_snapshot", Compactor(server), Received(request))
-        text = f"{server.server_id} gets {request.leader_id}'s snapshot up to entry {request.last_index}"
-        self.report_action("HandleInstallSnapshotRequest", server, text, "§5.1", sent)
-        if request.last_index <= before.commit_index:
-            _check_old_snapshot(server, before, request, call)
-        else:
-            _check_new_snapshot(server, before, request, call)
-
-    # --- The log of the course, which begins after the snapshot ---
+        """Call the student's function, and check that the server has what it acknowledges."""
+        name, index, received = server.server_id, request.last_index, replace(request, state=dict(request.state))
+        with self.calling("on_install_snapshot", server, Received(received), message=request) as (call, before):
+            text = f"{name}, which has committed {before.commit_index} entries, gets a snapshot up to entry {index}"
+            self.report_action("HandleInstallSnapshotRequest", server, text, "§5.1", sent)
+            if server.commit_index < before.commit_index:
+                facts = (
+                    f"{name} had committed entry {before.commit_index}, and goes back to entry {server.commit_index}"
+                )
+                self.violates(call, NEVER_BACK, facts, call.compared("snapshot_index", "commit_index"))
+            if server.snapshot is not None and server.snapshot.last_index == server.base_index:
+                server.base_term = server.snapshot.last_term
+            if server.base_index < index and server.term_at(index) != request.last_term:
+                facts = (
+                    f"{name} acknowledges a snapshot up to entry {index}, and its log goes from {server.base_index + 1}"
+                )
+                line = None if call.assigned else call.decided()
+                self.violates(call, INSTALLS, f"{facts} to {server.last_index}, without that entry", line)
 
     def store_entries(self, server: Server, request: AppendEntries, sent: Sent) -> bool:
-        """Ignore entries that the snapshot covers, and apply what is committed."""
-        covered = max(0, server.base_index - request.prev_log_index)
-        if covered:
+        """Ignore entries that the snapshot covers."""
+        if (covered := server.base_index - request.prev_log_index) > 0:
             entries = request.entries[covered:]
-            request = AppendEntries(
-                request.term, request.leader_id, server.base_index, server.base_term, entries, request.leader_commit
+            request = replace(
+                request, prev_log_index=server.base_index, prev_log_term=server.base_term, entries=entries
             )
-        success = super().store_entries(server, request, sent)
-        server.state = _state_at(server.commit_index)
-        return success
+        return super().store_entries(server, request, sent)
 
-    def process_reply(self, server: Server, reply: AppendEntriesReply, sent: Sent) -> None:
-        """Apply what is committed."""
-        super().process_reply(server, reply, sent)
-        server.state = _state_at(server.commit_index)
+    # --- Rules ---
+
+    def observe(self, server: Server) -> None:
+        """Also raises Broken if the state is not the result of the committed entries."""
+        name, index = server.server_id, server.commit_index
+        if server.state != _state_at(index):
+            has = f"{name} has the state {server.state!r:.60}, where {index} entries give {_state_at(index)}"
+            raise harm(REPLACES_STATE, f"clients read wrong data: {has}")
+        if server.base_index > (saved := server.snapshot.last_index if server.snapshot else 0):
+            raise harm(
+                SAVES_FIRST,
+                f"entry {saved + 1} is neither in the log of {name} nor in its snapshot: a restart loses it",
+            )
+        if server.snapshot is not None and server.snapshot.state != _state_at(saved):
+            wrong = f"{server.snapshot.state!r:.60} instead of {_state_at(saved)}"
+            raise harm(STATE_FITS, f"{name} after a restart, and each server that gets its snapshot, has {wrong}")
+        super().observe(server)
+
+    def check_call(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
+        """Check the snapshot, the state and the log, whichever function has changed them."""
+        name, snapshot = server.server_id, server.snapshot
+        if snapshot is not None and snapshot is not before.snapshot:
+            self._check_snapshot(server, snapshot, call)
+        saved = 0 if snapshot is None else snapshot.last_index
+        if server.base_index > saved:
+            facts = f"{name} has discarded {server.base_index} entries, and has saved a snapshot of {saved}"
+            line = call.wrote("log" if server.base_index > before.base_index else "save_snapshot")
+            self.violates(call, SAVES_FIRST, facts, line if snapshot is not before.snapshot else None)
+        if server.state != _state_at(server.commit_index) or server.base_index > server.commit_index:
+            facts = f"{name} has the state {server.state!r:.60} and commit_index {server.commit_index}"
+            facts += f", and its log begins with entry {server.base_index + 1}"
+            is_state_right = server.state == _state_at(max(before.commit_index, server.base_index))
+            fields = ("commit_index",) if is_state_right else ("state",)
+            self.violates(call, REPLACES_STATE, facts, call.wrote(*fields))
+        if server.log != before.log:
+            self._check_rest(server, before, call, message)
+        super().check_call(server, before, call, message)
+
+    def _check_snapshot(self, server: Server, snapshot: Snapshot, call: Call) -> None:
+        index, line = snapshot.last_index, call.wrote("save_snapshot")
+        ends = f"{server.server_id}'s snapshot ends with entry {index}"
+        entry = self.history.committed.get(index)
+        if entry is None and index:
+            self.violates(
+                call, ONLY_COMMITTED, f"{ends}, which is not committed", call.tested("last_log_index") or line
+            )
+        elif entry is not None and snapshot.last_term != entry.term:
+            self.violates(
+                call, KNOWS_LAST_TERM, f"{ends} of term {entry.term}, and records term {snapshot.last_term}", line
+            )
+        elif snapshot.state != _state_at(index):
+            self.violates(call, STATE_FITS, f"{ends}, x={index}, and has the state {snapshot.state!r:.60}", line)
+
+    def _check_rest(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
+        """The entries after the snapshot stay, unless the snapshot shows that they are of an old leader."""
+        name, old = server.server_id, replace(server, log=before.log, base_index=before.base_index)
+        if isinstance(message, InstallSnapshot) and message.last_index > before.base_index:
+            entry = old.entry_at(message.last_index)
+            if entry is None or entry.term != message.last_term:
+                if server.base_index >= message.last_index and server.log:
+                    facts = f"{name} had another entry {message.last_index} than the snapshot, and keeps later ones"
+                    self.violates(
+                        call, DELETES_CONFLICTS, facts, call.tested("delete_from") or call.skipped("delete_from")
+                    )
+                return
+        if server.last_index < old.last_index:
+            facts = f"{name}'s log ended with entry {old.last_index}, and ends with entry {server.last_index} now"
+            self.violates(
+                call, KEEPS_LATER, facts, call.outline.condition_of(line := call.tested("delete_from")) or line
+            )
 
 
-def _before(server: Server) -> _Before:
-    log = dict(enumerate(server.log, server.base_index + 1))
-    return _Before(log, server.commit_index, dict(server.state), server.base_index, server.last_index)
+def _apply(state: dict[str, str], index: int) -> None:
+    """Entry 3 is the command x=3. Odd entries also set the key `odd`, and even ones delete it."""
+    state["x"] = str(index)
+    if state.pop("odd", None) is None:
+        state["odd"] = "yes"
 
 
 def _state_at(index: int) -> dict[str, str]:
-    """Entry 3 is the command x=3."""
-    return {"x": str(index)} if index else {}
-
-
-def _check_snapshot(server: Server, before: _Before, call: Call) -> None:
-    name, snapshot = server.server_id, server.snapshot
-    if snapshot is None or snapshot.last_index == before.base_index:
-        raise call.breaks(SAVES_FIRST, f"{name} has not called me.save_snapshot() for new entries")
-    index = snapshot.last_index
-    if index > before.commit_index:
-        facts = f"{name}'s snapshot ends with entry {index}, and entry {before.commit_index} is the last committed one"
-        raise call.breaks(ONLY_COMMITTED, facts, "save_snapshot")
-    term = before.log[index].term if index in before.log else None
-    if snapshot.last_term != term:
-        facts = f"{name}'s snapshot ends with entry {index} of term {term}, and records term {snapshot.last_term!r:.20}"
-        raise call.breaks(KNOWS_LAST_TERM, facts, "save_snapshot")
-    if snapshot.state != _state_at(index):
-        facts = f"{name}'s snapshot ends with entry {index}, x={index}, and has the state {snapshot.state!r:.60}"
-        raise call.breaks(STATE_FITS, facts, "save_snapshot")
-    if (server.commit_index, server.state) != (before.commit_index, before.state):
-        raise call.breaks(
-            CHANGES_NOTHING_ELSE, f"{name} has another state or commit index now", "state", "commit_index"
-        )
-    _check_rest(server, before, index, call)
-
-
-def _check_rest(server: Server, before: _Before, index: int, call: Call) -> None:
-    """The log begins after the snapshot, and has the entries that it had there."""
-    name = server.server_id
-    if server.base_index < index:
-        facts = f"{name}'s snapshot has entry {index}, and its log still begins with entry {server.base_index + 1}"
-        raise call.breaks(DISCARDS, facts, "log")
-    if server.base_index > index or server.last_index != max(index, before.last_index):
-        facts = f"{name}'s snapshot ends with entry {index}; its log had entry {before.last_index}, and ends at "
-        raise call.breaks(KEEPS_LATER, f"{facts}{server.last_index} now", "log")
-
-
-def _check_old_snapshot(server: Server, before: _Before, request: InstallSnapshot, call: Call) -> None:
-    name = server.server_id
-    facts = f"{name} had committed entry {before.commit_index}, got a snapshot up to entry {request.last_index}"
-    if server.commit_index != before.commit_index or server.state != before.state:
-        now = f"and has the state {server.state!r:.60} and commit_index {server.commit_index}"
-        raise call.breaks(NEVER_BACK, f"{facts}, {now}", "state", "commit_index")
-    if server.snapshot is not None and server.snapshot.last_index < server.base_index:
-        raise call.breaks(NEVER_BACK, f"{facts}, and has saved it over a newer one", "save_snapshot")
-    if server.last_index != before.last_index or server.base_index > max(before.base_index, request.last_index):
-        raise call.breaks(KEEPS_LATER, f"{facts}, and has lost entries after that", "log")
-
-
-def _check_new_snapshot(server: Server, before: _Before, request: InstallSnapshot, call: Call) -> None:
-    name, index = server.server_id, request.last_index
-    facts = f"{name} got a snapshot up to entry {index}"
-    if server.commit_index != index or server.state != request.state:
-        now = f"and has the state {server.state!r:.60} and commit_index {server.commit_index}"
-        raise call.breaks(REPLACES_STATE, f"{facts}, {now}", "state", "commit_index")
-    if server.snapshot != Snapshot(index, request.last_term, request.state):
-        raise call.breaks(
-            SAVES_INSTALLED, f"{facts} of term {request.last_term}, and has not saved that", "save_snapshot"
-        )
-    if index in before.log and before.log[index].term == request.last_term:
-        _check_rest(server, before, index, call)
-    elif server.last_index != index:
-        facts += f" of term {request.last_term}, had another entry there, and still has {len(server.log)} entries"
-        raise call.breaks(DELETES_CONFLICTS, facts, "log")
-    elif server.base_index != index:
-        raise call.breaks(DISCARDS, f"{facts}, and its log begins with entry {server.base_index + 1}", "log")
-    server.base_term = request.last_term
+    return {} if not index else {"x": str(index), "odd": "yes"} if index % 2 else {"x": str(index)}
 
 
 # --- The scenes that show typical mistakes, and the hints ---
@@ -252,8 +287,12 @@ def _some_committed(world: Snapshots) -> None:
     world.elect("s1")
     world.write("s1")
     world.replicate("s1", "s2")
-    world.write("s1")
-    world.snapshot("s1")
+    for _ in range(2):
+        world.write("s1")
+        world.snapshot("s1")
+        world.act("writes", "s1")
+        world.send("s1", "s2", 5)
+        world.deliver_all()
 
 
 def _a_slow_follower(world: Snapshots) -> None:
@@ -284,26 +323,94 @@ def _a_late_snapshot(world: Snapshots) -> None:
     world.deliver("s1", "s3")
 
 
+def _a_snapshot_after_entries(world: Snapshots) -> None:
+    """s3 has committed more than the snapshot has when that arrives again, and has no newer snapshot."""
+    world.elect("s1")
+    world.write("s1")
+    world.catch_up("s1", "s2")
+    world.send("s1", "s3")
+    world.snapshot("s1")
+    world.send("s1", "s3")
+    world.deliver("s1", "s3")
+    world.deliver("s3", "s1")
+    for _ in range(3):
+        world.write("s1")
+        world.catch_up("s1", "s3")
+    for _ in range(2):
+        world.copy("s1", "s3")
+    world.snapshot("s3")
+    world.copy("s1", "s3")
+
+
 def _more_than_the_snapshot(world: Snapshots) -> None:
-    """s3 has confirmed three entries, but the leader has not received the reply, and sends a snapshot of two."""
+    """s3 has acknowledged three entries, but the reply is slow, and the leader sends a snapshot of two, twice."""
     world.elect("s1")
     for _ in range(3):
         world.write("s1")
     world.send("s1", "s3")
     world.deliver("s1", "s3")
-    world.lose_all()
     world.send("s1", "s2", 2)
-    world.deliver_all()
+    world.deliver_among(("s1", "s2"))
     world.snapshot("s1")
-    world.replicate("s1", "s3")
+    world.send("s1", "s3")
+    world.deliver_twice("s1", "s3")
+    world.deliver_all()
+
+
+def _as_much_as_the_snapshot(world: Snapshots) -> None:
+    """Each snapshot has one entry more than s3 has committed. The first time, s3 has that entry."""
+    world.elect("s1")
+    world.write("s1")
+    world.send("s1", "s3")
+    world.deliver("s1", "s3")
+    world.lose_all()
+    for _ in range(3):
+        world.catch_up("s1", "s2")
+        world.snapshot("s1")
+        world.replicate("s1", "s3")
+        world.write("s1")
 
 
 def _other_entries(world: Snapshots) -> None:
-    world.elect("s1")
+    world.elect("s1", "s2")
     world.write("s1")
-    world.replicate("s1", "s2")
+    world.catch_up("s1", "s2")
     world.snapshot("s1")
+    world.lose_all()
     world.replicate("s1", "s3")
+
+
+def _a_follower_leads(world: Snapshots) -> None:
+    """The snapshots end with an entry of an older term than the last entry has."""
+    _a_slow_follower(world)
+    world.catch_up("s1", "s2")
+    world.elect("s3", "s2")
+    world.write("s3")
+    world.snapshot("s3")
+    world.send("s3", "s2")
+    world.deliver_last("s3", "s2")
+    world.snapshot("s2")
+
+
+def _all_snapshots() -> Iterator[CourseScene]:
+    """For many logs of s3, each snapshot of the leader and then all older ones. s3 may have committed entries first."""
+    leader = (1, 2, 2, 4)
+
+    def play(committed: int, index: int, world: Snapshots) -> None:
+        world.elect("s1", "s2")
+        world.write("s1")
+        world.catch_up("s1", "s2")
+        world.act("send_from", "s1", "s3", "0", str(committed + 1))
+        world.deliver_last("s1", "s3")
+        for one in range(index, 0, -1):
+            world.act("send_snapshot", "s1", "s3", str(one))
+            world.deliver_last("s1", "s3")
+
+    for terms in ("1", "111111", "133", "1222", "122222", "12333", "1224", "122444"):
+        log = tuple(map(int, terms))
+        fitting = sum(ours == theirs for ours, theirs in zip(leader, log, strict=False))
+        for committed, index in product((0, fitting), range(1, 6)):
+            yield CourseScene("", partial(play, committed, index), (leader, leader, log), checks_progress=False)
 
 
 SCENES: Final = (
@@ -311,8 +418,14 @@ SCENES: Final = (
     CourseScene("a leader takes a snapshot, and its last entry is not committed", _some_committed),
     CourseScene("a follower needs entries that are discarded", _a_slow_follower),
     CourseScene("a snapshot arrives after a newer one", _a_late_snapshot),
+    CourseScene("a snapshot arrives after newer entries", _a_snapshot_after_entries),
     CourseScene("a follower has entries after the snapshot", _more_than_the_snapshot),
+    CourseScene("a snapshot has only one new entry", _as_much_as_the_snapshot),
     CourseScene("a follower has entries of an old leader", _other_entries, ((1, 2), (1, 2), (1, 1, 1, 1))),
+    CourseScene(
+        "logs and snapshots differ in many ways", _other_entries, ((1, 2), (1, 2), (1,)), tuple(_all_snapshots())
+    ),
+    CourseScene("a server with a snapshot becomes the leader", _a_follower_leads),
 )
 HINTS: Final = (
     "take_snapshot has three parts: find the last entry that the state contains, save the snapshot, and only then "

@@ -1,24 +1,30 @@
-"""The file of a student: loads it, calls its functions, and records which line ran last.
+"""The file of a student: loads it, calls its functions, and records which lines ran.
 
 Each call is traced line by line. So a mistake can be shown with its line, and an endless loop ends after a number of
 lines, the same on a slow machine and on a fast one. A loop inside one line, such as `while True: pass`, is not
 noticed here; the process in which the checks run has a time limit for it.
+
+Like a process, each server has its own global variables, and loses them when it restarts.
 """
 
+import ast
+import difflib
 import random
 import sys
 import traceback
+import warnings
 from collections.abc import Callable, Sequence
+from copy import copy, deepcopy
 from enum import StrEnum
-from importlib.machinery import ModuleSpec, SourceFileLoader
-from importlib.util import module_from_spec
 from pathlib import Path
-from types import CodeType, FrameType, ModuleType
+from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any, Final
 
+from tfraft.course.source import Outline, Trail, reads, source_of
 from tfraft.course.student_api import Me, WrongUse
 from tfraft.record import record
 
+_MODULE: Final = "students_raft"
 MAX_LINES: Final = 20_000
 """Maximum number of lines that a call may execute. A function of the course needs fewer than 100."""
 
@@ -56,11 +62,16 @@ class Rule:
 class Mistake:
     """What is wrong with a student's code: the rule that it breaks, and the facts that show it.
 
-    `line` is the line of the file that decided it, or None."""
+    `line` is the line of the file that caused it, or None if something is missing. `function` is the function of the
+    step that was called, and `helper` another function of the file in which the cause is, if any. `harm` is what
+    happened to the cluster because of it."""
 
     rule: Rule
     facts: str
     line: int | None = None
+    function: str = ""
+    helper: str = ""
+    harm: str = ""
 
 
 class Broken(Exception):
@@ -76,41 +87,51 @@ IS_PYTHON: Final = Rule("The file is valid Python.")
 ENDS: Final = Rule("A function ends.")
 RAISES_NOTHING: Final = Rule("A function does not raise.")
 USES_WHAT_EXISTS: Final = Rule("A function uses only the fields and values that exist.")
+ANSWERS_YES_OR_NO: Final = Rule("A function that answers a question returns True or False.")
 
 
-@record
-class Call:
-    """The result of a call of a student's function, the last line that ran, and the line that set each field."""
+class Call(Trail):
+    """A call of a student's function: its result, and the lines that ran."""
 
-    result: Any
-    last_line: int
-    lines: dict[str, int]
+    def __init__(self, function: str, me: Me | None, result: Any, outline: Outline, ran: list[int]) -> None:
+        super().__init__(outline, function, ran, {} if me is None else me._lines)
+        self.result = result
+        self._me = me
 
-    def line_of(self, *names: str) -> int:
-        """The line that set the first of these fields that was set, or else the last line that ran."""
-        return next((self.lines[name] for name in names if name in self.lines), self.last_line)
+    @property
+    def answer(self) -> bool:
+        """The result of a function that answers a question. Raises Broken if it is neither True nor a false value."""
+        if self.result and self.result != 1:
+            raise self.breaks(ANSWERS_YES_OR_NO, f"{self.function}() has returned {self.result!r:.60}")
+        return bool(self.result)
+
+    def used_argument(self, place: int) -> int | None:
+        """The last line of the function itself that used the argument at this place."""
+        function = self.outline.function_at(self.ran[-1]) if self.ran else None
+        names = [argument.arg for argument in function.args.args[place : place + 1]] if function else []
+        lines = (line for line in reversed(self.ran) if self.outline.function_at(line) is function)
+        return next(
+            (line for line in lines if any(getattr(node, "id", "") in names for node in self.outline.nodes[line])), None
+        )
+
+    def mistake(self, rule: Rule, facts: str, line: int | None = None, near: int | None = None) -> Mistake:
+        """The mistake of this call. If no line is wrong, `near` is in the function that lacks something."""
+        for name, place in self.assigned.items():
+            meant = difflib.get_close_matches(name, self._me._writable if self._me else (), 1, 0.8)
+            if meant and name in vars(self._me) and not reads(self.outline.tree, name):
+                facts, line = f"{facts}. The code sets me.{name}; did you mean {meant[0]}?", place
+        function = self.outline.function_at(line or near or 0)
+        helper = function.name if function and function.name != self.function else ""
+        return Mistake(rule, facts, line, self.function, helper)
 
     def breaks(self, rule: Rule, facts: str, *fields: str) -> Broken:
         """The error to raise if this call breaks a rule, decided by the value of one of these fields, if by any."""
-        return Broken(Mistake(rule, facts, self.line_of(*fields)))
+        last = self.ran[-1] if self.ran else None
+        return Broken(self.mistake(rule, facts, self.wrote(*fields) if fields else last))
 
 
 class _TooManyLines(BaseException):
     """Not an Exception, because a student's `except Exception` would catch that."""
-
-
-class _Compiled(SourceFileLoader):
-    """Compiles a file once, and neither reads nor writes `__pycache__`: it may be older than the file."""
-
-    def __init__(self, path: str) -> None:
-        super().__init__("students_raft", path)
-        self._code: CodeType | None = None
-
-    def get_code(self, fullname: str) -> CodeType:
-        """The code of the file as it was when it was first loaded."""
-        if self._code is None:
-            self._code = self.source_to_code(self.get_data(self.path), self.path)
-        return self._code
 
 
 class Student:
@@ -120,34 +141,82 @@ class Student:
         self._file = str(path.absolute())
         self._before_run = before_run
         self._functions = functions
-        self._loader = _Compiled(self._file)
-        self._line = 0
-        self._lines_left = MAX_LINES
-        self._module = ModuleType("nothing loaded yet")
-        self.last_call = Call(None, 0, {})
+        self._code: CodeType | None = None
+        self._ran: list[int] = []
+        self._first: ModuleType | None = None
+        self._modules: dict[int, tuple[object, ModuleType]] = {}
+        """The module of each server, by the identity of its own attributes, which a restart replaces."""
+        self.outline = Outline(ast.Module([], []))
+        self.last_call = Call("", None, None, self.outline, [])
+
+    def edited(self) -> "Student":
+        """The same student with the code that the syntax tree in `outline` has now. Raises SyntaxError."""
+        student = copy(self)
+        student._code, student._first = self._compiled(self.outline.tree), None
+        return student
 
     def begin(self) -> None:
-        """Load the file again, so that its global variables have their initial values.
+        """Begin a run, in which all global variables have their initial values.
 
-        Raises Broken if it cannot be loaded or lacks one of the functions."""
+        Raises Broken if the file cannot be loaded or lacks one of the functions."""
         self._before_run()
         random.seed(0)
-        self._module = module_from_spec(ModuleSpec("students_raft", self._loader, origin=self._file))
-        self._call_traced("the file", self._loader.exec_module, self._module)
+        self._modules = {}
+        self._first = self._first or self.new_module()
         for name in self._functions:
-            if not callable(getattr(self._module, name, None)):
+            if not callable(getattr(self._first, name, None)):
                 raise Broken(Mistake(HAS_FUNCTIONS, f"there is no function {name}()"))
 
     def call(self, name: str, me: Me, *arguments: Any) -> Call:
         """Call a function of the file. Raises Broken if it raises, or does not end."""
-        result = self._call_traced(f"{name}() on {me._server.server_id}", getattr(self._module, name), me, *arguments)
-        self.last_call = Call(result, self._line, me._lines)
+        module = sys.modules[_MODULE] = self._module_of(me)
+        me._begin_call()
+        try:
+            result = self._call_traced(f"{name}() on {me._server.server_id}", getattr(module, name), me, *arguments)
+        except Broken:
+            self.last_call = Call(name, me, None, self.outline, self._ran)
+            raise
+        self.last_call = Call(name, me, result, self.outline, self._ran)
         return self.last_call
 
+    def read_back(self, saved: Any, me: Me) -> Any:
+        """A copy of a saved value for a server that has restarted. Its objects get the classes of the new module."""
+        new = vars(self._module_of(me))
+        old = (item for _, module in self._modules.values() for item in vars(module).items())
+        return deepcopy(saved, {id(value): new.get(name, value) for name, value in old if isinstance(value, type)})
+
+    def _module_of(self, me: Me) -> ModuleType:
+        # Most files are only functions and classes. Loading them for each server would double the time of a check.
+        if self._first is not None and not self.outline.has_global_state:
+            return self._first
+        own = me._server.own
+        if id(own) not in self._modules:
+            self._modules[id(own)] = own, self.new_module()
+        return self._modules[id(own)][1]
+
+    def new_module(self) -> ModuleType:
+        """Load the file once more, with its own global variables."""
+        # `dataclasses` and `pickle` look a class's module up by its name.
+        module = sys.modules[_MODULE] = ModuleType(_MODULE)
+        module.__file__ = self._file
+        self._call_traced("the file", self._run_file, module)
+        return module
+
+    def _run_file(self, module: ModuleType) -> None:
+        if self._code is None:
+            with warnings.catch_warnings(action="ignore"):
+                self.outline = Outline(ast.parse(source_of(Path(self._file)), self._file))
+            self._code = self._compiled(self.outline.tree)
+        FunctionType(self._code, vars(module))()
+
+    def _compiled(self, tree: ast.Module) -> CodeType:
+        with warnings.catch_warnings(action="ignore"):
+            return compile(tree, self._file, "exec", dont_inherit=True)
+
     def _call_traced(self, what: str, function: Any, *arguments: Any) -> Any:
-        """Call `function`, and count the lines of the student's file that it runs."""
+        """Call `function`, and record the lines of the student's file that it runs."""
         before = sys.gettrace()
-        self._lines_left = MAX_LINES
+        self._ran = []
         sys.settrace(self._on_call)
         try:
             return function(*arguments)
@@ -165,8 +234,8 @@ class Student:
         match error:
             case _TooManyLines():
                 facts = f"{what} has run {MAX_LINES:,} lines and has not ended: is this loop endless?"
-                return Mistake(ENDS, facts, self._line)
-            case SyntaxError() if error.filename == self._file:
+                return Mistake(ENDS, facts, self._ran[-1])
+            case SyntaxError() if error.filename in (self._file, None):
                 return Mistake(IS_PYTHON, str(error.msg), error.lineno)
             case WrongUse():
                 return Mistake(USES_WHAT_EXISTS, f"{what}: {error}", line)
@@ -178,8 +247,7 @@ class Student:
         return self._on_line if frame.f_code.co_filename == self._file else None
 
     def _on_line(self, frame: FrameType, event: str, argument: Any) -> Any:
-        self._line = frame.f_lineno
-        self._lines_left -= 1
-        if self._lines_left < 0:
+        self._ran.append(frame.f_lineno)
+        if len(self._ran) > MAX_LINES:
             raise _TooManyLines
         return self._on_line

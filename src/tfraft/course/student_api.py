@@ -1,7 +1,7 @@
 """`me`, the server as a student's functions see it, and the messages that they get.
 
-Both reject unknown names and invalid values. Otherwise, a misspelt name would only show much later, for example as a
-server that never votes.
+Both reject invalid values, and names that were never set. Otherwise, a misspelt name would only show much later, for
+example as a server that never votes. Attributes that the student adds to `me` last until the server restarts.
 """
 
 import difflib
@@ -15,6 +15,10 @@ from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER, Entry, RequestVote
 
 class WrongUse(Exception):
     """The student's code has used an unknown name or an invalid value."""
+
+
+class UnknownField(WrongUse, AttributeError):
+    """Also an AttributeError, so that `hasattr` and `getattr` work."""
 
 
 Expected = str | None
@@ -38,7 +42,13 @@ def expect_server(value: Any, server: Server) -> Expected:
 
 def expect_set(value: Any, server: Server) -> Expected:
     """Votes are a set, so that a vote that arrives twice counts once."""
-    return None if type(value) is set else "a set of server ids, such as {me.server_id}"
+    is_collection = isinstance(value, set | frozenset | list | tuple | dict)
+    return None if is_collection else "a set of server ids, such as {me.server_id}"
+
+
+def expect_indexes(value: Any, server: Server) -> Expected:
+    """A leader has an index for each other server."""
+    return None if isinstance(value, dict) else "a dict"
 
 
 Writable = Mapping[str, Callable[[Any, Server], Expected]]
@@ -46,16 +56,20 @@ Readable = Mapping[str, Callable[[Server], Any]]
 
 
 class Me:
-    """`me` during one call of a student's function. Raises WrongUse for unknown names and invalid values.
+    """`me` in a student's function. Raises WrongUse for unknown names and invalid values.
 
-    `lines` has the line in which each field was set. A subclass for a step names its fields and adds its methods."""
+    `_lines` has the line in which each field was set. A subclass for a step names its fields and adds its methods."""
 
-    __slots__ = ("_lines", "_server")
+    __slots__ = ("__dict__", "__weakref__", "_lines", "_server")
     _writable: ClassVar[Writable] = {}
     _readable: ClassVar[Readable] = {}
 
     def __init__(self, server: Server) -> None:
         object.__setattr__(self, "_server", server)
+        object.__setattr__(self, "__dict__", server.own)
+        self._begin_call()
+
+    def _begin_call(self) -> None:
         object.__setattr__(self, "_lines", {})
 
     def __getattr__(self, name: str) -> Any:
@@ -65,16 +79,24 @@ class Me:
             return getattr(self._server, name)
         if name in self._readable:
             return self._readable[name](self._server)
-        raise WrongUse(_unknown("me", name, self._names()))
+        raise UnknownField(_unknown("me", name, self._names()))
 
     def __setattr__(self, name: str, value: Any) -> None:
-        if name not in self._writable:
-            is_there = name in self._names()
-            raise WrongUse(f"me.{name} cannot be changed" if is_there else _unknown("me", name, self._names()))
-        if expected := self._writable[name](value, self._server):
-            raise WrongUse(f"me.{name} must be {expected}, not {value!r:.60}")
+        if name in self._writable:
+            if expected := self._writable[name](value, self._server):
+                raise WrongUse(f"me.{name} must be {expected}, not {value!r:.60}")
+            setattr(self._server, name, value)
+        elif name in self._readable or hasattr(type(self), name):
+            raise WrongUse(f"me.{name} cannot be changed")
+        else:
+            self._server.own[name] = value
         self._record_line(name)
-        setattr(self._server, name, value)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Me) and other._server.own is self._server.own
+
+    def __hash__(self) -> int:
+        return id(self._server.own)
 
     def __repr__(self) -> str:
         return f"<{self._server.server_id}: {self._server.role} in term {self._server.current_term}>"
@@ -105,8 +127,8 @@ class Voter(Me):
         "last_log_term": lambda server: server.log_end[0],
     }
 
-    def __init__(self, server: Server) -> None:
-        super().__init__(server)
+    def _begin_call(self) -> None:
+        super()._begin_call()
         object.__setattr__(self, "_requests", [])
 
     def request_votes(self) -> None:
@@ -121,14 +143,16 @@ class Replica(Me):
     """`me` in the step about the log."""
 
     __slots__ = ()
-    _writable: ClassVar[Writable] = {"commit_index": expect_term}
+    _writable: ClassVar[Writable] = {
+        "commit_index": expect_term,
+        "next_index": expect_indexes,
+        "match_index": expect_indexes,
+    }
     _readable: ClassVar[Readable] = {
         "server_id": lambda server: server.server_id,
         "servers": lambda server: server.servers,
         "current_term": lambda server: server.current_term,
         "last_log_index": lambda server: server.last_index,
-        "next_index": lambda server: server.next_index,
-        "match_index": lambda server: server.match_index,
     }
 
     def term_at(self, index: int) -> int | None:
@@ -174,7 +198,13 @@ class Durable(Voter, Replica):
         if value is None or isinstance(value, Me):
             raise WrongUse("me.save() takes values to keep, such as a dict")
         self._record_line("save")
-        self._server.disk = deepcopy(value)
+        server: Server = self._server
+        server.disk = deepcopy(value)
+        server.state_at_save = {
+            "current_term": server.current_term,
+            "voted_for": server.voted_for,
+            "log": server.log[:],
+        }
 
     def request_votes(self) -> None:
         """Send a RequestVote with the current term and the end of the log to all other servers."""
@@ -185,7 +215,7 @@ class Durable(Voter, Replica):
 
 def expect_state(value: Any, server: Server) -> Expected:
     """The state machine of the course keeps keys and values."""
-    return None if type(value) is dict else "a dict"
+    return None if isinstance(value, dict) else "a dict"
 
 
 class Compactor(Me):
@@ -207,7 +237,7 @@ class Compactor(Me):
 
     def save_snapshot(self, last_index: int, last_term: int, state: dict[str, str]) -> None:
         """Write a snapshot to the disk, which replaces the previous one."""
-        if not type(last_index) is type(last_term) is int or type(state) is not dict:
+        if not type(last_index) is type(last_term) is int or not isinstance(state, dict):
             given = f"{last_index!r:.20}, {last_term!r:.20}, {state!r:.60}"
             raise WrongUse(f"me.save_snapshot() takes an index, a term and a dict, not {given}")
         self._record_line("save_snapshot")
@@ -227,10 +257,10 @@ class Compactor(Me):
     def delete_from(self, index: int) -> None:
         """Delete the entry at `index` and all that follow it."""
         server: Server = self._server
-        if type(index) is not int or index <= server.base_index:
+        if type(index) is not int or index < 1:
             raise WrongUse(f"me.delete_from() takes the index of an entry in the log, not {index!r:.60}")
         self._record_line("log")
-        del server.log[index - server.base_index - 1 :]
+        del server.log[max(0, index - server.base_index - 1) :]
 
 
 class Member(Me):
@@ -275,7 +305,7 @@ class Received:
             raise AttributeError(name)
         names = type(self._message).__slots__
         if name not in names:
-            raise WrongUse(_unknown("this message", name, names))
+            raise UnknownField(_unknown("this message", name, names))
         return getattr(self._message, name)
 
     def __setattr__(self, name: str, value: Any) -> None:

@@ -2,14 +2,14 @@
 
 An action is a transition of raft.tla: an election timeout, a message that arrives, a client's request. Nothing happens
 without an action, and there is no clock, so any message may arrive late, twice or never. A step of the course
-subclasses `CourseWorld`, and replaces some of the functions `on_…` with the student's, surrounded by its rules.
+replaces some of the functions `on_…` with the student's, surrounded by its rules (see guarantees.py).
 
 Every action has a number, and a message is identified by the action that has sent it. Therefore, a list of actions can
 be replayed without some of them: those that are no longer possible have no effect.
 """
 
 import random
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import ClassVar, Final, Protocol
 
 from tfraft.course.server import (
@@ -24,7 +24,8 @@ from tfraft.course.server import (
     RequestVoteReply,
     Server,
 )
-from tfraft.course.student import USES_WHAT_EXISTS, Student
+from tfraft.course.student import USES_WHAT_EXISTS, Call, Mistake, Student
+from tfraft.course.student_api import Me
 from tfraft.record import record
 
 
@@ -47,6 +48,16 @@ class Sent:
     message: Message
 
 
+@record
+class Evidence:
+    """A mistake, the call that made it, and the number of actions and of reports to the observer until then."""
+
+    mistake: Mistake
+    call: Call
+    actions: int
+    reports: int
+
+
 class Observer(Protocol):
     """Is notified of every action, for a story or a trace."""
 
@@ -58,15 +69,17 @@ Logs = tuple[tuple[int, ...], ...]
 """The logs at the start of a run: for each server, the terms of its entries."""
 
 EMPTY: Final[Logs] = ((), (), ())
-_MAX_MESSAGES: Final = 100
+_MAX_MESSAGES: Final = 10_000
 """Maximum number of messages of an action, because their numbers are derived from that of the action."""
 
 
 class CourseWorld:
-    """A cluster of servers with these logs. Raises Broken when the student's code breaks a rule."""
+    """A cluster of servers with these logs. Raises Broken when harm is done, or the student's code cannot continue."""
 
     functions: ClassVar[tuple[str, ...]] = ()
     """The functions in the student's file."""
+    api: ClassVar[type[Me]] = Me
+    """The class of `me` in these functions."""
     starts_empty: ClassVar[bool] = False
     """Whether all logs are empty at first."""
 
@@ -79,6 +92,11 @@ class CourseWorld:
         self.servers: dict[str, Server] = {}
         self.in_flight: dict[int, Sent] = {}
         self.performed: list[Action] = []
+        self.mistakes: list[Evidence] = []
+        """The first mistake, and the first that endangers safety if that is another one."""
+        self.suspicions: list[Evidence] = []
+        """What the code has left undone. It is a mistake only if the cluster then makes no progress."""
+        self.reports = 0
         self._observer = observer
         self._next_message = 0
         for server_id, log in zip(ids, logs, strict=True):
@@ -105,11 +123,20 @@ class CourseWorld:
         self.performed.append(action)
         self._next_message = action.number * _MAX_MESSAGES
         try:
-            getattr(self, f"_{action.what}")(*action.arguments)
+            self.do(action.what, *action.arguments)
         except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
             # The student's code has put an invalid value into a dict or a list.
             facts = f"the cluster cannot go on with what your code has set ({type(error).__name__}: {error})"
             raise self.student.last_call.breaks(USES_WHAT_EXISTS, facts) from error
+
+    def do(self, what: str, *arguments: str) -> None:
+        """Do something as a part of the present action."""
+        getattr(self, f"_{what}")(*arguments)
+
+    def finish(self, *groups: str) -> None:
+        """End a run: check that the cluster makes progress with each of these groups (see progress.py)."""
+        for group in groups:
+            self.act("recover", group)
 
     def timeout(self, server_id: str) -> None:
         """The election timeout of a server elapses."""
@@ -123,15 +150,24 @@ class CourseWorld:
         """The newest message from `source` to `target` overtakes the others."""
         self._act_on("arrival", self.between(source, target)[-1:])
 
+    def copy(self, source: str, target: str) -> None:
+        """A copy of the oldest message arrives."""
+        self._act_on("copy", self.between(source, target)[:1])
+
     def deliver_twice(self, source: str, target: str) -> None:
         """The oldest message arrives, and then a copy of it."""
-        self._act_on("copy", self.between(source, target)[:1])
+        self.copy(source, target)
         self.deliver(source, target)
 
     def deliver_all(self) -> None:
         """All messages arrive, and those that are sent because of them."""
         while self.in_flight:
             self._act_on("arrival", list(self.in_flight.values())[:1])
+
+    def deliver_among(self, group: Collection[str]) -> None:
+        """All messages between these servers arrive, and those that are sent because of them."""
+        while among := [sent for sent in self.in_flight.values() if sent.source in group and sent.target in group]:
+            self._act_on("arrival", among)
 
     def lose_all(self) -> None:
         """Everything in flight is lost."""
@@ -151,10 +187,29 @@ class CourseWorld:
             self.send(leader_id, target)
             self.deliver_all()
 
-    def elect(self, server_id: str) -> None:
-        """The server starts an election, and all its messages arrive."""
+    def catch_up(self, leader_id: str, *targets: str) -> None:
+        """A leader sends to each of these servers until that has its whole log. Other messages stay in flight."""
+        leader = self.servers[leader_id]
+        for target in targets:
+            for _ in range(leader.last_index + 2):
+                self.send(leader_id, target, leader.last_index)
+                self.deliver_last(leader_id, target)
+                self.deliver_last(target, leader_id)
+                if leader.role != LEADER or leader.match_index.get(target) == leader.last_index:
+                    break
+
+    def elect(self, server_id: str, *voters: str) -> None:
+        """The server starts an election. All its messages arrive, or only those to and from these voters."""
         self.timeout(server_id)
-        self.deliver_all()
+        for voter in voters:
+            self.deliver_last(server_id, voter)
+            self.deliver_last(voter, server_id)
+        if not voters:
+            self.deliver_all()
+
+    def may_campaign(self, server: Server) -> bool:
+        """Whether the server has an election timer."""
+        return True
 
     def between(self, source: str, target: str) -> list[Sent]:
         """The messages in flight from `source` to `target`, the oldest first."""
@@ -162,6 +217,8 @@ class CourseWorld:
 
     def random_action(self, rng: random.Random) -> tuple[str, ...]:
         """A random action: usually the arrival of a message, in any order."""
+        if rng.random() < 0.06 and (special := self.special_action(rng)):
+            return special
         if self.in_flight and rng.random() < 0.8:
             what = rng.choices(("arrival", "copy", "loss"), (10, 1, 1))[0]
             return what, str(rng.choice(list(self.in_flight)))
@@ -173,6 +230,10 @@ class CourseWorld:
             return "write", leader
         return "send", leader, rng.choice(self.servers[leader].others), rng.choice("0199")
 
+    def special_action(self, rng: random.Random) -> tuple[str, ...]:
+        """A random action that only this step has, such as a restart; empty if there is none."""
+        return ()
+
     def _act_on(self, what: str, messages: Sequence[Sent]) -> None:
         for sent in messages:
             self.act(what, str(sent.number))
@@ -181,7 +242,7 @@ class CourseWorld:
 
     def _timeout(self, server_id: str) -> None:
         server = self.servers[server_id]
-        if server.role != LEADER:
+        if server.role != LEADER and self.may_campaign(server):
             self.on_election_timeout(server)
 
     def _arrival(self, number: str) -> None:
@@ -199,14 +260,16 @@ class CourseWorld:
         server = self.servers[server_id]
         if server.role == LEADER:
             self.on_client_request(server, f"x={server.last_index + 1}")
-            text = f"{server_id} appends entry {server.last_index} of term {server.current_term}"
-            self.report_action("ClientRequest", server, text, "§3.5")
 
     def _send(self, leader_id: str, target: str, most: str) -> None:
         leader = self.servers[leader_id]
-        if leader.role != LEADER:
+        if leader.role == LEADER and target != leader_id:
+            self._send_from(leader_id, target, most, str(leader.next_index[target]))
+
+    def _send_from(self, leader_id: str, target: str, most: str, first: str) -> None:
+        leader, following = self.servers[leader_id], int(first)
+        if leader.role != LEADER or following > leader.last_index + 1:
             return
-        following = leader.next_index[target]
         request = AppendEntries(
             term=leader.current_term,
             leader_id=leader_id,
@@ -269,6 +332,7 @@ class CourseWorld:
     def on_client_request(self, server: Server, command: str) -> None:
         """§3.5: a leader appends the command of a client."""
         server.log.append(Entry(server.current_term, command))
+        self.report_write(server, command)
 
     def on_append_entries(self, server: Server, request: AppendEntries, sent: Sent) -> bool:
         """§3.5: store the entries, and return whether the log matches the leader's up to the end of the request."""
@@ -303,8 +367,10 @@ class CourseWorld:
             server.next_index[follower] = server.match_index[follower] + 1
         else:
             server.next_index[follower] = max(server.match_index[follower] + 1, server.next_index[follower] - 1)
-        server.commit_index = self.new_commit_index(server)
         self.report_action("HandleAppendEntriesResponse", server, "", "", sent)
+        if (index := self.new_commit_index(server)) > server.commit_index:
+            server.commit_index = index
+            self.report_commit(server)
 
     def new_commit_index(self, server: Server) -> int:
         """The new commit index of a leader."""
@@ -316,7 +382,7 @@ class CourseWorld:
             server.current_term, server.role, server.voted_for = term, FOLLOWER, None
             self.report_action("UpdateTerm", server, f"{server.server_id} has seen term {term}", "§3.3")
 
-    def become_leader(self, server: Server, sent: Sent) -> None:
+    def become_leader(self, server: Server, sent: Sent | None) -> None:
         """Initialize what a new leader records about the others (Figure 3.1)."""
         server.next_index = dict.fromkeys(server.others, server.last_index + 1)
         server.match_index = dict.fromkeys(server.others, 0)
@@ -336,16 +402,26 @@ class CourseWorld:
         sent = Sent(self._next_message, server.server_id, target, message)
         self._next_message += 1
         self.in_flight[sent.number] = sent
-        self.report_action(
-            "Reply" if "Reply" in type(message).__name__ else type(message).__name__, server, "", "", sent
-        )
+        kind = type(message).__name__
+        self.report_action("Reply" if "Reply" in kind else kind, server, "", "", sent)
 
     def report_action(
         self, action: str, server: Server, text: str, section: str = "", message: Sent | None = None
     ) -> None:
         """Report an action to the observer."""
+        self.reports += 1
         if self._observer is not None:
             self._observer.on_action(action, server, text, section, message)
+
+    def report_write(self, server: Server, command: str) -> None:
+        """Report the request of a client to the observer."""
+        text = f"a client sends {command} to {server.server_id}, the leader of term {server.current_term}"
+        self.report_action("ClientRequest", server, text, "§3.5")
+
+    def report_commit(self, server: Server) -> None:
+        """Report the new commit index of a leader to the observer."""
+        text = f"{server.server_id} commits its log up to entry {server.commit_index}"
+        self.report_action("AdvanceCommitIndex", server, text, "§3.6.2")
 
     def report_entries(self, server: Server, request: AppendEntries, success: bool, sent: Sent) -> None:
         """Report to the observer whether a follower has accepted a request."""

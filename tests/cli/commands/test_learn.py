@@ -62,9 +62,10 @@ def test_a_mistake_gives_a_grade_and_a_trace(folder, capsys):
     (folder / "election.py").write_text(changed("election", "> len(me.servers)", ">= len(me.servers)"))
     assert learn("check", "election", "--json", "--trace", "bug.trace") == ExitCode.VIOLATION
     value = json.loads(capsys.readouterr().out)["value"]
-    assert value["grade"] == 84
+    assert value["grade"] == 90
     assert value["failed"] == ["two of four servers are no majority"]
-    assert value["mistake"]["line"] == answer("election").splitlines().index('            me.role = "leader"') + 1
+    assert value["mistake"]["line"] == answer("election").splitlines().index('            me.role = "leader"')
+    assert value["mistake"]["harm"] == "there are two leaders in term 1: s1 and s3"
     assert read_header(folder / "bug.trace").servers == ["s1", "s2", "s3", "s4"]
 
 

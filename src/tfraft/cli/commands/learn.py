@@ -194,6 +194,8 @@ def _grade(step: AnyStep, report: Report) -> dict[str, Any]:
             "section": mistake.rule.section,
             "facts": mistake.facts,
             "line": mistake.line,
+            "function": mistake.function,
+            "harm": mistake.harm,
         }
     return value
 

@@ -122,7 +122,8 @@ class FileProgram:
         if function == "on_start":
             self._student.begin()
             random.seed(self._seeds.getrandbits(64))
-            self._running[server_id] = self._student._module, BareNode(server_id, self._servers, self._student._module)
+            module = self._student.new_module()
+            self._running[server_id] = module, BareNode(server_id, self._servers, module)
         module, me = self._running[server_id]
         try:
             me.now = now_ms

@@ -1,0 +1,102 @@
+"""Finds the harm of a mistake, and the line that causes it.
+
+The harm: the run goes on from the mistake, with elections, writes and restarts in random parts of the cluster, until
+there are two leaders, a write is lost, or the cluster is stuck.
+
+The line: each rule names a suspect among the lines that ran, such as the last one that wrote the wrong field. But a
+wrong value may come from an earlier line, or from another call. So small edits of the lines are tried, and if one
+makes all scenes pass, its line is the cause. The student is told only the line, not the edit.
+
+Both searches are limited by counts and not by time, so a file always gets the same explanation.
+"""
+
+import random
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from tfraft.course.edits import edits_of
+from tfraft.course.progress import GROUPS
+from tfraft.course.runs import CourseScene, Run, random_move, replayed, run_actions, run_scene
+from tfraft.course.student import ENDS, Mistake, Student
+from tfraft.course.world import Action, CourseWorld
+
+_MAX_ACTIONS: Final = 10_000
+"""Maximum number of actions in the search for harm."""
+_MOVES: Final = 10
+_MAX_EDITS: Final = 300
+_MAX_SCENE_RUNS: Final = 150
+"""Maximum number of runs of scenes in the search for an edit."""
+
+
+def with_harm(world: type[CourseWorld], student: Student, failed: Sequence[Run]) -> tuple[int, Run]:
+    """The place of one of these runs, which all break the same rule, and its continuation until harm is done.
+
+    If none is found, that is the first run as it is."""
+    rule = failed[0].rules[0]
+    if rule.guarantee is None:
+        return 0, failed[0]
+    is_unsafe = any(run.rules[-1].is_safety for run in failed)
+    harmed = [(place, run) for place, run in enumerate(failed) if run.harmed is not None]
+    for place, run in harmed:
+        if not is_unsafe or (run.harmed is not None and run.harmed.is_safety):
+            return place, run
+    rng, actions = random.Random(0), 0
+    while actions < (_MAX_ACTIONS if is_unsafe else _MAX_ACTIONS / 5):
+        place = rng.randrange(len(failed))
+        run = _continued(world, student, failed[place], rng)
+        if run.harmed is not None and run.harmed.is_safety and run.rules[0] == rule:
+            return place, run
+        actions += len(run.actions) + _MOVES
+    for place, run in enumerate(failed[:5]):
+        # Checks of progress, with one entry in each request.
+        checks = [Action(number, "recover", (group, "1")) for number, group in enumerate(GROUPS, len(run.actions) + 1)]
+        stuck = replayed(world, student, run.logs, [*_until_mistake(run), *reversed(checks)])
+        if stuck.harmed is not None and stuck.rules[0] == rule:
+            return place, stuck
+    return harmed[0] if harmed else (0, failed[0])
+
+
+def _until_mistake(run: Run) -> Sequence[Action]:
+    assert run.evidence is not None
+    return run.actions[: run.evidence.actions]
+
+
+def _continued(world: type[CourseWorld], student: Student, run: Run, rng: random.Random) -> Run:
+    def play(cluster: CourseWorld) -> None:
+        cluster.replay(_until_mistake(run))
+        for _ in range(_MOVES):
+            random_move(cluster, rng)
+
+    return run_actions(world, student, run.logs, play)
+
+
+def with_cause(world: type[CourseWorld], scenes: Sequence[CourseScene], student: Student, run: Run) -> Mistake:
+    """The mistake of a run, with the line that a small edit shows to be its cause. `scenes` begins with failed ones."""
+    assert run.mistake is not None
+    mistake = run.mistake
+    if run.evidence is None or mistake.rule == ENDS or mistake.facts.endswith("?"):
+        return mistake
+    ran = set(run.evidence.call.ran)
+    edits = list(edits_of(student.outline.tree, {*world.api._writable, *world.api._readable}))
+    edits.sort(key=lambda edit: (edit.rank + 2 * (edit.line not in ran), edit.line != mistake.line))
+    scenes, runs_left = list(scenes), _MAX_SCENE_RUNS
+    for edit in edits[:_MAX_EDITS]:
+        try:
+            with edit.applied():
+                edited = student.edited()
+        except (SyntaxError, ValueError):
+            continue
+        if replayed(world, edited, run.logs, run.actions).mistake is not None:
+            continue
+        for scene in scenes:
+            runs_left -= 1
+            if any(one.mistake for one in run_scene(world, edited, scene)):
+                scenes.sort(key=lambda one: one is not scene)  # It will probably refute the next edit, too.
+                break
+        else:
+            located = run.evidence.call.mistake(mistake.rule, "", edit.line)
+            return replace(mistake, line=edit.line, helper=located.helper)
+        if runs_left <= 0:
+            break
+    return mistake

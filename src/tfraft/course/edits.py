@@ -1,0 +1,211 @@
+"""Small edits of a student's code, such as `>` for `>=`, another field, or a statement less.
+
+They are the typical slips, and also undo them. So they serve to find the line of a mistake (see diagnosis.py), and to
+make wrong solutions from correct ones, which tests the check itself.
+"""
+
+import ast
+from collections.abc import Iterator
+from contextlib import contextmanager
+from copy import copy
+from typing import Any, Final
+
+from tfraft.record import record
+
+_OPERATORS: Final[tuple[tuple[type[Any], ...], ...]] = (
+    (ast.Lt, ast.LtE, ast.Gt, ast.GtE, ast.Eq, ast.NotEq),
+    (ast.In, ast.NotIn),
+    (ast.Is, ast.IsNot),
+    (ast.And, ast.Or),
+    (ast.Add, ast.Sub),
+    (ast.BitAnd, ast.BitOr, ast.BitXor, ast.Sub),
+)
+_ROLES: Final = ("follower", "candidate", "leader")
+_INDEXES: Final = (
+    *("me.commit_index", "me.last_log_index", "me.snapshot_index"),
+    *(".last_log_index", ".prev_log_index", ".leader_commit", ".match_index", ".last_index"),
+)
+_FIELDS: Final = (
+    _INDEXES,
+    ("me.current_term", "me.last_log_term", ".term", ".last_log_term", ".prev_log_term", ".last_term"),
+    ("me.server_id", ".server_id", ".candidate_id"),
+    ("me.next_index", "me.match_index"),
+    ("me.state", ".state"),
+)
+"""Fields that can be mixed up. Those without an owner belong to the message."""
+_MESSAGES: Final = {
+    "on_request_vote": ("term", "candidate_id", "last_log_index", "last_log_term"),
+    "on_request_vote_reply": ("term", "server_id"),
+    "on_append_entries": ("term", "prev_log_index", "prev_log_term", "leader_commit"),
+    "on_append_entries_reply": ("server_id", "match_index"),
+    "on_install_snapshot": ("last_index", "last_term", "state"),
+}
+
+
+@record
+class CodeEdit:
+    """Sets `field` of `node` to `value`. The lower the `rank`, the more it says about `line` if the edit helps."""
+
+    line: int
+    rank: int
+    node: ast.AST
+    field: str
+    value: Any
+
+    @contextmanager
+    def applied(self) -> Iterator[None]:
+        """Change the syntax tree for the duration of a block."""
+        old = getattr(self.node, self.field)
+        setattr(self.node, self.field, self.value)
+        try:
+            yield
+        finally:
+            setattr(self.node, self.field, old)
+
+
+def edits_of(tree: ast.Module, fields_of_me: set[str]) -> Iterator[CodeEdit]:
+    """All edits of the functions in a file whose `me` has these fields."""
+    functions = [node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)]
+    for function in functions:
+        fields = _fields_in(function, fields_of_me)
+        for node in (node for statement in function.body for node in ast.walk(statement)):
+            yield from _edits_below(node, fields)
+        yield from _edits_of_block(function, "body")
+
+
+def _edits_below(node: ast.AST, fields: list[list[ast.expr]]) -> Iterator[CodeEdit]:
+    for name, value in ast.iter_fields(node):
+        if isinstance(value, ast.expr):
+            for rank, new in _replacements(value, fields, is_test=name == "test", is_number=_holds_number(node, name)):
+                yield CodeEdit(value.lineno, rank, node, name, _placed(new, value))
+        elif isinstance(value, list) and value and isinstance(value[0], ast.stmt):
+            yield from _edits_of_block(node, name)
+        elif isinstance(value, list):
+            for place, old in enumerate(value):
+                if isinstance(old, ast.expr):
+                    for rank, new in _replacements(old, fields, is_test=False, is_number=_holds_number(node, name)):
+                        yield CodeEdit(
+                            old.lineno, rank, node, name, [*value[:place], _placed(new, old), *value[place + 1 :]]
+                        )
+    if isinstance(node, ast.AugAssign):
+        for operator in _others(node.op):
+            yield CodeEdit(node.lineno, 1, node, "op", operator)
+
+
+def _edits_of_block(node: ast.AST, name: str) -> Iterator[CodeEdit]:
+    block: list[ast.stmt] = getattr(node, name)
+    for place, statement in enumerate(block):
+        line, before, after = statement.lineno, block[:place], block[place + 1 :]
+        if isinstance(statement, ast.Pass) or (
+            isinstance(getattr(statement, "value", None), ast.Constant) and isinstance(statement, ast.Expr)
+        ):
+            continue
+        is_simple = not hasattr(statement, "body")
+        yield CodeEdit(line, 0 if is_simple else 4, node, name, [*before, _placed(ast.Pass(), statement), *after])
+        if isinstance(statement, ast.Break | ast.Continue):
+            other = ast.Continue() if isinstance(statement, ast.Break) else ast.Break()
+            yield CodeEdit(line, 1, node, name, [*before, _placed(other, statement), *after])
+        for passed in range(1, min(len(after), 4) + 1):
+            if isinstance(after[passed - 1], ast.Return):
+                break
+            yield CodeEdit(line, 3, node, name, [*before, *after[:passed], statement, *after[passed:]])
+        if isinstance(statement, ast.Expr) and not after:
+            yield CodeEdit(line, 3, node, name, [*before, _placed(ast.Return(statement.value), statement)])
+
+
+def _replacements(
+    node: ast.expr, fields: list[list[ast.expr]], *, is_test: bool, is_number: bool
+) -> Iterator[tuple[int, ast.expr]]:
+    if not isinstance(getattr(node, "ctx", ast.Load()), ast.Load):
+        return
+    match node:
+        case ast.Compare(ops=[operator]):
+            yield from ((1, ast.Compare(node.left, [other], node.comparators)) for other in _others(operator))
+        case ast.BoolOp(op=operator, values=values):
+            yield from ((1, ast.BoolOp(other, values)) for other in _others(operator))
+            for place in range(len(values)):
+                rest = [*values[:place], *values[place + 1 :]]
+                yield 1, ast.BoolOp(operator, rest) if rest[1:] else rest[0]
+        case ast.BinOp(left=left, op=operator, right=right):
+            yield from (
+                (1, new) for new in (left, right, *(ast.BinOp(left, other, right) for other in _others(operator)))
+            )
+        case ast.UnaryOp(op=ast.Not(), operand=operand):
+            yield 1, operand
+        case ast.Call(func=ast.Name(id="min" | "max" as name), args=[_, _] as args):
+            yield from ((1, new) for new in (ast.Call(_name("max" if name == "min" else "min"), args, []), *args))
+        case ast.Constant(value=bool(value)):
+            yield 1, ast.Constant(not value)
+        case ast.Constant(value=int(value)):
+            yield from ((1, ast.Constant(value + step)) for step in (1, -1))
+        case ast.Constant(value=str(value)) if value in _ROLES:
+            yield from ((1, ast.Constant(role)) for role in _ROLES if role != value)
+        case ast.Attribute() | ast.Name():
+            text = ast.unparse(node)
+            for family in fields:
+                if text in (texts := list(map(ast.unparse, family))):
+                    yield from ((2, copy(other)) for other, its in zip(family, texts, strict=True) if its != text)
+    if is_test and not isinstance(node, ast.Compare | ast.UnaryOp):
+        yield 2, ast.UnaryOp(ast.Not(), node)
+    if is_number and _may_be_number(node):
+        rank = 4 if isinstance(node, ast.Name) else 3  # The line that has computed the variable comes first.
+        yield from ((rank, ast.BinOp(node, operator, ast.Constant(1))) for operator in (ast.Add(), ast.Sub()))
+    if isinstance(node, ast.SetComp) or (isinstance(node, ast.Call) and ast.unparse(node) == "set()"):
+        yield 2, ast.BinOp(node, ast.BitOr(), ast.Set([ast.Attribute(_name("me"), "server_id", ast.Load())]))
+
+
+def _fields_in(function: ast.FunctionDef, fields_of_me: set[str]) -> list[list[ast.expr]]:
+    """The families of fields that a function can use. Its variables whose names say so count as indexes."""
+    me, message, *_ = [*(argument.arg for argument in function.args.args), "", ""]
+    used = [node for node in ast.walk(function) if isinstance(node, ast.Attribute)]
+    of_message = {
+        *_MESSAGES.get(function.name, ()),
+        *(node.attr for node in used if getattr(node.value, "id", "") == message),
+    }
+    families: list[list[ast.expr]] = []
+    for family in _FIELDS:
+        fields = [
+            (me if owner else message, name)
+            for owner, _, name in (text.partition(".") for text in family)
+            if name in (fields_of_me if owner else of_message)
+        ]
+        families.append([ast.Attribute(_name(owner), name, ast.Load()) for owner, name in fields if owner])
+    variables = {node.id for node in ast.walk(function) if isinstance(node, ast.Name) and "index" in node.id}
+    families[0] += map(_name, sorted(variables))
+    return families
+
+
+def _holds_number(node: ast.AST, field: str) -> bool:
+    """Whether a number can be in this place."""
+    return (
+        not isinstance(node, ast.Attribute | ast.Expr | ast.BoolOp | ast.FormattedValue)
+        and field not in ("func", "iter", "test")
+        and not (isinstance(node, ast.Subscript) and field == "value")
+    )
+
+
+def _may_be_number(node: ast.expr) -> bool:
+    match node:
+        case ast.Attribute(attr=name) | ast.Subscript(value=ast.Attribute(attr=name)):
+            return name.endswith(("index", "term", "commit"))
+        case ast.Call(func=ast.Name(id=name)):
+            return name in ("len", "sum", "min", "max")
+        case ast.Name(id=name):
+            return name not in ("me", "request", "reply", "entry", "saved", "server", "servers", "follower", "command")
+    return False
+
+
+def _others(operator: ast.AST) -> list[Any]:
+    family = next((family for family in _OPERATORS if type(operator) in family), ())
+    return [kind() for kind in family if kind is not type(operator)]
+
+
+def _name(name: str) -> ast.Name:
+    return ast.Name(name, ast.Load())
+
+
+def _placed(new: Any, old: ast.AST) -> Any:
+    """The new node, with the position of the old one unless it is a part of it."""
+    if any(new is one for one in ast.iter_child_nodes(old)):
+        return new
+    return ast.fix_missing_locations(ast.copy_location(new, old))

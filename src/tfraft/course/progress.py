@@ -1,0 +1,114 @@
+"""Progress: when a majority of the servers can talk to each other, they elect a leader and commit a client's write.
+
+Each run ends with this check. The cluster is treated kindly: no message is lost, the server with the most up-to-date
+log times out undisturbed, and it has several times the attempts that it needs. So any strategy passes, however slow,
+and only code that is stuck fails. What the code left undone in the last attempt is then the explanation.
+"""
+
+from dataclasses import replace
+from typing import Final
+
+from tfraft.course.server import LEADER, Server
+from tfraft.course.student import Broken, Guarantee, Mistake, Rule
+from tfraft.course.world import CourseWorld, Evidence
+
+GROUPS: Final = ("majority", "failover", "all")
+"""The servers that take part: just enough for a majority, the same without the leader, or all."""
+MAKES_PROGRESS: Final = Rule(
+    "A majority of servers that can talk to each other elects a leader, and commits writes.", "§2.1", Guarantee.PROGRESS
+)
+_ELECTIONS: Final = 5
+
+
+class Recovery:
+    """One check of progress with a group of servers, in which `most` entries fit into a message."""
+
+    def __init__(self, world: CourseWorld, group: str, most: str) -> None:
+        self._world = world
+        self._most = most
+        self._servers = _chosen(world, group)
+        self._names = [server.server_id for server in self._servers]
+        self._last_attempt = 0
+        """The number of suspicions before the last attempt."""
+
+    def check(self) -> None:
+        """Raises Broken if the servers get stuck."""
+        if not self._servers:
+            return
+        world, leader = self._world, self._servers[0]
+        world.in_flight.clear()
+        world.suspicions.clear()
+        down = [name for name in world.servers if name not in self._names]
+        text = "no more messages are lost" + (f", but {listed(down)} cannot be reached" if down else "")
+        world.report_action("Tell", leader, f"from now on {text}")
+        reports = world.reports
+        if harm := self._elect(leader) or self._commit(leader):
+            if not world.mistakes:
+                world.mistakes.append(self._cause(harm, reports))
+            raise Broken(Mistake(MAKES_PROGRESS, harm, harm=harm))
+
+    def _elect(self, server: Server) -> str:
+        if server.role == LEADER:
+            self._round(server)  # It may learn that its term is over.
+        for _ in range(_ELECTIONS):
+            if server.role != LEADER:
+                self._last_attempt = len(self._world.suspicions)
+                self._world.do("timeout", server.server_id)
+                self._deliver()
+        if server.role == LEADER or not self._world.may_campaign(server):
+            return ""
+        timeouts = f"{_ELECTIONS} timeouts of {server.server_id}"
+        return f"{listed(self._names)} are a majority, but have no leader after {timeouts}"
+
+    def _commit(self, leader: Server) -> str:
+        self._world.do("write", leader.server_id)
+        index, rounds = leader.last_index, 3 * leader.last_index + 5
+        behind = self._names
+        for _ in range(rounds):
+            if not behind or not self._world.may_campaign(leader):  # A leader that was removed steps down.
+                return ""
+            self._round(leader)
+            behind = [server.server_id for server in self._servers if server.commit_index < index]
+        stuck = f"{behind[0]} never applies it" if leader.commit_index >= index else "it is never committed"
+        return f"a client's write is entry {index} of {leader.server_id}, and {stuck}" if behind else ""
+
+    def _round(self, leader: Server) -> None:
+        self._last_attempt = len(self._world.suspicions)
+        for name in self._names[1:]:
+            self._world.do("send", leader.server_id, name, self._most)
+        self._deliver()
+
+    def _deliver(self) -> None:
+        in_flight = self._world.in_flight
+        while in_flight:
+            sent = next(iter(in_flight.values()))
+            self._world.do("arrival" if sent.target in self._names else "loss", str(sent.number))
+
+    def _cause(self, harm: str, reports: int) -> Evidence:
+        """The first time that the code left undone what it still did not do in the last attempt."""
+        world = self._world
+        lasting = {one.mistake.rule for one in world.suspicions[self._last_attempt :]}
+        for one in world.suspicions:
+            if one.mistake.rule in lasting:
+                return replace(one, actions=len(world.performed))
+        return Evidence(Mistake(MAKES_PROGRESS, harm), world.student.last_call, len(world.performed), reports)
+
+
+def _chosen(world: CourseWorld, group: str) -> list[Server]:
+    """The server that can lead, followed by those that it can reach; none if these are no majority."""
+    servers = [server for server in world.servers.values() if group != "failover" or server.role != LEADER]
+    term = max((server.current_term for server in servers), default=0)
+    leaders = [server for server in servers if server.role == LEADER and server.current_term == term]
+    first = max(leaders or filter(world.may_campaign, servers), key=lambda server: server.log_end, default=None)
+    if first is None:
+        return []
+    members = [one for one in servers if one.server_id in first.others and one.log_end <= first.log_end]
+    needed = len(first.servers) // 2 + 1 - (first.server_id in first.servers)
+    if len(members) < needed:
+        return []
+    return [first, *{"majority": members[:needed], "failover": members[::-1][:needed], "all": members}[group]]
+
+
+def listed(names: list[str]) -> str:
+    """Such as "s1, s2 and s3"."""
+    return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))

@@ -1,0 +1,216 @@
+"""The text of a student's file, and what its lines do: which of them write a field, test it, or choose a branch.
+
+A rule that is broken asks the `Trail` of the call for the line that is responsible. The answer is None if no line that
+ran has anything to do with it: then something is missing, and no line should be marked.
+"""
+
+import ast
+import json
+from collections import defaultdict
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from functools import cached_property
+from importlib.util import decode_source
+from pathlib import Path
+from typing import Final
+
+_MUTATING: Final = {"add", "append", "clear", "discard", "extend", "insert", "pop", "remove", "update"}
+_CONTAINERS: Final = (ast.Dict, ast.DictComp, ast.List, ast.ListComp, ast.Set, ast.SetComp)
+_STATELESS: Final = {"NewType", "TypeVar", "auto", "field", "frozenset", "getLogger", "namedtuple", "print"}
+
+
+def source_of(path: Path) -> str:
+    """The text of a Python file with LF as line ending, in whatever encoding an editor has saved it."""
+    data = path.read_bytes()
+    encoding: str = json.detect_encoding(data)
+    if encoding == "utf-8":
+        with suppress(SyntaxError, LookupError, UnicodeDecodeError):
+            return decode_source(data)
+        encoding = "cp1252"  # Older editors on Windows. Only comments and messages depend on the guess.
+    return data.decode(encoding, "replace").replace("\r\n", "\n").replace("\r", "\n")
+
+
+class Outline:
+    """The syntax tree of a file, by line."""
+
+    def __init__(self, tree: ast.Module) -> None:
+        self.tree = tree
+
+    @cached_property
+    def nodes(self) -> dict[int, list[ast.AST]]:
+        """The statements and expressions that begin in each line."""
+        nodes = defaultdict(list)
+        for node in ast.walk(self.tree):
+            nodes[getattr(node, "lineno", 0)].append(node)
+        return nodes
+
+    @cached_property
+    def has_global_state(self) -> bool:
+        """Whether the file may keep anything from one call to the next, other than in `me`."""
+        defined = {node.name for node in ast.walk(self.tree) if isinstance(node, ast.FunctionDef | ast.ClassDef)}
+        for node in ast.walk(self.tree):
+            match node:
+                case ast.Global() | ast.Nonlocal() | ast.Name(id="cache" | "lru_cache" | "globals" | "cls"):
+                    return True
+                case ast.Attribute(attr="cache" | "lru_cache"):
+                    return True
+                case ast.Attribute(value=ast.Name(id=owner), ctx=ast.Store()) if owner in defined:
+                    return True
+        return any(map(_may_create_state, _run_on_import(self.tree)))
+
+    def function_at(self, line: int) -> ast.FunctionDef | None:
+        """The innermost function that contains this line."""
+        functions = [node for node in self._around(line) if isinstance(node, ast.FunctionDef)]
+        return functions[-1] if functions else None
+
+    def condition_of(self, line: int | None) -> int | None:
+        """The line of the innermost `if` that contains this line."""
+        return next((node.lineno for node in reversed(self._around(line or 0)) if isinstance(node, ast.If)), None)
+
+    @cached_property
+    def _blocks(self) -> list[ast.stmt]:
+        return [node for node in ast.walk(self.tree) if isinstance(node, ast.FunctionDef | ast.If)]
+
+    def guard_of(self, line: int | None) -> int | None:
+        """The same if it combines several conditions, so that a missing one would belong there."""
+        condition = self.condition_of(line)
+        return condition if any(isinstance(node, ast.BoolOp) for node in self.nodes[condition or 0]) else None
+
+    def _around(self, line: int) -> list[ast.stmt]:
+        return [node for node in self._blocks if node.lineno <= line <= (node.end_lineno or 0)]
+
+
+class Trail:
+    """The lines that ran in one call, in their order. A line counts again when its function returns from it.
+
+    `assigned` has the line that last set each field of `me`."""
+
+    def __init__(self, outline: Outline, function: str, ran: list[int], assigned: dict[str, int]) -> None:
+        self.function = function
+        self.outline = outline
+        self.ran = ran
+        self.assigned = assigned
+
+    def wrote(self, *fields: str) -> int | None:
+        """The line that last wrote the first of these fields that was written, in place or not."""
+        for field in fields:
+            place = self._last(lambda node, field=field: _changes(node, field))  # type: ignore[misc]
+            if line := self.assigned.get(field) if place is None else self.ran[place]:
+                return line if line in self.ran else None  # Otherwise it is a line of another file.
+        return None
+
+    def computed(self, field: str) -> int | None:
+        """The line that computed the value of a field, which another line may only have stored."""
+        place = self._last(lambda node: _changes(node, field))
+        return self.wrote(field) if place is None else self._origin(place)
+
+    def compared(self, *fields: str) -> int | None:
+        """The last line that compared one of these fields with something."""
+        place = self._last(lambda node: isinstance(node, ast.Compare) and reads(node, *fields))
+        return None if place is None else self.ran[place]
+
+    def tested(self, *fields: str) -> int | None:
+        """The last line that compared one of these fields with something, or else the last that read one."""
+        place = self._last(lambda node: isinstance(node, ast.Attribute) and reads(node, *fields))
+        return self.compared(*fields) or (None if place is None else self.ran[place])
+
+    def skipped(self, field: str) -> int | None:
+        """The last condition that ran, and under which a field would have been written or a method called."""
+
+        def does_it(node: ast.AST) -> bool:
+            return _changes(node, field) or (isinstance(node, ast.Call) and getattr(node.func, "attr", "") == field)
+
+        place = self._last(lambda node: isinstance(node, ast.If) and any(map(does_it, ast.walk(node))))
+        return None if place is None else self.ran[place]
+
+    def allowed(self, field: str) -> int | None:
+        """The condition under which a field was written, or else the line that wrote it."""
+        line = self.wrote(field)
+        return self.outline.condition_of(line) or line
+
+    def decided(self) -> int | None:
+        """The line that computed the result or, if that is a constant, the last condition before it."""
+        own = [place for place in range(len(self.ran)) if self._function_name(place) == self.function]
+        for place in reversed(own):
+            if any(
+                isinstance(node, ast.If) or _returns_expression(node) for node in self.outline.nodes[self.ran[place]]
+            ):
+                return self._origin(place)
+        return None
+
+    def can_say_yes(self) -> bool:
+        """Whether the function has a `return` with anything but False or None."""
+        functions = (node for node in self.outline.tree.body if getattr(node, "name", "") == self.function)
+        results = [node.value for one in functions for node in ast.walk(one) if isinstance(node, ast.Return)]
+        return any(result is not None and getattr(result, "value", True) for result in results)
+
+    def _last(self, matches: Callable[[ast.AST], bool], before: int | None = None) -> int | None:
+        places = reversed(range(len(self.ran) if before is None else before))
+        return next((place for place in places if any(map(matches, self.outline.nodes[self.ran[place]]))), None)
+
+    def _origin(self, place: int) -> int | None:
+        """Follow a line that only passes a value on to the line that computed it."""
+        line = self.ran[place]
+        statement = next((node for node in self.outline.nodes[line] if isinstance(node, ast.stmt)), None)
+        value = getattr(statement, "test", None) or getattr(statement, "value", None)
+        if isinstance(value, ast.UnaryOp):
+            value = value.operand
+        earlier = None
+        match value:
+            case ast.Name(id=name):
+                earlier = self._last(lambda node: _assigns(node, name), place)
+            case ast.Call(func=ast.Name(id=name)):
+                # The line is recorded before the called function runs and, if it returns a value, also after that.
+                end = place + 1
+                while end < len(self.ran) and self._function_name(end) != self._function_name(place):
+                    end += 1
+                if name != self.function:
+                    return Trail(self.outline, name, self.ran[:end], {}).decided() or line
+            case ast.BoolOp(values=values) if all(isinstance(one, ast.Name) for one in values):
+                return None  # Any of several lines.
+        return line if earlier is None else self._origin(earlier)
+
+    def _function_name(self, place: int) -> str:
+        function = self.outline.function_at(self.ran[place])
+        return function.name if function else ""
+
+
+def reads(node: ast.AST, *fields: str) -> bool:
+    """Whether the code reads an attribute with one of these names."""
+    attributes = (one for one in ast.walk(node) if isinstance(one, ast.Attribute))
+    return any(one.attr in fields and isinstance(one.ctx, ast.Load) for one in attributes)
+
+
+def _changes(node: ast.AST, field: str) -> bool:
+    match node:
+        case ast.Attribute(attr=name, ctx=ast.Store()):
+            return name == field
+        case ast.Subscript(value=ast.Attribute(attr=name), ctx=ast.Store() | ast.Del()):
+            return name == field
+        case ast.Attribute(value=ast.Attribute(attr=name), attr=method):
+            return name == field and method in _MUTATING
+    return False
+
+
+def _assigns(node: ast.AST, name: str) -> bool:
+    return isinstance(node, ast.Assign) and any(getattr(target, "id", "") == name for target in node.targets)
+
+
+def _returns_expression(node: ast.AST) -> bool:
+    return isinstance(node, ast.Return) and not isinstance(node.value, ast.Constant | None)
+
+
+def _may_create_state(node: ast.AST) -> bool:
+    if isinstance(node, ast.Call):
+        return ast.unparse(node.func).rpartition(".")[2] not in _STATELESS
+    return isinstance(node, _CONTAINERS)
+
+
+def _run_on_import(node: ast.AST) -> Iterator[ast.AST]:
+    """All nodes but decorators and the bodies of functions."""
+    yield node
+    if isinstance(node, ast.FunctionDef | ast.Lambda):
+        yield from _run_on_import(node.args)
+    else:
+        for child in node.body if isinstance(node, ast.ClassDef) else ast.iter_child_nodes(node):
+            yield from _run_on_import(child)
