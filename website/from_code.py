@@ -24,6 +24,7 @@ TREE: Final = {
             "docs/queues",
             "docs/client",
             "docs/watch",
+            "docs/locks",
             "docs/library",
         ),
         *("docs/simulator", "docs/chaos", "docs/histories", "CONTRIBUTING"),

@@ -147,7 +147,7 @@ def unknown_to_us(words: list[str]) -> list[str]:
     """The words after `tf-raft` that are no command or option where they stand."""
     command: Any = typer.main.get_command(app)
     missing: list[str] = []
-    for word in words:
+    for word in takewhile(lambda word: word != "--", words):  # Another command follows.
         below = getattr(command, "commands", {})
         if word in below:
             command = below[word]

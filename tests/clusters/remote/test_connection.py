@@ -3,13 +3,14 @@
 import asyncio
 import subprocess
 import sys
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 
 import pytest
 
 from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S, eventually
+from tests.support.relay import Relay
 from tfraft import Consistency, aconnect
 from tfraft.adapters.network.tcp import sessions
 from tfraft.clusters.remote import connect
@@ -21,46 +22,15 @@ FOREVER_S = 10 * DEADLINE_S
 """A timeout of which a test cannot wait for half."""
 
 
-class Proxy:
-    """Relays connections to a server, and counts them. While it is frozen, it relays nothing."""
-
-    def __init__(self, target):
-        self.target = target
-        self.is_frozen = False
-        self.open = self.sent_bytes = 0
-
-    async def relay(self, reader, writer):
-        self.open += 1
-        host, _, port = self.target.rpartition(":")
-        inner_reader, inner_writer = await asyncio.open_connection(host, int(port))
-        await asyncio.gather(self._copy(reader, inner_writer), self._copy(inner_reader, writer))
-        self.open -= 1
-
-    async def _copy(self, reader, writer):
-        try:
-            while data := await reader.read(65536):
-                self.sent_bytes += len(data)
-                if not self.is_frozen:
-                    writer.write(data)
-        except ConnectionError:
-            pass
-        writer.close()
-
-
 @asynccontextmanager
 async def proxied():
-    """A cluster, the proxy of each server, and a client that uses these."""
-    async with Hosted("n1", "n2", "n3") as hosted:
+    """A cluster, a relay to each server, and a client that uses these. The block ends when all its connections have."""
+    async with Hosted("n1", "n2", "n3") as hosted, AsyncExitStack() as stack:
         await hosted.leader()
-        proxies = {name: Proxy(hosted.address(name)) for name in hosted.nodes}
-        servers = [await asyncio.start_server(proxy.relay, "127.0.0.1", 0) for proxy in proxies.values()]
-        addresses = ",".join(f"127.0.0.1:{server.sockets[0].getsockname()[1]}" for server in servers)
-        async with await aconnect(addresses, timeout_s=FOREVER_S) as client:
+        proxies = {name: await stack.enter_async_context(Relay(hosted.address(name))) for name in hosted.nodes}
+        async with await aconnect(",".join(one.address for one in proxies.values()), timeout_s=FOREVER_S) as client:
             await client.set("n", 0)
             yield hosted, proxies, client
-        await eventually(lambda: not any(proxy.open for proxy in proxies.values()))
-        for server in servers:
-            server.close()
 
 
 def test_client_has_one_connection_per_server_until_it_is_closed():
@@ -76,10 +46,10 @@ def test_write_leaves_a_frozen_leader_when_another_is_elected():
     async def main():
         async with proxied() as (hosted, proxies, client):
             leader = await hosted.leader()
-            proxies[leader].is_frozen = True
-            sent_bytes = proxies[leader].sent_bytes
+            proxies[leader].flowing.clear()
+            received_bytes = proxies[leader].received_bytes
             writing = asyncio.create_task(client.incr("n"))
-            await eventually(lambda: proxies[leader].sent_bytes > sent_bytes)
+            await eventually(lambda: proxies[leader].received_bytes > received_bytes)
             hosted.nodes[leader].request(TransferLeadership(), lambda answer: None)
             assert await writing == 1
 
@@ -90,7 +60,7 @@ def test_read_leaves_a_frozen_follower():
     async def main():
         async with proxied() as (hosted, proxies, client):
             leader = await hosted.leader()
-            next(proxy for name, proxy in proxies.items() if name != leader).is_frozen = True
+            next(proxy for name, proxy in proxies.items() if name != leader).flowing.clear()
             anywhere = client.reading(Consistency.FOLLOWER)
             assert await asyncio.gather(*(anywhere.get("n") for _ in range(3))) == [b"0"] * 3
 
@@ -167,6 +137,8 @@ with tfraft.connect(sys.argv[1]) as client:
     client.set("large", bytes(1_000_000), once="k")
     client.transact(lambda transaction: transaction.rpush("jobs", 1), watch=["jobs"])
     client.execute("BLPOP", "jobs", 1)
+    with client.lock("a") as lease, client.watch("*"):
+        client.transact(lambda transaction: transaction.incr("n"), lease=lease)
 print([name for name in sys.modules if name.startswith(("grpc", "tfraft.store", "tfraft.node"))])
 """
 
