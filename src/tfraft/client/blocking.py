@@ -5,6 +5,7 @@ client = tfraft.connect("10.0.0.1:7001,10.0.0.2:7001")
 
 import time
 from collections.abc import Callable, Sequence
+from functools import partial
 from types import TracebackType
 from typing import Any, Literal, Self, overload
 
@@ -34,10 +35,13 @@ class Client(BlockingScans):
     def __init__(self, connection: ForkSafeConnection, settings: CallSettings) -> None:
         self._connection = connection
         self._settings = settings
+        self._awaiting: AsyncClient | None = None
 
     def send(self, request: Request[T]) -> T:
         cluster, background = self._connection.current()
-        return run_blocking(background, lambda: AsyncClient(cluster, self._settings).send(request))
+        if self._awaiting is None or self._awaiting.cluster is not cluster:  # It changes with a fork.
+            self._awaiting = AsyncClient(cluster, self._settings)
+        return run_blocking(background, partial(self._awaiting.send, request))
 
     def execute(self, *words: Word, once: Text | None = None) -> Any:
         """Run any command of the store. Returns None, bytes, int, float, bool, list, dict or set."""

@@ -50,13 +50,13 @@ def decoded(value: Any) -> Any:
 
 def _bytes_of(word: Word) -> bytes:
     match word:
-        case bytes():
-            return word
         case str():
             try:
                 return word.encode()
             except UnicodeEncodeError as error:
                 raise CommandError(f"an argument of a command must be Unicode text or bytes: {error}") from None
+        case bytes():
+            return word
         case bool():
             raise CommandError(
                 f"an argument of a command must be {_KINDS}, not {word}: use 1 and 0, or your own strings"
@@ -75,8 +75,15 @@ def value_of(reply: bytes) -> Any:
     """The Python value of one complete RESP3 reply: None, bytes, int, float, bool, list, dict, set or CommandError.
 
     A set with members that are not bytes becomes a list."""
+    kind = reply[:1]
+    if kind == b"$":  # The most frequent replies take less time than creating a reader.
+        return reply[reply.index(b"\n") + 1 : -2]
+    if kind == b"+":
+        return reply[1:-2]
+    if kind == b":":
+        return int(reply[1:])
     value = _read(reply)
-    return set(value) if reply.startswith(b"~") and all(isinstance(one, bytes) for one in value) else value
+    return set(value) if kind == b"~" and all(isinstance(one, bytes) for one in value) else value
 
 
 def result_in(reply: bytes) -> Any:

@@ -37,7 +37,7 @@ class LeaderSearch:
     def __init__(self) -> None:
         self._tried: dict[ServerId, None] = {}
         self._since_pause: set[ServerId] = set()
-        self._backoff = Backoff(FIRST_PAUSE_S, MAX_PAUSE_S)
+        self._backoff: Backoff | None = None
 
     def next(self, leader: ServerId | None, members: Collection[ServerId]) -> ServerId | None:
         """The next server to ask; None if it is time for a pause."""
@@ -56,4 +56,5 @@ class LeaderSearch:
     def pause_s(self) -> float:
         """The length of the pause that begins now; after it, servers may be asked again."""
         self._since_pause.clear()
+        self._backoff = self._backoff or Backoff(FIRST_PAUSE_S, MAX_PAUSE_S)
         return self._backoff.next_s()

@@ -28,6 +28,7 @@ from tfraft.record import record
 REFUSALS: Final = (AnswerStatus.REFUSED, AnswerStatus.SESSION_EXPIRED, AnswerStatus.OVERLOADED)
 DEFINITE: Final = (AnswerStatus.OK, AnswerStatus.FAILED, *REFUSALS)
 NO_ANSWER: Final = Answer(AnswerStatus.NOT_LEADER)
+_ANYWHERE: Final = (Consistency.FOLLOWER, Consistency.STALE)
 
 Result = bytes | TfRaftError
 """The response of the state machine, or the error."""
@@ -77,12 +78,12 @@ def combined_answer(request: NodeRequest, answer: Answer) -> Answer:
 def may_retry(request: NodeRequest) -> bool:
     """Whether `request` may be sent again although an earlier attempt may have been executed."""
     match request:
-        case ClientBatch(requests):
-            return all(map(may_retry, requests))
+        case ClientQuery() | RegisterClient():
+            return True
         case ClientRequest():
             return request.client_id > 0
         case _:
-            return isinstance(request, ClientQuery | RegisterClient)
+            return isinstance(request, ClientBatch) and all(map(may_retry, request.requests))
 
 
 def outcome_of_write(answer: Answer, maybe_executed: bool) -> Answer:
@@ -105,7 +106,7 @@ def answered_anywhere(request: NodeRequest) -> bool:
     """Whether any server can answer this, not only the leader."""
     if isinstance(request, ClientBatch):
         return all(map(answered_anywhere, request.requests))
-    return isinstance(request, ClientQuery) and request.consistency in (Consistency.FOLLOWER, Consistency.STALE)
+    return isinstance(request, ClientQuery) and request.consistency in _ANYWHERE
 
 
 def result_or_raise(result: Result) -> bytes:

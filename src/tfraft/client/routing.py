@@ -59,6 +59,7 @@ MIN_ATTEMPT_S = 0.1
 """A request that may be repeated waits at one server for half of the remaining time, but at least for this long."""
 _PLAIN: Final = (ClientQuery, ClientRequest)
 _OK: Final = AnswerStatus.OK
+_LINEARIZABLE: Final = Consistency.LINEARIZABLE
 """Looking up a member of an enum is slow."""
 
 
@@ -286,8 +287,17 @@ class ClusterClient:
 
         Raises `Refused` or `Unavailable`."""
         self._check_process()
-        answer, _ = await self._ask(ClientQuery(query, consistency, max_staleness_s), Deadline(timeout_s))
-        return answer.response if answer.status is _OK else result_or_raise(result_of_read(answer))
+        request, deadline, leader = ClientQuery(query, consistency, max_staleness_s), Deadline(timeout_s), self._leader
+        # The usual case of `_ask`, whose other cases would add a tenth to the cost of a call.
+        if leader is not None and consistency is _LINEARIZABLE and timeout_s > 2 * MIN_ATTEMPT_S and not self._closed:
+            answer = await self._peer(leader).request(request, timeout_s / 2)
+            if answer.status is _OK:
+                return answer.response
+            self._update_leader(leader, answer, request)
+            if answer.status in DEFINITE:
+                return result_or_raise(result_of_read(answer))
+        answer, _ = await self._ask(request, deadline)
+        return result_or_raise(result_of_read(answer))
 
     async def query_all(
         self,

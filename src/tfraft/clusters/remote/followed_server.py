@@ -46,7 +46,7 @@ class FollowedServer(TcpRequester):
 
     def leave(self) -> None:
         """End the open requests that can be sent to another server."""
-        for number, (_, _, request) in self._open.items():
+        for number, (_, _, _, request) in self._open.items():
             if request is not None and may_retry(request):
                 self._give_up(number)
 
@@ -68,7 +68,7 @@ class FollowedServer(TcpRequester):
         while True:
             await asyncio.sleep(PATIENCE_S)
             now = self._loop.time()
-            sent_at = [at for _, at, request in self._open.values() if request is not None]
+            sent_at = [at for _, at, _, request in self._open.values() if request is not None]
             if not sent_at:
                 break
             slow = [at for at in sent_at if at <= now - PATIENCE_S]

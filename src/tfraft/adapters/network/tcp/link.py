@@ -143,6 +143,9 @@ class TcpLink(asyncio.Protocol):
             return  # The request was cancelled or has timed out.
         answer, parts = pending
         part, is_last = read_part(body)
+        if is_last and not parts and len(messages := part.answers) == 1:  # Saves a tenth of the cost of a call.
+            settle(answer, protobuf_requests.read_answer(messages[0]))
+            return
         parts.append(part)
         if is_last:
             settle(answer, protobuf_requests.read_answers(parts))

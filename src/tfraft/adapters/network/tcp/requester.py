@@ -4,6 +4,7 @@ import asyncio
 import ssl
 from collections.abc import Callable
 from itertools import count
+from math import inf
 from typing import Final, TypeAlias
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
@@ -30,8 +31,8 @@ _MAX_REQUEST_BYTES: Final = MAX_FRAME_BYTES - 1024
 _NOT_DELIVERED: Final = Answer(AnswerStatus.NOT_LEADER)
 
 
-OpenRequest: TypeAlias = tuple[asyncio.Future[Answer], float, NodeRequest | None]
-"""The future answer, the time of sending, and the request; None for an identification."""
+OpenRequest: TypeAlias = tuple[asyncio.Future[Answer], float, float, NodeRequest | None]
+"""The future answer, the times of sending and of the timeout, and the request; None for an identification."""
 
 
 class TcpRequester:
@@ -62,6 +63,8 @@ class TcpRequester:
         self._closed = False
         self._open: dict[int, OpenRequest] = {}
         """The requests without an answer by their numbers, the oldest first."""
+        self._timer: asyncio.TimerHandle | None = None
+        self._timer_at = inf
         self._unsent: dict[int, bytes] = {}
         """The bodies of those that wait for a link."""
 
@@ -102,15 +105,29 @@ class TcpRequester:
         else:
             self._unsent[number] = body
             self.keep_connected()
-        self._open[number] = answer, loop.time(), request
-        timer = loop.call_later(timeout_s, self._give_up, number)  # A fifth of the cost of `asyncio.timeout`.
+        now = loop.time()
+        self._open[number] = answer, now, now + timeout_s, request
+        if now + timeout_s < self._timer_at:
+            self._set_timer(now + timeout_s)
         try:
             return await answer
         finally:
-            timer.cancel()
             del self._open[number]
             if self._unsent.pop(number, None) is None and self._link is not None:
                 self._link.forget(number)
+
+    def _set_timer(self, at: float) -> None:
+        """All requests share one timer: one for each would add a tenth to the cost of a call."""
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer_at, self._timer = at, None if at == inf else self._loop.call_at(at, self._end_overdue)
+
+    def _end_overdue(self) -> None:
+        now = max(self._loop.time(), self._timer_at)
+        for number, (_, _, ends_at, _) in self._open.items():
+            if ends_at <= now:
+                self._give_up(number)
+        self._set_timer(min((ends_at for _, _, ends_at, _ in self._open.values() if ends_at > now), default=inf))
 
     def _give_up(self, number: int) -> None:
         """End an open request without its answer."""
@@ -128,6 +145,7 @@ class TcpRequester:
         """Close the connection. Open requests end with an unknown outcome, and no later ones are delivered."""
         self._closed = True
         self.refusal = ""
+        self._set_timer(inf)
         if self._connect_task is not None:
             self._connect_task.cancel()
             self._end_unsent()  # A task that is cancelled before it has started does not run its `finally` block.
