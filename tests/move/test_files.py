@@ -2,6 +2,7 @@
 
 import gzip
 import os
+import re
 from pathlib import Path
 
 import pytest
@@ -90,6 +91,13 @@ def test_a_command_that_fails_is_listed_with_its_line(move, cluster):
     assert move("import", "data") == 4
     assert "not carried: line 2: WRONGTYPE " in move.err
     assert cluster.dbsize() == 2
+
+
+def test_a_long_file_in_resp_has_the_right_line_numbers(move, cluster):
+    pushes = b"*3\r\n$5\r\nRPUSH\r\n$1\r\na\r\n$100\r\n%b\n\r\n" % bytes(99) * 5000
+    Path("data").write_bytes(pushes + b"INCR a\n" + pushes + b"*2\r\n$4\r\nINCR\r\n$1\r\na\r\n")
+    assert (move("import", "data"), cluster.execute("LLEN", "a")) == (4, 10_000)
+    assert re.findall("not carried: line ([0-9]+)", move.err) == ["40001", "80002"]
 
 
 def test_scripts_in_a_file_are_executed(move, cluster):

@@ -161,6 +161,8 @@ FOR_CHANGES = "SET string 1", "RPUSH list a b", "SADD set a b", "ZADD zset 1 a",
 CHANGES = [
     ["INCR string"],
     ["EXPIRE string 1000"],
+    ["PERSIST expiring"],
+    ["EXPIRE expiring 2000"],
     ["SET new 1"],
     ["DEL set"],
     ["RPOP list"],
@@ -178,7 +180,7 @@ CHANGES = [
 
 @pytest.mark.parametrize("changes", CHANGES, ids=" ".join)
 def test_the_verification_finds_a_write_to_the_source(move, source, after_the_copy, changes):
-    source.run(*FOR_CHANGES)
+    source.run(*FOR_CHANGES, "SET expiring 1 EX 1000")
     after_the_copy(lambda: source.run(*changes))
     assert move("import", source.url) == 4
     assert "has found 1 difference, probably because the source" in move.out

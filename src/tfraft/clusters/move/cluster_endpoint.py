@@ -9,7 +9,7 @@ from typing import Any
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.client.background import BackgroundLoop
 from tfraft.client.conversion import result_in, value_of
-from tfraft.clusters.move.endpoint import Endpoint, Replies
+from tfraft.clusters.move.endpoint import Endpoint, KeyCount, Replies
 from tfraft.clusters.move.parts import Words
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.errors import CommandError, MoveFailed, OutcomeUnknown, Overloaded, Refused, TfRaftError, Unavailable
@@ -58,14 +58,16 @@ class ClusterEndpoint(Endpoint):
         client = self.cluster.client
         try:
             if writes:
-                return [*map(value_of, replies_in(await client.apply(together(encoded), self.timeout_s)))]
+                replies = replies_in(await client.apply(together(encoded), self.timeout_s))
+                return [value_of(reply) if reply.startswith(b"-") else None for reply in replies]
             return list(result_in(await client.query(codec.encode(transaction([], encoded)), self.timeout_s)))
         except TfRaftError as error:
             return error
 
-    def key_counts(self) -> dict[int, int]:
-        first, _, _, _, *others = self.require(0, [b"TF.KEYSPACE"])
-        return ({0: first} if first else {}) | dict(zip(others[::4], others[1::4], strict=True))
+    def key_counts(self) -> dict[int, KeyCount]:
+        keys, expiring, _, _, *others = self.require(0, [b"TF.KEYSPACE"])
+        rows = [(0, keys, expiring), *zip(others[::4], others[1::4], others[2::4], strict=True)]
+        return {number: KeyCount(keys, expiring) for number, keys, expiring in rows if keys}
 
 
 def _checked(words: Words, encoded: bytes) -> bytes:

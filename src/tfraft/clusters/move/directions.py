@@ -74,7 +74,7 @@ def import_data(source: str, settings: MoveSettings, observer: MoveObserver) -> 
 
 def _import_redis(server: RedisEndpoint, cluster: Endpoint, settings: MoveSettings, observer: MoveObserver) -> Moved:
     server.require(0, [b"SCAN", b"0", b"COUNT", b"1"])  # Fails if this user may not read, or Redis is still loading.
-    transfer = DataTransfer(RedisSource(server).parts, sum(server.key_counts().values()), cluster, observer)
+    transfer = DataTransfer(RedisSource(server).parts, server.key_count().keys, cluster, observer)
     return _run(transfer, server.name, cluster, settings, observer)
 
 
@@ -133,7 +133,7 @@ def _write_commands(parts: Iterable[KeyPart], sink: BackupSink, total: int, obse
     selected = keys = libraries = 0
     for database, commands, some in batches_of(parts, lambda part: part.writes):
         selecting = [] if database == selected else [[b"SELECT", b"%d" % database]]
-        sink.write(in_resp([*selecting, *commands]))
+        sink.write(b"".join(map(in_resp, [*selecting, *commands])))
         selected = database
         keys += sum(len(part.keys) for part in some if part.is_last and part.database is not None)
         libraries += sum(part.database is None for part in some)
@@ -150,7 +150,7 @@ def _snapshot(
     with TemporaryDirectory(prefix="tf-raft-") as directory:
         backup = LocalFile(Path(directory, "backup"))
         cluster.loop.run(lambda: take_backup(settings.addresses, backup, settings.timeout_s, settings.credentials))
-        yield backup, sum(cluster.key_counts().values())
+        yield backup, cluster.key_count().keys
 
 
 def _run(transfer: DataTransfer, place: str, target: Endpoint, settings: MoveSettings, observer: MoveObserver) -> Moved:

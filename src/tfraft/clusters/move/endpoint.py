@@ -6,9 +6,18 @@ from typing import Any
 
 from tfraft.clusters.move.parts import Words
 from tfraft.errors import CommandError, MoveFailed
+from tfraft.record import record
 
 Replies = Callable[[], list[Any]]
-"""Waits for the replies to a batch. Errors are among them, as CommandError."""
+"""Waits for the replies to a batch. Errors are among them, as CommandError. Other replies to writes may be None."""
+
+
+@record
+class KeyCount:
+    """A number of keys, and how many of them have a deadline."""
+
+    keys: int
+    expiring: int
 
 
 class Endpoint(ABC):
@@ -22,8 +31,13 @@ class Endpoint(ABC):
         """Start to execute the commands in order. Wait for the replies before you send others."""
 
     @abstractmethod
-    def key_counts(self) -> dict[int, int]:
+    def key_counts(self) -> dict[int, KeyCount]:
         """The number of keys in each database that has any."""
+
+    def key_count(self) -> KeyCount:
+        """The number of keys in all databases."""
+        counts = self.key_counts().values()
+        return KeyCount(sum(count.keys for count in counts), sum(count.expiring for count in counts))
 
     def read(self, database: int, commands: list[Words]) -> list[Any]:
         """The replies to commands that only read."""

@@ -37,6 +37,8 @@ class KeyPart:
     """Given the target's replies to `reads`, returns the keys that differ."""
     is_last: bool = False
     """Whether the keys are complete after this part."""
+    expiring: int = 0
+    """In the last part, how many of the keys have a deadline."""
 
 
 @record
@@ -58,38 +60,31 @@ def is_due(deadline_ms: int) -> bool:
     return deadline_ms != NO_DEADLINE and deadline_ms <= time.time() * 1000 + _CLOCK_ERROR_MS
 
 
-def _is_same_deadline(found: Any, deadline_ms: int) -> bool:
+def _is_near(found: Any, deadline_ms: int) -> bool:
     if deadline_ms == NO_DEADLINE or not isinstance(found, int):
         return bool(found == deadline_ms)
     return abs(found - deadline_ms) <= _DEADLINE_ERROR_MS
 
 
-def string_part(database: int, keys: list[bytes], values: list[bytes], deadlines_ms: list[int]) -> KeyPart:
-    """Several strings."""
-    writes, lasting = [], [b"MSET"]
-    for key, value, deadline_ms in zip(keys, values, deadlines_ms, strict=True):
-        if deadline_ms == NO_DEADLINE:
-            lasting += key, value
-        else:
-            writes.append([b"SET", key, value, b"PXAT", b"%d" % deadline_ms])
-    if len(lasting) > 1:
-        writes.append(lasting)
+def string_part(database: int, values: dict[bytes, bytes], deadlines_ms: dict[bytes, int]) -> KeyPart:
+    """Several strings, and the deadlines of those that have one.
+
+    Asking for the deadlines of the others would take most of the time. The transfer counts expiring keys instead."""
+    writes = [[b"SET", key, values[key], b"PXAT", b"%d" % deadline_ms] for key, deadline_ms in deadlines_ms.items()]
+    if lasting := [pair for pair in values.items() if pair[0] not in deadlines_ms]:
+        writes.append([b"MSET", *chain.from_iterable(lasting)])
 
     def differing(found: list[Any]) -> Sequence[bytes]:
-        if found == [values, *deadlines_ms]:
-            return ()
-        if isinstance(found[0], CommandError):
-            return keys
-        return [
-            key
-            for key, value, ms, found_value, found_ms in zip(
-                keys, values, deadlines_ms, found[0], found[1:], strict=True
-            )
-            if not (found_value == value and _is_same_deadline(found_ms, ms)) and not is_due(ms)
-        ]
+        found_values, *found_ms = found
+        if isinstance(found_values, CommandError):
+            return [*values]
+        keys = [key for key, one in zip(values, found_values, strict=True) if one != values[key]]
+        keys += (key for key, ms in zip(deadlines_ms, found_ms, strict=True) if not _is_near(ms, deadlines_ms[key]))
+        return [key for key in keys if not is_due(deadlines_ms.get(key, NO_DEADLINE))]
 
-    reads = [[b"MGET", *keys], *([b"PEXPIRETIME", key] for key in keys)]
-    return KeyPart(database, keys, sum(map(len, keys)) + sum(map(len, values)), writes, reads, differing, is_last=True)
+    reads = [[b"MGET", *values], *([b"PEXPIRETIME", key] for key in deadlines_ms)]
+    size_bytes = sum(map(len, values)) + sum(map(len, values.values()))
+    return KeyPart(database, [*values], size_bytes, writes, reads, differing, True, len(deadlines_ms))
 
 
 def library_part(name: bytes, code: bytes) -> KeyPart:
@@ -134,7 +129,8 @@ class KeyDivider:
             return () if is_right or is_due(self.deadline_ms) else (self.key,)
 
         size_bytes = _size_of(chain.from_iterable(writes))
-        return KeyPart(self.database, (self.key,), size_bytes, writes, reads, differing, is_last)
+        expiring = int(self.deadline_ms != NO_DEADLINE)
+        return KeyPart(self.database, (self.key,), size_bytes, writes, reads, differing, is_last, expiring)
 
     def begin(self) -> KeyPart:
         """Deletes the key. It may exist in the target, and SCAN may return it twice."""
@@ -145,7 +141,7 @@ class KeyDivider:
         key, deadline_ms = self.key, self.deadline_ms
 
         def is_same(length: int, found_ms: int) -> bool:
-            return length <= self._length and self._missing_fields <= 0 and _is_same_deadline(found_ms, deadline_ms)
+            return length <= self._length and self._missing_fields <= 0 and _is_near(found_ms, deadline_ms)
 
         writes = [] if deadline_ms == NO_DEADLINE else [[b"PEXPIREAT", key, b"%d" % deadline_ms]]
         reads = [[_LENGTH_COMMANDS[self.type_name], key], [b"PEXPIRETIME", key]]

@@ -3,7 +3,7 @@
 import os
 import re
 import ssl
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Final
 from urllib.parse import unquote_to_bytes
@@ -12,7 +12,7 @@ import hiredis
 import redis
 from redis import exceptions
 
-from tfraft.clusters.move.endpoint import Endpoint, Replies
+from tfraft.clusters.move.endpoint import Endpoint, KeyCount, Replies
 from tfraft.clusters.move.parts import Words
 from tfraft.errors import CommandError, MoveFailed, SettingError, Unavailable
 
@@ -98,9 +98,10 @@ class RedisEndpoint(Endpoint):
         text = self.require(self._database, [b"INFO", section]).decode(errors="replace")
         return dict(line.split(":", 1) for line in text.splitlines() if ":" in line)
 
-    def key_counts(self) -> dict[int, int]:
-        found = (re.match(r"db([0-9]+):keys=([0-9]+)", ":".join(field)) for field in self.info(b"keyspace").items())
-        return {int(each[1]): int(each[2]) for each in found if each and int(each[2])}
+    def key_counts(self) -> dict[int, KeyCount]:
+        lines = map(":".join, self.info(b"keyspace").items())
+        found = filter(None, map(re.compile(r"db([0-9]+):keys=([1-9][0-9]*),expires=([0-9]+)").match, lines))
+        return {int(each[1]): KeyCount(int(each[2]), int(each[3])) for each in found}
 
     def send(self, database: int, commands: list[Words], *, writes: bool) -> Replies:
         if database != self._database:
@@ -127,7 +128,7 @@ class RedisEndpoint(Endpoint):
 
     def _send(self, commands: list[Words]) -> Replies:
         with self._errors():
-            self._connection.send_packed_command([in_resp(commands)])
+            self._connection.send_packed_command([b"".join(map(in_resp, commands))])
 
         def replies() -> list[Any]:
             found, read = [], self._connection.read_response
@@ -158,9 +159,9 @@ class RedisEndpoint(Endpoint):
             raise Unavailable(f"no answer from {self.name}: {_text_of(error)}{hint}") from None
 
 
-def in_resp(commands: Iterable[Words]) -> bytes:
-    """The commands as clients send them."""
-    return b"".join([hiredis.pack_command(tuple(words)) for words in commands])  # type: ignore[arg-type]
+def in_resp(words: Words) -> bytes:
+    """A command as clients send it."""
+    return hiredis.pack_command(tuple(words))  # type: ignore[arg-type, no-any-return]
 
 
 def _text_of(error: Exception) -> str:

@@ -22,7 +22,7 @@ from tfraft.clusters.move.parts import (
     string_part,
 )
 from tfraft.clusters.move.redis_endpoint import RedisEndpoint
-from tfraft.errors import CommandError
+from tfraft.errors import CommandError, MoveFailed
 from tfraft.store.selection import DATABASES
 from tfraft.store.types.values import MAX_KEY_BYTES, MAX_VALUE_BYTES
 
@@ -33,7 +33,10 @@ _KEYS_AT_ONCE: Final = b"1000"
 _MEMBERS_AT_ONCE: Final = 1000
 _READ_BYTES: Final = 1024 * 1024
 """The approximate size of the data that is read at once."""
+_SHORT_BYTES: Final = 4096
 _MISSING: Final = -2
+_LONG_KEY: Final = f"a key may have at most {MAX_KEY_BYTES:,} bytes"
+_LONG_STRING: Final = f"a value may have at most {MAX_VALUE_BYTES:,} bytes"
 
 
 class _PageSize:
@@ -55,6 +58,9 @@ class RedisSource:
         self._server = server
         [reply] = server.read(0, [[b"HPEXPIRETIME", b"", *fields_option([b""])]])
         self._has_field_deadlines = "unknown command" not in str(reply)
+        self._longest_string_bytes = 0
+        self._has_only_short_strings = False
+        """Known after the first pass. The second then need not ask for types and sizes before it reads strings."""
 
     def parts(self) -> Iterator[KeyPart | LeftOut]:
         """All data. Keys that change meanwhile may be missing, or have parts from different times."""
@@ -63,55 +69,67 @@ class RedisSource:
             while cursor != b"0":
                 scan = [b"SCAN", cursor or b"0", b"COUNT", _KEYS_AT_ONCE]
                 cursor, keys = self._server.require(database, scan)
-                strings = set(self._server.require(database, [*scan, b"TYPE", b"string"])[1])  # Saves a TYPE for each.
-                yield from self._keys(database, list(dict.fromkeys(keys)), strings)
+                yield from self._keys(database, list(dict.fromkeys(keys)), scan)
+        self._has_only_short_strings = self._longest_string_bytes <= _SHORT_BYTES
         yield from self._libraries()
 
-    def _keys(self, database: int, keys: list[bytes], strings: set[bytes]) -> Iterator[KeyPart | LeftOut]:
+    def _keys(self, database: int, keys: list[bytes], scan: Words) -> Iterator[KeyPart | LeftOut]:
         if database >= DATABASES:
             yield from (LeftOut(database, key, f"tf-raft has databases 0 to {DATABASES - 1}") for key in keys)
             return
         if max(map(len, keys), default=0) > MAX_KEY_BYTES:
-            reason = f"a key may have at most {MAX_KEY_BYTES:,} bytes"
-            yield from (LeftOut(database, key, reason) for key in keys if len(key) > MAX_KEY_BYTES)
+            yield from (LeftOut(database, key, _LONG_KEY) for key in keys if len(key) > MAX_KEY_BYTES)
             keys = [key for key in keys if len(key) <= MAX_KEY_BYTES]
-        others = [key for key in keys if key not in strings]
+        if self._has_only_short_strings:
+            others = yield from self._strings(database, keys)
+        else:
+            strings = set(self._server.require(database, [*scan, b"TYPE", b"string"])[1])  # Saves a TYPE for each.
+            yield from self._strings_of_any_size(database, [key for key in keys if key in strings])
+            others = [key for key in keys if key not in strings]
         types = dict(zip(others, self._ask(database, [b"TYPE"], others), strict=True))
-        yield from self._strings(database, [key for key in keys if key in strings or types[key] == b"string"])
         for key, type_name in types.items():
             if isinstance(type_name, CommandError):
                 yield LeftOut(database, key, str(type_name))
             elif type_name not in (*_READERS, b"string", b"none"):
                 yield LeftOut(database, key, f"tf-raft has no type {type_name.decode(errors='replace')}")
+        yield from self._strings_of_any_size(database, [key for key, name in types.items() if name == b"string"])
         yield from self._collections(database, {key: name for key, name in types.items() if name in _READERS})
 
     def _ask(self, database: int, command: Words, keys: Iterable[bytes]) -> list[Any]:
         """The reply to a command for each key."""
         return self._server.read(database, [[*command, key] for key in keys])
 
-    def _strings(self, database: int, keys: list[bytes]) -> Iterator[KeyPart | LeftOut]:
+    def _strings_of_any_size(self, database: int, keys: list[bytes]) -> Iterator[KeyPart | LeftOut]:
         sizes = {}
         for key, size in zip(keys, self._ask(database, [b"STRLEN"], keys), strict=True):
-            if isinstance(size, CommandError):
-                yield LeftOut(database, key, str(size))
-            elif size > MAX_VALUE_BYTES:
-                yield LeftOut(
-                    database, key, f"a value may have at most {MAX_VALUE_BYTES:,} bytes, this one has {size:,}"
-                )
+            if isinstance(size, int) and size <= MAX_VALUE_BYTES:
+                sizes[key] = size
             else:
-                sizes[key] = size + len(key)
+                self._longest_string_bytes = MAX_VALUE_BYTES
+                yield LeftOut(database, key, _LONG_STRING if isinstance(size, int) else str(size))
+        self._longest_string_bytes = max([self._longest_string_bytes, *sizes.values()])
         for some in _in_groups(sizes):
-            values, *deadlines_ms = self._server.read(
-                database, [[b"MGET", *some], *([b"PEXPIRETIME", key] for key in some)]
-            )
-            if error := next((reply for reply in (values, *deadlines_ms) if isinstance(reply, CommandError)), None):
-                yield from (LeftOut(database, key, str(error)) for key in some)
-                continue
-            if None in values or _MISSING in deadlines_ms:  # Some have expired meanwhile.
-                left = [at for at, value in enumerate(values) if value is not None and deadlines_ms[at] != _MISSING]
-                some, values, deadlines_ms = ([each[at] for at in left] for each in (some, values, deadlines_ms))
-            if some:
-                yield string_part(database, some, values, deadlines_ms)
+            yield from self._strings(database, some)
+
+    def _strings(self, database: int, keys: list[bytes]) -> Generator[KeyPart, None, list[bytes]]:
+        """Yields the part with those of the keys that are strings, and returns the others."""
+        if not keys:
+            return []
+        count = self._server.key_counts().get(database)  # Before MGET, since the last expiring key may be among these.
+        found = self._server.require(database, [b"MGET", *keys])
+        values = {key: value for key, value in zip(keys, found, strict=True) if value is not None}
+        others, deadlines_ms = [key for key in keys if key not in values], {}
+        if count is None or count.expiring:
+            for key, deadline_ms in zip([*values], self._ask(database, [b"PEXPIRETIME"], values), strict=True):
+                if isinstance(deadline_ms, CommandError):
+                    raise MoveFailed(f"{self._server.name} refuses PEXPIRETIME: {deadline_ms}")
+                if deadline_ms == _MISSING:
+                    del values[key]
+                elif deadline_ms != NO_DEADLINE:
+                    deadlines_ms[key] = deadline_ms
+        if values:
+            yield string_part(database, values, deadlines_ms)
+        return others
 
     def _collections(self, database: int, types: dict[bytes, bytes]) -> Iterator[KeyPart | LeftOut]:
         usages = self._ask(database, [b"MEMORY", b"USAGE"], types)

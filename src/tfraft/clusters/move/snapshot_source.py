@@ -37,8 +37,8 @@ def parts_in_backup(place: BackupPlace) -> Iterator[KeyPart]:
     for kind, same in groupby(rows, _kind_of):
         if kind == "string":
             for strings in divide(same, _string_bytes):
-                keys, values, deadlines_ms = map(list[Any], zip(*strings, strict=True))
-                yield string_part(database, keys, values, [ms or NO_DEADLINE for ms in deadlines_ms])
+                values = {key: value for key, value, _ in strings}
+                yield string_part(database, values, {key: ms for key, _, ms in strings if ms is not None})
         elif kind == "database":
             *_, (_, database, _) = same
         elif kind == "collection":

@@ -5,7 +5,7 @@ from enum import Enum
 from itertools import islice
 from typing import Any, Final, Protocol, TypeVar
 
-from tfraft.clusters.move.endpoint import Endpoint, Replies
+from tfraft.clusters.move.endpoint import Endpoint, KeyCount, Replies
 from tfraft.clusters.move.parts import KeyPart, LeftOut, Words
 from tfraft.errors import CommandError, DataError, MoveFailed
 from tfraft.terminal.escapes import quoted
@@ -55,7 +55,7 @@ def label(database: int | None, key: bytes) -> str:
 
 def refuse_data(target: Endpoint) -> None:
     """Raise DataError if the target has keys or function libraries."""
-    keys, [libraries] = sum(target.key_counts().values()), target.read(0, [[b"FUNCTION", b"LIST"]])
+    keys, [libraries] = target.key_count().keys, target.read(0, [[b"FUNCTION", b"LIST"]])
     if keys or (isinstance(libraries, list) and libraries):
         raise DataError(
             f"{target.name} already has {f'{keys:,} key' + 's' * (keys != 1) if keys else 'function libraries'}; "
@@ -140,21 +140,31 @@ class DataTransfer:
 
     def verify(self, *, may_have_others: bool) -> None:
         """Read the source again, and report each key that differs in the target."""
-        verified, differing = 0, set()
+        verified, expiring, has_differences, differing = 0, 0, False, set()
         parts = (part for part in self._parts() if isinstance(part, KeyPart))
         for part, replies in self._exchange(parts, writes=False):
             for key in self._accepted(part.database, part.differing(replies)):
                 if (part.database, key) not in differing:
+                    has_differences = True
                     differing.add((part.database, key))
                     self._observer.differs(label(part.database, key))
             if part.is_last:  # No more parts of these keys follow.
                 differing.difference_update([(part.database, key) for key in part.keys] if differing else ())
             if part.is_last and part.database is not None:
-                verified += len(part.keys)
+                verified, expiring = verified + len(part.keys), expiring + part.expiring
                 self._observer.progress("keys verified", verified, self.keys)
-        others = 0 if may_have_others else sum(self._target.key_counts().values()) - verified
-        if others > 0:
-            self._observer.differs(f"the number of keys: the target has {others:,} more than the source")
+        if not may_have_others and not has_differences:
+            self._compare_counts(KeyCount(verified, expiring))
+
+    def _compare_counts(self, source: KeyCount) -> None:
+        """The target may have fewer keys, which have expired. It is known to have all others."""
+        target = self._target.key_count()
+        if target.keys > source.keys:
+            self._observer.differs(f"the target has {target.keys:,} keys, and the source only {source.keys:,}")
+        elif target.expiring > source.expiring:
+            self._observer.differs(
+                f"{target.expiring:,} keys expire in the target, and only {source.expiring:,} in the source"
+            )
 
     def _carried_parts(self) -> Iterator[KeyPart]:
         for part in self._parts():
