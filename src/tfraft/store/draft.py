@@ -110,7 +110,7 @@ def draft_of(real: Shared, time_ms: int) -> Shared:
     for database in databases.values():
         database.shared = draft
     draft.databases, draft.version, draft.is_extended = databases, real.version, real.is_extended
-    draft.scripts, draft.libraries, draft.taken = real.scripts.copy(), real.libraries, real.taken.copy()
+    draft.scripts, draft.libraries, draft.taken = real.scripts.copy(), real.libraries.draft(), real.taken.copy()
     draft.waiters, draft.deliveries = real.waiters.draft(), real.deliveries.copy()
     return draft
 

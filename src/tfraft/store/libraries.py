@@ -3,12 +3,13 @@
 Only a server that executes a function needs Lua (see `scripting/functions.py`). All others store what the leader found.
 """
 
-from collections.abc import Iterable
+from collections.abc import MutableMapping
 from typing import Final, NamedTuple
 
 import msgspec
 
 from tfraft.store.failures import CommandFailed
+from tfraft.store.types.overlay import Overlay
 
 APPEND: Final = b"APPEND"
 REPLACE: Final = b"REPLACE"
@@ -36,31 +37,41 @@ decode_library: Final = msgspec.msgpack.Decoder(Library).decode
 
 
 class Libraries:
-    """All libraries. The object never changes, so drafts and snapshots share it.
-
-    Raises CommandFailed if two functions have the same name."""
+    """All libraries, in the order in which they were added."""
 
     __slots__ = ("by_function", "by_name")
 
-    def __init__(self, libraries: Iterable[Library] = ()) -> None:
-        self.by_name = {library.name: library for library in libraries}
-        self.by_function: dict[bytes, tuple[Library, LibraryFunction]] = {}
+    def __init__(self) -> None:
+        self.by_name: MutableMapping[bytes, Library] = {}
+        self.by_function: MutableMapping[bytes, tuple[Library, LibraryFunction]] = {}
         """Each function with its library, by its name in lower case."""
-        for library in self.by_name.values():
+
+    def draft(self) -> "Libraries":
+        """A copy that is valid until these libraries change. It takes the same time however many there are."""
+        draft = Libraries()
+        if self.by_name:
+            draft.by_name, draft.by_function = Overlay(self.by_name), Overlay(self.by_function)
+        return draft
+
+    def add(self, added: list[Library], may_replace: bool = False) -> None:
+        """Add libraries with different names. Raises CommandFailed, without any change, if a name is taken."""
+        replaced = {library.name for library in added if library.name in self.by_name}
+        if replaced and not may_replace:
+            raise CommandFailed(b"ERR Library %b already exists" % min(replaced))
+        functions: dict[bytes, tuple[Library, LibraryFunction]] = {}
+        for library in added:
             for function in library.functions:
-                if function.name.lower() in self.by_function:
+                name = function.name.lower()
+                other = self.by_function.get(name)
+                if name in functions or (other is not None and other[0].name not in replaced):
                     raise CommandFailed(b"ERR Function %b already exists" % function.name)
-                self.by_function[function.name.lower()] = library, function
+                functions[name] = library, function
+        for name in replaced:
+            self.remove(name)
+        self.by_name.update((library.name, library) for library in added)
+        self.by_function.update(functions)
 
-    def joined(self, added: list[Library], policy: bytes) -> "Libraries":
-        """These libraries and the added ones. Raises CommandFailed if a name is taken.
-
-        With the policy REPLACE, an added library replaces one of the same name, and with FLUSH all."""
-        for library in added if policy == APPEND else ():
-            if library.name in self.by_name:
-                raise CommandFailed(b"ERR Library %b already exists" % library.name)
-        return Libraries(added if policy == FLUSH else [*self.without(*(one.name for one in added)), *added])
-
-    def without(self, *names: bytes) -> list[Library]:
-        """All libraries but those with these names."""
-        return [library for name, library in self.by_name.items() if name not in names]
+    def remove(self, name: bytes) -> None:
+        """Remove a library, which must exist."""
+        for function in self.by_name.pop(name).functions:
+            del self.by_function[function.name.lower()]

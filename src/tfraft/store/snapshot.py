@@ -29,7 +29,7 @@ from tfraft.store.buckets import Frozen, free_buckets
 from tfraft.store.database import Database
 from tfraft.store.deliveries import Delivery
 from tfraft.store.failures import CommandFailed
-from tfraft.store.libraries import APPEND, decode_library, encode_library
+from tfraft.store.libraries import decode_library, encode_library
 from tfraft.store.shared import Script, Shared, Taken
 from tfraft.store.snapshot_pieces import PIECE_BYTES
 from tfraft.store.types.chunked_value import ChunkedValue
@@ -72,7 +72,7 @@ class FrozenState:
     def __init__(self, shared: Shared) -> None:
         self._databases = [(number, database.freeze()) for number, database in shared.in_order()]
         self._scripts = list(shared.scripts.items())
-        self._libraries = shared.libraries
+        self._libraries = list(shared.libraries.by_name.items())
         self._taken = list(shared.taken.items())
         self._waiters = list(shared.waiters.by_ticket.items())
         self._deliveries = list(shared.deliveries.by_ticket.items())
@@ -105,7 +105,7 @@ class FrozenState:
         for name, script in self._scripts:
             code = _LOADED_SCRIPT if script.is_loaded else _SCRIPT
             yield len(name) + len(script.text), (name, Ext(code, script.text), None)
-        for name, library in self._libraries.by_name.items():
+        for name, library in self._libraries:
             yield len(name) + len(library.code), (name, Ext(LIBRARY, encode_library(library)), None)
         if self._notified_events is not None:
             yield len(self._notified_events), (b"", Ext(_NOTIFIED_EVENTS, self._notified_events), None)
@@ -194,7 +194,7 @@ def _add_extension(database: Database, key: bytes, content: Ext, deadline_ms: in
             database.shared.taken[key] = Taken(deadline_ms or 0, *_decode_taken(content.data))
             return
         if content.code == LIBRARY:
-            database.shared.libraries = database.shared.libraries.joined([decode_library(content.data)], APPEND)
+            database.shared.libraries.add([decode_library(content.data)])
             return
         if content.code == _WAITER:
             database.shared.waiters.add(key, _decode_waiter(content.data))

@@ -10,6 +10,7 @@ from tfraft.errors import CorruptState
 from tfraft.store import Store, codec, replies, snapshot
 from tfraft.store.database import Database
 from tfraft.store.libraries import Library, LibraryFunction, encode_library
+from tfraft.store.scripting.shebang import declares_no_writes
 from tfraft.store.transactions import together, transaction
 
 CODE = """#!lua name=lib
@@ -46,6 +47,16 @@ def test_another_server_has_the_same_state_and_can_call_the_functions(leader, co
     store = copy(leader)
     assert store.digest() == leader.store.digest()
     assert Leader(store).run("FCALL", "ADD", 1, "n", 3) == b":5\r\n"
+
+
+def test_a_draft_changes_its_libraries_without_copying_or_changing_the_real_ones(leader):
+    before, draft = leader.store.digest(), leader.store.draft(0)
+    assert draft.apply(encoded("FUNCTION", "DELETE", "lib")) == replies.OK
+    assert (draft.script_counts(), leader.store.script_counts(), leader.store.digest()) == (
+        (0, 0, 0),
+        (0, 1, 3),
+        before,
+    )
 
 
 def test_the_digest_depends_on_the_libraries(leader):
@@ -160,3 +171,15 @@ def test_a_script_can_ask_the_server(leader):
     assert b"not allowed from script" in leader.evaluate("return redis.call('LASTSAVE')")
     leader.scripts.runner.ask_server = replies.bulks
     assert leader.evaluate("return redis.call('info', 'server')") == replies.bulks([b"info", b"server"])
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"), [(b"#!lua flags=no-writes\n", True), (b"#!lua\n", False), (b"#!x\n", False), (None, False)]
+)
+def test_only_a_valid_first_line_declares_that_a_script_does_not_write(text, expected):
+    assert declares_no_writes(text) == expected
+
+
+def test_missing_keys_are_counted_in_any_database(leader):
+    leader.run("SET", "a", 1)
+    assert [leader.store.count_missing(number, [b"a", b"b"]) for number in (0, 5)] == [1, 2]

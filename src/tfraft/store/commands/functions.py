@@ -14,7 +14,7 @@ from tfraft.store.commands.scripts import declared_keys, lacks_lua
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.glob import compile_glob
-from tfraft.store.libraries import Libraries, Library, LibraryFunction, decode_library
+from tfraft.store.libraries import FLUSH, REPLACE, Libraries, Library, LibraryFunction, decode_library
 
 command = Declarations("script")
 
@@ -102,10 +102,9 @@ def _function(function: LibraryFunction) -> bytes:
 @command("FUNCTION DELETE library", since=4, arity=3, flags="write noscript", keys=None, example="greetings")
 def function_delete(database: Database, args: list[bytes]) -> bytes:
     """Remove a library."""
-    shared = database.shared
-    if args[2] not in shared.libraries.by_name:
+    if args[2] not in database.shared.libraries.by_name:
         raise CommandFailed(b"ERR Library not found")
-    shared.libraries = Libraries(shared.libraries.without(args[2]))
+    database.shared.libraries.remove(args[2])
     return replies.OK
 
 
@@ -171,5 +170,7 @@ def tf_libraries(database: Database, args: list[bytes]) -> bytes:
     except msgspec.MsgspecError:
         raise CommandFailed(b"ERR the arguments must be encoded libraries") from None
     shared = database.shared
-    shared.libraries, shared.is_extended = shared.libraries.joined(added, args[1]), True
+    libraries = Libraries() if args[1] == FLUSH else shared.libraries
+    libraries.add(added, may_replace=args[1] == REPLACE)
+    shared.libraries, shared.is_extended = libraries, True
     return replies.OK

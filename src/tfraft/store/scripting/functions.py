@@ -24,7 +24,7 @@ _BAD_NAME: Final = (
 
 @record
 class Installation:
-    """Libraries to add, as their code by name, and a policy for `Libraries.joined`."""
+    """Libraries to add, as their code by name, and the policy for existing ones: APPEND, REPLACE or FLUSH."""
 
     codes: dict[bytes, bytes]
     policy: bytes

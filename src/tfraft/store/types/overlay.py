@@ -4,7 +4,7 @@ Copying a million members would take 30 ms for each draft. An overlay stores onl
 order that the original would have after the same changes, because SPOP and HGETALL depend on it.
 """
 
-from collections.abc import Iterator, MutableMapping
+from collections.abc import Iterator, Mapping, MutableMapping
 from itertools import chain, filterfalse
 from typing import Any
 
@@ -15,7 +15,7 @@ from tfraft.store.types.values import HashValue, SetValue
 class Overlay(MutableMapping[bytes, Any]):
     """The members of `original`, which must not change meanwhile, with changes of its own."""
 
-    def __init__(self, original: dict[bytes, Any]) -> None:
+    def __init__(self, original: Mapping[bytes, Any]) -> None:
         self._original = original
         self._removed: set[bytes] = set()
         self._changed: dict[bytes, Any] = {}
