@@ -51,3 +51,12 @@ async def test_threshold_can_be_changed():
         await reply_to(one, "CONFIG SET slowlog-log-slower-than 500000")
         assert await reply_to(one, "CONFIG GET slowlog-log*") == [b"slowlog-log-slower-than", b"500000"]
         assert one.gateway.slow_log.threshold_s == 0.5
+
+
+@on_both_loops
+async def test_connection_commands_are_logged_without_passwords_and_settings():
+    async with lab() as one:
+        for line in ("CONFIG SET slowlog-log-slower-than 0", "PING", "AUTH default secret"):
+            await reply_to(one, line)
+        logged = [entry.words for entry in one.gateway.slow_log.commands if entry.name != "ECHO"]  # Of `replies_to`.
+        assert logged == [[b"AUTH", b"(redacted)", b"(redacted)"], [b"PING"]]

@@ -61,8 +61,12 @@ class SlowLog:
         except CommandError:
             return
         if name:
-            self.commands.appendleft(SlowCommand(self._count, self._wall_clock(), duration_s, name, _shorten(words)))
-            self._count += 1
+            self.add_words(name, words, duration_s)
+
+    def add_words(self, name: str, words: list[bytes], duration_s: float) -> None:
+        """Log any command as it is."""
+        self.commands.appendleft(SlowCommand(self._count, self._wall_clock(), duration_s, name, _shorten(words)))
+        self._count += 1
 
     def add_entry(self, data: bytes, duration_s: float) -> None:
         """Log the command in the data of a log entry."""

@@ -1,6 +1,7 @@
 """Dispatches admitted requests: queues them for a transaction, answers them, or sends them to the cluster."""
 
 from functools import partial
+from time import perf_counter
 
 from tfraft.core.requests import ClientQuery, ClientRequest
 from tfraft.resp.admission import AnyCommand, Refused, admit, may_change_data
@@ -114,7 +115,10 @@ def _dispatch_connection_command(client: ClientState, command: ConnectionCommand
 
 
 def _answer(client: ClientState, command: ConnectionCommand, args: list[bytes]) -> None:
+    began, slow_log = perf_counter(), client.server.gateway.slow_log
     result = command.run(client, args)
+    if (took_s := perf_counter() - began) >= slow_log.threshold_s and "unmonitored" not in command.flags:
+        slow_log.add_words(command.name.replace("|", " "), command.redact(args), took_s)
     if isinstance(result, bytes):
         if result is not NOTHING:
             client.slot().fill(result)
