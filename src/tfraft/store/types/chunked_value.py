@@ -3,7 +3,7 @@
 A snapshot contains such a value as one or more parts, each of them bytes in a format of its type.
 """
 
-from abc import ABC, abstractmethod
+from abc import abstractmethod
 from collections.abc import Callable, Iterable, Iterator
 from typing import ClassVar, Final, Self, TypeVar
 
@@ -13,8 +13,10 @@ PART_BYTES: Final = 64 * 1024
 T = TypeVar("T")
 
 
-class ChunkedValue(ABC):
-    """A value with many members. Unlike strings, it is changed in place, after `Database.for_change`."""
+class ChunkedValue:
+    """A value with many members. Unlike strings, it is changed in place, after `Database.for_change`.
+
+    It does not inherit from ABC, with which each `isinstance` would call a function in Python."""
 
     __slots__ = ()
 
