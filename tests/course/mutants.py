@@ -12,9 +12,11 @@ import io
 import random
 import sys
 from collections import Counter
+from concurrent.futures import ProcessPoolExecutor
 from contextlib import redirect_stdout
 from copy import copy
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -33,6 +35,8 @@ ORIGINALS = {
     "snapshots": ("answer", "paper", "keep_log"),
     "membership": ("answer", "loops", "lists"),
 }
+ONLY = {("persistence", "decorator"): {"persist", "persistent", "on_restart", "on_election_timeout"}}
+"""The functions that are mutated, where the others only repeat earlier steps."""
 ELECTION = (
     *("me.current_term += 1", "me.current_term = 0", "me.voted_for = None", "me.voted_for = me.server_id"),
     *("me.role = 'follower'", "me.role = 'candidate'", "me.role = 'leader'"),
@@ -122,7 +126,9 @@ def mutants_of(step, original):
     tree = ast.parse(correct_files(step)[original].read_text(encoding="utf-8"))
     api, before = STEPS[step].world.api, ast.unparse(tree)
     texts = {}
-    for edit in (*edits_of(tree, {*api._writable, *api._readable}), *insertions(tree, step)):
+    names = ONLY.get((step, original))
+    part = ast.Module([node for node in tree.body if not names or getattr(node, "name", "") in names], [])
+    for edit in (*edits_of(part, {*api._writable, *api._readable}), *insertions(part, step)):
         with edit.applied():
             texts[ast.unparse(tree)] = None
     return [Mutant(step, original, text.split("\n"), before.split("\n")) for text in texts if text != before]
@@ -203,22 +209,30 @@ def explain(mutants, folder, *, verbose):
     return outcomes
 
 
+def in_a_folder(work, mutants, *, verbose):
+    with TemporaryDirectory() as folder:
+        return work(mutants, Path(folder), verbose=verbose)
+
+
 def main(arguments):
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("steps", nargs="*", default=list(ORIGINALS), metavar="STEP")
     parser.add_argument("--sample", type=int, metavar="N", help="only this many mutants of each step")
     parser.add_argument("--seed", type=int, default=0, help="for the sample")
+    parser.add_argument("--jobs", type=int, default=2, metavar="N", help="the number of processes")
     parser.add_argument("--explain", action="store_true", help="count marked lines and harms instead")
     parser.add_argument("--verbose", action="store_true", help="also list harmless mutants, or wrong explanations")
     options = parser.parse_args(arguments)
-    total = Counter()
-    with TemporaryDirectory() as folder:
+    total, jobs = Counter(), options.jobs
+    work = partial(in_a_folder, explain if options.explain else judge, verbose=options.verbose)
+    with ProcessPoolExecutor(jobs) as pool:
         for step in options.steps:
             mutants = [mutant for original in ORIGINALS[step] for mutant in mutants_of(step, original)]
             if options.sample:
                 mutants = random.Random(options.seed).sample(mutants, min(options.sample, len(mutants)))
-            outcomes = (explain if options.explain else judge)(mutants, Path(folder), verbose=options.verbose)
-            print(f"{step}: {len(mutants)} mutants;", ", ".join(f"{n} {one}" for one, n in outcomes.most_common()))
+            outcomes = sum(pool.map(work, [mutants[job::jobs] for job in range(jobs)]), Counter())
+            counts = ", ".join(f"{count} {outcome}" for outcome, count in outcomes.most_common())
+            print(f"{step}: {len(mutants)} mutants; {counts}", flush=True)
             total += outcomes
     return int(bool(total["caught only by luck"] or total["unexplained"]))
 

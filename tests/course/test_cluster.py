@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from tests.course.solutions import answer, changed
+from tests.course.solutions import answer, changed, correct_files
 from tests.support.recorder import eventually, run
 from tfraft.clusters.cluster import NodeState
 from tfraft.core.requests import AnswerStatus
@@ -86,6 +86,32 @@ def test_node_that_needs_discarded_entries_receives_a_snapshot(tmp_path):
             assert (await cluster.status(absent)).snapshot_index >= COMPACTED_AFTER
             digests = {cluster._nodes[name].store.digest() for name in (absent, cluster.leader[0])}
             assert len(digests) == 1
+
+    run(story())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "styles",
+    [
+        {"election": "dataclasses", "log": "paper", "snapshots": "keep_log", "membership": "careful"},
+        {"election": "global_variable", "log": "other_choices", "snapshots": "threshold", "membership": "loops"},
+        {"persistence": "lazy", "snapshots": "paper"},
+        {"persistence": "decorator", "snapshots": "discard_first"},
+    ],
+)
+def test_solutions_of_any_style_bring_a_restarted_node_up_to_date(styles, tmp_path):
+    async def story():
+        codes = {step: correct_files(step)[style].read_text() for step, style in styles.items()}
+        async with cluster_of(tmp_path, steps=list(styles), **codes) as cluster:
+            await execute(cluster, "PING")
+            absent = cluster.leader[0]
+            await cluster.kill_node(absent)
+            await asyncio.gather(*(execute(cluster, "INCR", "count") for _ in range(COMPACTED_AFTER + 5)))
+            await cluster.start_node(absent)
+            await eventually(lambda: len({node.store.digest() for node in cluster._nodes.values()}) == 1)
+            assert await execute(cluster, "INCR", "count") == b":26\r\n"
+            assert {member.state for member in cluster.members} == {NodeState.RUNNING}
 
     run(story())
 

@@ -120,8 +120,9 @@ def test_global_variable_is_no_disk(tmp_path):
 
 
 @pytest.mark.slow
-def test_sample_of_mutants_is_caught_or_harmless(capsys):
-    assert mutants.main(["election", "log", "snapshots", "membership", "--sample", "8"]) == 0, capsys.readouterr().out
+@pytest.mark.process
+def test_sample_of_mutants_is_caught_or_harmless():
+    assert mutants.main(["election", "log", "snapshots", "membership", "--sample", "8"]) == 0
 
 
 def test_course_page_shows_the_current_explanation_of_a_mistake(tmp_path):

@@ -5,6 +5,7 @@ import textwrap
 from collections.abc import Callable, Sequence
 from contextlib import redirect_stdout
 from dataclasses import replace
+from itertools import islice
 from pathlib import Path
 from typing import Final
 
@@ -21,6 +22,8 @@ MAX_LINES: Final = 15
 """Maximum number of lines of an explanation up to the mistake. The beginning of a longer one is left out."""
 MAX_LINES_AFTER: Final = 12
 """The same for the story from the mistake to its harm."""
+_MAX_FAILURES: Final = 8
+"""The number of failed runs after which the other runs of a scene are left out."""
 _WIDTH: Final = 100
 
 
@@ -86,7 +89,8 @@ def _check(step: CourseStep, path: Path, seeds: int, before_run: Callable[[], No
     passed: list[str] = []
     failed: dict[str, list[Run]] = {}
     for scene in step.scenes:
-        if runs := [run for run in run_scene(step.world, student, scene) if run.mistake is not None]:
+        failing = (run for run in run_scene(step.world, student, scene) if run.mistake is not None)
+        if runs := list(islice(failing, _MAX_FAILURES)):
             failed[scene.title] = runs
         else:
             passed.append(scene.title)

@@ -85,7 +85,7 @@ def with_cause(world: type[CourseWorld], scenes: Sequence[CourseScene], student:
         try:
             with edit.applied():
                 edited = student.edited()
-        except (SyntaxError, ValueError):
+        except (SyntaxError, TypeError, ValueError):
             continue
         if replayed(world, edited, run.logs, run.actions).mistake is not None:
             continue

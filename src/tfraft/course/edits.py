@@ -82,11 +82,9 @@ def _edits_below(node: ast.AST, fields: list[list[ast.expr]]) -> Iterator[CodeEd
             yield from _edits_of_block(node, name)
         elif isinstance(value, list):
             for place, old in enumerate(value):
-                if isinstance(old, ast.expr):
-                    for rank, new in _replacements(old, fields, is_test=False, is_number=_holds_number(node, name)):
-                        yield CodeEdit(
-                            old.lineno, rank, node, name, [*value[:place], _placed(new, old), *value[place + 1 :]]
-                        )
+                before, after = value[:place], value[place + 1 :]
+                for rank, new in _replacements(old, fields, is_test=False, is_number=_holds_number(node, name)):
+                    yield CodeEdit(old.lineno, rank, node, name, [*before, _placed(new, old), *after])
     if isinstance(node, ast.AugAssign):
         for operator in _others(node.op):
             yield CodeEdit(node.lineno, 1, node, "op", operator)
@@ -96,10 +94,9 @@ def _edits_of_block(node: ast.AST, name: str) -> Iterator[CodeEdit]:
     block: list[ast.stmt] = getattr(node, name)
     for place, statement in enumerate(block):
         line, before, after = statement.lineno, block[:place], block[place + 1 :]
-        if isinstance(statement, ast.Pass) or (
-            isinstance(getattr(statement, "value", None), ast.Constant) and isinstance(statement, ast.Expr)
-        ):
-            continue
+        match statement:
+            case ast.Pass() | ast.Expr(value=ast.Constant()):
+                continue
         is_simple = not hasattr(statement, "body")
         yield CodeEdit(line, 0 if is_simple else 4, node, name, [*before, _placed(ast.Pass(), statement), *after])
         if isinstance(statement, ast.Break | ast.Continue):
@@ -114,9 +111,10 @@ def _edits_of_block(node: ast.AST, name: str) -> Iterator[CodeEdit]:
 
 
 def _replacements(
-    node: ast.expr, fields: list[list[ast.expr]], *, is_test: bool, is_number: bool
+    node: object, fields: list[list[ast.expr]], *, is_test: bool, is_number: bool
 ) -> Iterator[tuple[int, ast.expr]]:
-    if not isinstance(getattr(node, "ctx", ast.Load()), ast.Load):
+    """Other expressions for the place of this one, each with its rank."""
+    if not isinstance(node, ast.expr) or not isinstance(getattr(node, "ctx", ast.Load()), ast.Load):
         return
     match node:
         case ast.Compare(ops=[operator]):

@@ -109,13 +109,13 @@ class Election(CheckedWorld):
                 self.suspects(call, STAYS_CANDIDATE, facts, call.allowed("role"))
             elif server.role == CANDIDATE and server.is_majority(len(voters := self.voters(server))):
                 facts = f"{name} has {len(voters)} of {len(server.servers)} votes in term {term} ({listed(voters)})"
-                is_counted = {*voters} <= {*server.votes_granted} or not call.wrote("votes_granted")
+                is_counted = {*voters} <= {*(server.votes_granted or ())} or not call.wrote("votes_granted")
                 line = call.decided() if is_counted else None
                 self.violates(call, MAJORITY_LEADS, f"{facts}, and does not lead", line)
 
     def check_call(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
         """Also checks the votes that a candidate has collected. A new leader then begins its work."""
-        votes: Collection[str] = server.votes_granted
+        votes: Collection[str] = server.votes_granted or ()
         if server.role != FOLLOWER and before.role != LEADER and not isinstance(votes, dict):
             voters = self.voters(server)
             counted = [one for one in votes if one in server.servers]

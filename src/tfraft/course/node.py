@@ -6,7 +6,6 @@ begins with entry 1, so `server.log` always does. For entries that a snapshot co
 
 import json
 from collections.abc import Callable, Collection, Mapping, Sequence
-from copy import deepcopy
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
@@ -66,6 +65,10 @@ class Functions:
     def __contains__(self, name: str) -> bool:
         return name in self._students
 
+    def restart(self, me: Me, saved: Any) -> None:
+        """Call `on_restart` with a copy of the saved value."""
+        self.call("on_restart", me, self._students["on_restart"].read_back(saved, me))
+
     def call(self, name: str, me: Me, *arguments: Any) -> Call:
         """Call a function. Raises Broken if it raises, or does not end."""
         return self._students[name].call(name, me, *arguments)
@@ -118,6 +121,7 @@ class StudentNode:
         self.has_contact = False
         """Whether it has heard from a leader or has voted since this was last set to False."""
         self._applied = 0
+        self._voters: tuple[int, set[str]] = 0, set()
         self._functions = functions
         self._post = post
         self._on_applied = on_applied
@@ -140,7 +144,7 @@ class StudentNode:
         if "on_restart" not in self._functions:  # Before step 3, nothing is lost.
             server.current_term, server.voted_for, server.log = old.current_term, old.voted_for, old.log
         elif server.disk is not None:
-            self._functions.call("on_restart", Durable(server), deepcopy(server.disk))
+            self._functions.restart(Durable(server), server.disk)
         server.log = list(map(_with_servers, server.log))
         if (last := server.snapshot) is not None:
             self._restore(last.state)
@@ -205,7 +209,7 @@ class StudentNode:
             case RequestVote() as request:
                 # The candidate may have been added by an entry that is not here yet.
                 server.servers = tuple({*server.servers, request.candidate_id})
-                granted = self._functions.call("on_request_vote", Durable(server), Received(request)).result is True
+                granted = self._functions.call("on_request_vote", Durable(server), Received(request)).answer
                 self._use_latest()
                 self.has_contact |= granted
                 verb = "votes for" if granted else "refuses its vote to"
@@ -235,8 +239,14 @@ class StudentNode:
         self._functions.call("on_request_vote_reply", Durable(server), Received(reply))
         answer = "vote" if reply.vote_granted else "refusal"
         text = f"{server.server_id} receives the {answer} of {reply.server_id} from term {reply.term}"
+        # The code of step 1 may count votes in its own way, but that of step 5 needs them as a set.
+        if self._voters[0] != server.current_term:
+            self._voters = server.current_term, {server.server_id}
+        term, voters = self._voters
+        if reply.vote_granted and reply.term == term:
+            voters.add(reply.server_id)
         begins = server.role == LEADER and role != LEADER
-        if begins and not self._functions.call("has_won", Member(server)).result:
+        if begins and not self._functions.call("has_won", Member(replace(server, votes_granted=voters))).result:
             server.role, begins = CANDIDATE, False
         self.report_action("HandleRequestVoteResponse", text, "§3.4", sent)
         if begins:
@@ -260,6 +270,7 @@ class StudentNode:
             )
         call = self._functions.call("on_append_entries", Durable(server), Received(request))
         success = call.answer
+        server.commit_index = max(server.commit_index, self._applied)  # The rule in Figure 3.1 can lower it.
         last = request.prev_log_index + len(request.entries)
         self._use_latest()
         what = f"entries up to {last}" if request.entries else "a heartbeat"
@@ -303,7 +314,7 @@ class StudentNode:
         server, base = self.server, self.base_index
         following = server.next_index[target]
         call = self._functions.call("needs_snapshot", Compactor(self.view), target)
-        if call.result is not (following <= base):
+        if following <= base and not call.answer:
             facts = f"{target} needs entry {following}, {server.server_id} has discarded those up to {base}"
             raise call.breaks(SENDS_IF_NEEDED, f"{facts}, and needs_snapshot() has returned {call.result!r:.60}")
         if call.result and (last := server.snapshot) is not None:
@@ -327,7 +338,7 @@ class StudentNode:
     def _is_committed(self, index: int) -> bool:
         server = self.server
         is_own = server.term_at(index) == server.current_term
-        return is_own and self._functions.call("is_committed", Member(server), index).result is True
+        return is_own and self._functions.call("is_committed", Member(server), index).answer
 
     def _use_latest(self) -> None:
         """Use the configuration that the student's code finds in the log."""
@@ -359,7 +370,7 @@ class StudentNode:
         servers = next((entry.servers for entry in reversed(log) if entry.servers), self.server.first_servers)
         view.state = {"store": b"".join(self.store.snapshot()), "servers": servers}  # type: ignore[dict-item]
         call = self._functions.call("take_snapshot", Compactor(view))
-        if view.snapshot is None or view.snapshot.last_index < view.base_index or view.base_index == self.base_index:
+        if view.snapshot is None or view.snapshot.last_index < view.base_index:
             raise call.breaks(SAVES_FIRST, f"{view.server_id} has saved no snapshot of what it discards", "log")
         self._use_snapshot_of(view, servers)
         self.report_action("Snapshot", f"{view.server_id} takes a snapshot; its log had {before} entries", "§5.1")
@@ -374,7 +385,8 @@ class StudentNode:
             *view.log,
         ]
         if view.base_index > self.base_index and view.snapshot is not None:
-            self._compact_to(view.base_index, view.snapshot.last_term, servers)
+            keeps_entries = view.base_index < view.snapshot.last_index
+            self._compact_to(view.base_index, view.base_term if keeps_entries else view.snapshot.last_term, servers)
         self._use_latest()
 
     def _compact_to(self, index: int, term: int, servers: tuple[str, ...]) -> None:

@@ -105,7 +105,7 @@ def _state_of(server: Server) -> dict[str, Any]:
         "term": server.current_term,
         "voted_for": server.voted_for,
         "leader": server.server_id if leads else None,
-        "votes": sorted(server.votes_granted, key=str),
+        "votes": sorted(server.votes_granted or (), key=str),
         "first": server.base_index + 1,
         "last": server.last_index,
         "saved": server.last_index,

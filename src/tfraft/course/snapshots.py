@@ -89,8 +89,10 @@ class Snapshots(CheckedWorld):
         """Before the checks of progress, the log of the leader gets long while a follower is away."""
         leader = max(self.servers.values(), key=lambda server: (server.current_term, server.role == LEADER))
         self.act("writes", leader.server_id)
-        self.catch_up(leader.server_id, *leader.others[: len(self.servers) // 2])
+        followers = leader.others[: len(self.servers) // 2]
+        self.catch_up(leader.server_id, *followers, followers[0])
         self.snapshot(leader.server_id)
+        self.snapshot(followers[0])
         super().finish(*reversed(groups))
 
     def _writes(self, server_id: str) -> None:
@@ -105,9 +107,13 @@ class Snapshots(CheckedWorld):
         if server.commit_index <= server.base_index:
             return
         text = f"{server_id} takes a snapshot; {server.commit_index} of its {server.last_index} entries are committed"
+        if server.role != LEADER:
+            server.next_index = {}
         with self.calling("take_snapshot", server) as (call, before):
             self.report_action("Snapshot", server, text, "§5.1")
-        if server.base_index == before.base_index <= server.commit_index - LONG_LOG:
+        # A leader may keep what a follower still needs.
+        needless = min([server.commit_index, *(index - 1 for index in server.next_index.values())])
+        if server.base_index == before.base_index <= needless - LONG_LOG:
             facts = f"{server_id} has {len(server.log)} entries in its log, and has discarded none"
             self.violates(call, DISCARDS, facts, call.wrote("log") or call.decided())
             raise harm(DISCARDS, f"the log of {server_id} grows until its disk is full")

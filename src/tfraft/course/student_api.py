@@ -42,7 +42,7 @@ def expect_server(value: Any, server: Server) -> Expected:
 
 def expect_set(value: Any, server: Server) -> Expected:
     """Votes are a set, so that a vote that arrives twice counts once."""
-    is_collection = isinstance(value, set | frozenset | list | tuple | dict)
+    is_collection = isinstance(value, set | frozenset | list | tuple | dict | None)
     return None if is_collection else "a set of server ids, such as {me.server_id}"
 
 

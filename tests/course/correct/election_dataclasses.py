@@ -29,7 +29,7 @@ def end_of(log) -> LogEnd:
 
 
 def step_down(me, term: int) -> None:
-    me.role, me.current_term, me.voted_for = Role.FOLLOWER, term, None
+    me.role, me.current_term, me.voted_for, me.votes_granted = Role.FOLLOWER, term, None, None
 
 
 def on_election_timeout(me):
