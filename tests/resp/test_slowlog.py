@@ -58,5 +58,5 @@ async def test_connection_commands_are_logged_without_passwords_and_settings():
     async with lab() as one:
         for line in ("CONFIG SET slowlog-log-slower-than 0", "PING", "AUTH default secret"):
             await reply_to(one, line)
-        logged = [entry.words for entry in one.gateway.slow_log.commands if entry.name != "ECHO"]  # Of `replies_to`.
+        logged = [entry.words for entry in one.gateway.slow_log.commands if b"the-end" not in entry.words]
         assert logged == [[b"AUTH", b"(redacted)", b"(redacted)"], [b"PING"]]
