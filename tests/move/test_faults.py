@@ -47,7 +47,11 @@ def test_a_round_trip_keeps_everything_when_the_leader_is_killed(site, source, t
     leader = site.leader("n1")
     monkeypatch.setattr(MoveDisplay, "progress", kill_the_leader)
     assert (move("import", source.url), killed) == (0, [-signal.SIGKILL])
+    survivor = next(name for name in NAMES if name != leader)
+    term = site.status(survivor)[survivor]["term"]
     assert move("export", target.url) == 0
+    if keys > 3000:  # In `make check`, other tests can starve a server.
+        assert site.status(survivor)[survivor]["term"] == term
     assert target.state() == source.state()
 
 

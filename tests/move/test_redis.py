@@ -205,7 +205,9 @@ def test_keys_and_fields_that_expire_meanwhile_are_no_differences(move, cluster,
     cluster.execute("PEXPIRE", "b", 4000)
     cluster.execute("HSET", "c", "f", 1, "g", 1)
     has_fields = target.has("HPEXPIRE") and cluster.execute("HPEXPIRE", "c", 4000, "FIELDS", 1, "f")
-    after_the_copy(lambda: target.run("DEL a b", *["HDEL c f"] * bool(has_fields)))
+    if has_fields:
+        cluster.execute("HSETEX", "d", "PX", 4000, "FIELDS", 1, "f", 1)
+    after_the_copy(lambda: target.run("DEL a b d", *["HDEL c f"] * bool(has_fields)))
     assert move("export", target.url) == 0
 
 

@@ -15,6 +15,8 @@ PendingEntry = tuple[bytes, bytes, int, int]
 """The ID, the consumer, the time of the last delivery in milliseconds since 1970, and the number of deliveries."""
 
 NO_DEADLINE: Final = -1
+MISSING: Final = -2
+"""The reply for the deadline of a key or a field that does not exist."""
 _DEADLINE_ERROR_MS: Final = 1000
 """Redis 6.2 only reports the time that is left, so its deadlines are not exact."""
 _CLOCK_ERROR_MS: Final = 5000
@@ -118,6 +120,8 @@ class KeyDivider:
         """The fields that the target lacks, minus those that may have expired."""
         self._groups: dict[bytes, list[Any]] = {}
         """The last delivered ID of each group, and its numbers of consumers and of pending entries."""
+        self._positions: list[Words] = []
+        """Sets how many entries each group has read. This comes last: Redis 8 allows no more than were added."""
 
     def _part(
         self, writes: list[Words], reads: list[Words], is_same: Callable[..., bool], *, is_last: bool = False
@@ -141,7 +145,10 @@ class KeyDivider:
         key, deadline_ms = self.key, self.deadline_ms
 
         def is_same(length: int, found_ms: int) -> bool:
-            return length <= self._length and self._missing_fields <= 0 and _is_near(found_ms, deadline_ms)
+            if self._missing_fields > 0 or length > self._length:
+                return False
+            has_expired = self.type_name == b"hash" and found_ms == MISSING  # With its last field.
+            return has_expired or _is_near(found_ms, deadline_ms)
 
         writes = [] if deadline_ms == NO_DEADLINE else [[b"PEXPIREAT", key, b"%d" % deadline_ms]]
         reads = [[_LENGTH_COMMANDS[self.type_name], key], [b"PEXPIRETIME", key]]
@@ -202,8 +209,9 @@ class KeyDivider:
     def group(self, name: bytes, last_id: bytes, entries_read: int | None) -> KeyPart:
         """A consumer group."""
         self._groups[name] = [last_id, 0, 0]
-        counter = b"ENTRIESREAD", b"%d" % (-1 if entries_read is None else entries_read)
-        return self._part([[b"XGROUP", b"CREATE", self.key, name, last_id, b"MKSTREAM", *counter]], [], lambda: True)
+        if entries_read is not None and entries_read >= 0:
+            self._positions.append([b"XGROUP", b"SETID", self.key, name, last_id, b"ENTRIESREAD", b"%d" % entries_read])
+        return self._part([[b"XGROUP", b"CREATE", self.key, name, last_id, b"MKSTREAM"]], [], lambda: True)
 
     def consumers(self, group: bytes, names: list[bytes]) -> KeyPart:
         """Consumers of a group."""
@@ -241,6 +249,7 @@ class KeyDivider:
         key = self.key
         writes = [] if self._length or self._groups else [[b"XADD", key, b"MAXLEN", b"0", b"0-1", b"", b""]]
         writes.append([b"XSETID", key, last_id, b"ENTRIESADDED", b"%d" % added, b"MAXDELETEDID", max_deleted_id])
+        writes += self._positions
 
         def is_same(about: Any, groups: list[Any]) -> bool:
             names = b"last-delivered-id", b"consumers", b"pending"

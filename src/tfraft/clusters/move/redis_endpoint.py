@@ -176,7 +176,7 @@ def _in_redis_6(words: Words) -> Words:
             return [b"PTTL", words[1]]
         case b"XSETID":
             return words[:3]
-        case b"XGROUP":
-            return words[:6]
+        case b"XGROUP" if words[1] == b"SETID":
+            return words[:5]
         case _:
             return words

@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import Any, Final, TypeVar
 
 from tfraft.clusters.move.parts import (
+    MISSING,
     NO_DEADLINE,
     KeyDivider,
     KeyPart,
@@ -34,7 +35,6 @@ _MEMBERS_AT_ONCE: Final = 1000
 _READ_BYTES: Final = 1024 * 1024
 """The approximate size of the data that is read at once."""
 _SHORT_BYTES: Final = 4096
-_MISSING: Final = -2
 _LONG_KEY: Final = f"a key may have at most {MAX_KEY_BYTES:,} bytes"
 _LONG_STRING: Final = f"a value may have at most {MAX_VALUE_BYTES:,} bytes"
 
@@ -123,7 +123,7 @@ class RedisSource:
             for key, deadline_ms in zip([*values], self._ask(database, [b"PEXPIRETIME"], values), strict=True):
                 if isinstance(deadline_ms, CommandError):
                     raise MoveFailed(f"{self._server.name} refuses PEXPIRETIME: {deadline_ms}")
-                if deadline_ms == _MISSING:
+                if deadline_ms == MISSING:
                     del values[key]
                 elif deadline_ms != NO_DEADLINE:
                     deadlines_ms[key] = deadline_ms
@@ -158,7 +158,7 @@ class RedisSource:
     def _reader(self, database: int, key: bytes, type_name: bytes, size_bytes: int) -> _Reader:
         deadline_ms = NO_DEADLINE
         try:
-            if (deadline_ms := (yield [b"PEXPIRETIME", key])) == _MISSING:
+            if (deadline_ms := (yield [b"PEXPIRETIME", key])) == MISSING:
                 return
             collection = KeyDivider(database, key, type_name, deadline_ms)
             yield collection.begin()
@@ -166,9 +166,8 @@ class RedisSource:
             yield from read(collection, _PageSize(size_bytes))
             yield collection.end()
         except CommandError as error:
-            if is_due(deadline_ms):
-                yield KeyDivider(database, key, type_name, deadline_ms).begin()
-            else:
+            yield KeyDivider(database, key, type_name, deadline_ms).begin()  # Deletes the earlier parts.
+            if not is_due(deadline_ms):
                 yield LeftOut(database, key, str(error))
 
     def _libraries(self) -> Iterator[KeyPart | LeftOut]:
@@ -238,7 +237,7 @@ def _read_expiring_hash(key: KeyDivider, page: _PageSize) -> _Reader:
     def with_deadlines(words: Words) -> _Reader:
         names = words[::2]
         deadlines_ms = (yield [b"HPEXPIRETIME", key.key, *fields_option(names)]) if names else []
-        rows = [row for row in zip(deadlines_ms, names, words[1::2], strict=True) if row[0] != _MISSING]
+        rows = [row for row in zip(deadlines_ms, names, words[1::2], strict=True) if row[0] != MISSING]
         yield from key.fields((name, value) for _, name, value in rows)
         if expiring := [(deadline_ms, name) for deadline_ms, name, _ in rows if deadline_ms != NO_DEADLINE]:
             yield key.field_deadlines(expiring)
@@ -249,6 +248,8 @@ def _read_expiring_hash(key: KeyDivider, page: _PageSize) -> _Reader:
 def _read_stream(key: KeyDivider, page: _PageSize) -> _Reader:
     about = as_dict((yield [b"XINFO", b"STREAM", key.key, b"FULL", b"COUNT", b"1"]))
     for group in map(as_dict, about[b"groups"]):
+        if group.get(b"nacked-count"):
+            raise CommandError("it has entries that XNACK has released: claim or acknowledge them first")
         name = group[b"name"]
         yield key.group(name, group[b"last-delivered-id"], group.get(b"entries-read"))
         yield key.consumers(name, [as_dict(consumer)[b"name"] for consumer in group[b"consumers"]])
