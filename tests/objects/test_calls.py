@@ -132,6 +132,14 @@ def test_a_result_of_another_type_is_refused_and_changes_nothing():
     assert odd.echo.blocking(1)[0] == 0
 
 
+def test_a_method_without_a_body_returns_none():
+    class Sketch(Replicated):
+        @command
+        def transfer(self, amount: int) -> int: ...
+
+    assert Sketch.in_memory().transfer.blocking(1) is None
+
+
 def test_parameters_of_all_kinds_are_passed():
     odd = Odd.in_memory()
     assert odd.echo.blocking(1, flag=True) == [0, 1, 2, True, {}]
@@ -281,6 +289,6 @@ def test_a_retry_after_an_unknown_outcome_returns_and_raises_like_the_call(bank)
 
 
 @pytest.mark.process
-def test_a_caller_does_not_import_the_server():
-    program = "import sys; from tfraft import Replicated; print({'uvloop', 'tfraft.node.node'} & {*sys.modules})"
+def test_a_caller_imports_neither_the_server_nor_grpc():
+    program = "import sys; from tfraft import Replicated; print({'grpc', 'uvloop', 'tfraft.node.node'} & {*sys.modules})"
     assert subprocess.run([sys.executable, "-c", program], capture_output=True, text=True).stdout == "set()\n"

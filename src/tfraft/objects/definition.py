@@ -4,6 +4,7 @@ The class has two kinds of instances. The leader runs a method on one that has t
 fields, whose commands and queries are sent to the leader. `Backing` is what makes the difference.
 """
 
+import dis
 import inspect
 import threading
 from collections.abc import Callable, Coroutine, Mapping, MutableMapping, MutableSequence, MutableSet
@@ -157,7 +158,14 @@ class MethodSignature:
             one.name: ValueCodec(f"the argument {one.name} of {self.title}", _type_of_argument(one, hints))
             for one in self.signature.parameters.values()
         }
-        self.result = ValueCodec(f"the result of {self.title}", hints.get("return", Any))
+        result = hints.get("return", Any)
+        self.result = ValueCodec(f"the result of {self.title}", result | None if _is_stub(self.function) else result)
+
+
+def _is_stub(function: Callable[..., Any]) -> bool:
+    """Whether the body is only `...`. Such a method returns None, whatever it declares."""
+    steps = (step for step in dis.get_instructions(function) if step.opname not in ("RESUME", "NOP"))
+    return all(step.argval is None and step.opname.startswith(("LOAD_CONST", "RETURN")) for step in steps)
 
 
 def _type_of_argument(parameter: inspect.Parameter, hints: dict[str, Any]) -> Any:

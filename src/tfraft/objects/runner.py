@@ -73,7 +73,7 @@ class MethodRunner:
         effects = Effects()
         try:
             declared, method = self._find(database, args)
-            call = _MethodCall(database, declared, method, args, effects, shortage, self.within_time_limit)
+            call = MethodCall(database, declared, method, args, effects, shortage, self.within_time_limit)
             reply = replies.OK if args[3] == PROBE else replies.bulk(call.result())
         except CommandFailed as failure:
             reply = failure.reply
@@ -103,7 +103,7 @@ class MethodRunner:
 
 
 @record
-class _MethodCall:
+class MethodCall:
     """One call, with the words `args`. Its writes are executed on `database`, and recorded in `effects`."""
 
     database: Database

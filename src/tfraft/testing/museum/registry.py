@@ -13,6 +13,7 @@ from tfraft.testing.museum import (
     log,
     log_files,
     membership,
+    objects,
     reads,
     repair,
     replies,
@@ -35,6 +36,7 @@ CHAPTERS = (
     repair.chapter,
     replies.chapter,
     sessions.chapter,
+    objects.chapter,
     liveness.chapter,
 )
 

@@ -59,6 +59,8 @@ class Workload(StrEnum):
     CHANCE = "chance"
     SCRIPTS = "scripts"
     """None of the random plans has it, because it needs Lua, which web browsers lack."""
+    OBJECTS = "objects"
+    """Calls of a replicated object. None of the random plans has it."""
 
 
 ELECTION_TIMEOUTS_S: Final = (0.15, 0.25, 0.5, 1.0)
@@ -207,7 +209,7 @@ def draw_plan(seed: int, servers: int | None = None, duration_s: float = 60.0) -
 
 def draw_workloads(streams: RandomStreams) -> tuple[Workload, ...]:
     """The register workload, and a random selection of the others."""
-    others = [workload for workload in Workload if workload not in (Workload.REGISTER, Workload.SCRIPTS)]
+    others = [one for one in Workload if one not in (Workload.REGISTER, Workload.SCRIPTS, Workload.OBJECTS)]
     return Workload.REGISTER, *(one for one in others if streams.stream("workload?", one)() < OTHER_WORKLOAD)
 
 

@@ -23,6 +23,7 @@ from tfraft.node.opening import load
 from tfraft.node.shutdown import DRAIN_S, has_open_requests
 from tfraft.node.status import Event, EventKind
 from tfraft.ports import OnAnswer, OnReply, PeerFactory
+from tfraft.testing.simulator.clients.ledger import SimulatedLedger
 from tfraft.testing.simulator.disk import SimulatedState, VirtualDisk
 from tfraft.testing.simulator.network import SimulatedNetwork
 from tfraft.testing.simulator.node_loop import Run
@@ -243,6 +244,7 @@ class SimulatedHost:
             work_clock=count(0.0, 0.001).__next__,  # Virtual time stands still while a script runs.
         )
         node.scripts.warn = lambda warning: None  # Scripts are stopped on purpose.
+        node.scripts.methods.load(SimulatedLedger)
         return node
 
     def _priority(self) -> int:

@@ -18,6 +18,7 @@ from tfraft.store.session import Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
 from tfraft.store.transactions import apart
+from tfraft.testing.simulator.clients.ledger import money_in
 from tfraft.testing.simulator.violation import Violation
 from tfraft.version import CLUSTER_VERSION
 
@@ -129,9 +130,11 @@ class StateMachineChecker:
             self._record_difference("state machine safety", f"{first} and {server} differ after {applied} commands")
 
     def record_effects(self, server: str, store: Store) -> None:
-        """Record the state of `server` after the effects of a script."""
+        """Record the state of `server` after the effects of a script or a method."""
         if store.query(codec.encode([b"EXISTS", STOPPED_KEY])) != b":0\r\n":
             self._record_difference("a stopped script changed nothing", f"{server} has a key that one has written")
+        if money := money_in(store):
+            self._record_difference("transfers conserve money", f"the accounts on {server} add up to {money}, not 0")
 
     def record_time(self, server: str, before: int, after: int) -> None:
         """Record the log time of `server` before and after a command."""

@@ -84,7 +84,7 @@ def test_each_seed_has_the_register_workload_and_about_half_have_another() -> No
     drawn = [draw_plan(seed).workloads for seed in range(200)]
     assert all(workloads[0] is Workload.REGISTER for workloads in drawn)
     assert 80 <= sum(len(workloads) > 1 for workloads in drawn) <= 140
-    assert set().union(*drawn) == set(Workload) - {Workload.SCRIPTS}
+    assert set().union(*drawn) == set(Workload) - {Workload.SCRIPTS, Workload.OBJECTS}
 
 
 # --- Random replies have rules of their own ---

@@ -10,6 +10,7 @@ from tfraft.record import record
 from tfraft.store import codec, replies
 from tfraft.store.transactions import transaction
 from tfraft.testing.judge.history import Reply, Words
+from tfraft.testing.simulator.clients.ledger import result_of_method
 from tfraft.testing.simulator.random_streams import Draw, pick
 
 STRINGS: Final = (b"a", b"b", b"c")
@@ -77,6 +78,8 @@ class ClientOperation:
     def replies_in(self, response: bytes) -> tuple[Reply, ...]:
         """The reply to each command, in the format of the history."""
         reply = replies.parse(response)
+        if self.scripts and self.scripts[-1][0].startswith(b"EVALMETHOD"):
+            return (as_recorded(result_of_method(reply[-1] if isinstance(reply, list) else reply)),)
         if len(self.scripts or self.commands) > 1 and isinstance(reply, list):
             return tuple(map(as_recorded, reply[-len(self.commands) :]))
         return (as_recorded(reply),) * len(self.commands)

@@ -10,6 +10,7 @@ from typing import Final
 
 from tfraft.record import record
 from tfraft.testing.judge.history import Words
+from tfraft.testing.simulator.clients.ledger import OWNERS, TOTAL_MOVED, transfer
 from tfraft.testing.simulator.clients.operations import (
     ClientOperation,
     random_register_operation,
@@ -26,6 +27,7 @@ Commands = tuple[Words, ...]
 FIELDS: Final = (b"x", b"y", b"z")
 COUNTERS: Final = (b"count 1", b"count 2")
 TOTAL: Final = b"total"
+MOVED: Final = b"moved"
 AMOUNTS: Final = (b"1", b"10", b"100")
 ACCOUNTS: Final = (b"account 1", b"account 2", b"account 3")
 EXPIRING_KEYS: Final = (b"until 1", b"until 2")
@@ -55,13 +57,15 @@ def operation_generator(workload: Workload, *, only_reads: bool) -> Callable[[Dr
 
     if workload is Workload.SCRIPTS:
         return lambda draw, value: _as_script(draw, operation(draw, value))
+    if workload is Workload.OBJECTS:
+        return lambda draw, value: _as_method(draw, operation(draw, value))
     return operation
 
 
 def final_reads(workloads: tuple[Workload, ...]) -> list[ClientOperation]:
     """Reads of all data that the clients of these workloads have written, except for the register."""
     return [
-        ClientOperation((words,))
+        ClientOperation((words,), scripts=(TOTAL_MOVED,) if workload is Workload.OBJECTS else ())
         for workload in workloads
         if workload in WORKLOAD_FUNCTIONS
         for words in WORKLOAD_FUNCTIONS[workload].read_all
@@ -166,6 +170,18 @@ def _as_script(draw: Draw, operation: ClientOperation) -> ClientOperation:
     return replace(operation, scripts=(script,)) if kind < 0.8 else operation
 
 
+# --- Methods of a replicated object (see `ledger`) ---
+
+
+def _as_method(draw: Draw, operation: ClientOperation) -> ClientOperation:
+    """Call a method instead of the command; sometimes in a transaction after one that raises an exception."""
+    if operation.is_read:
+        return replace(operation, scripts=(TOTAL_MOVED,))
+    accounts, amount = (pick(draw, OWNERS), pick(draw, OWNERS)), int(operation.commands[0][2])
+    failing = [transfer(*accounts, amount, fails=True)] if draw() < 0.1 else []
+    return replace(operation, scripts=(*failing, transfer(*accounts, amount)))
+
+
 WORKLOAD_FUNCTIONS: Final = {
     Workload.COLLECTIONS: WorkloadFunctions(
         _read_collection, _change_collection, ((b"HGETALL", b"hash"), (b"SMEMBERS", b"set"))
@@ -182,5 +198,10 @@ WORKLOAD_FUNCTIONS: Final = {
         lambda draw: ((b"GET", TOTAL),),
         lambda draw, value: ((b"INCRBY", TOTAL, pick(draw, AMOUNTS)),),
         ((b"GET", TOTAL),),
+    ),
+    Workload.OBJECTS: WorkloadFunctions(
+        lambda draw: ((b"GET", MOVED),),
+        lambda draw, value: ((b"INCRBY", MOVED, pick(draw, AMOUNTS)),),
+        ((b"GET", MOVED),),
     ),
 }

@@ -1,0 +1,63 @@
+"""A replicated object for the workload `objects`: a ledger whose accounts start at 0, and so always add up to 0.
+
+In the history, a transfer is an INCRBY of the total that was moved, and a query is a GET of it. The linearizability
+check therefore finds a call that was lost or repeated, and `money_in` finds writes that were made for another state.
+"""
+
+from collections.abc import MutableMapping
+from typing import Final
+
+import msgspec
+
+from tfraft.objects.definition import ReplicatedBase, command, query
+from tfraft.objects.fields import PREFIX
+from tfraft.store import codec, replies
+from tfraft.store.store import Store
+from tfraft.testing.judge.history import Words
+
+OWNERS: Final = ("ada", "bob", "eve")
+_BALANCES: Final = codec.encode([b"HVALS", PREFIX + b"SimulatedLedger:accounts"])
+
+
+class SimulatedLedger(ReplicatedBase):
+    """Accounts that may be overdrawn."""
+
+    accounts: MutableMapping[str, int]
+    moved: int = 0
+
+    @command
+    def transfer(self, source: str, target: str, amount: int, fails: bool) -> int:
+        """Returns the total of all transfers. If it `fails`, it does so halfway."""
+        self.accounts[source] = self.accounts.get(source, 0) - amount
+        if fails:
+            raise LookupError(target)
+        self.accounts[target] = self.accounts.get(target, 0) + amount
+        self.moved += amount
+        return self.moved
+
+    @query
+    def total_moved(self) -> str | None:
+        """The total of all transfers, as GET would return it."""
+        return str(self.moved) if self.moved else None
+
+
+TOTAL_MOVED: Final[Words] = (b"EVALMETHOD_RO", b"SimulatedLedger", b"total_moved", b"{}")
+
+
+def transfer(source: str, target: str, amount: int, *, fails: bool = False) -> Words:
+    """The command that calls `SimulatedLedger.transfer`."""
+    arguments = {"source": source, "target": target, "amount": amount, "fails": fails}
+    return b"EVALMETHOD", b"SimulatedLedger", b"transfer", msgspec.json.encode(arguments)
+
+
+def result_of_method(reply: replies.Reply) -> replies.Reply:
+    """The reply that the command in the history would have had."""
+    result = msgspec.json.decode(reply) if isinstance(reply, bytes) else reply
+    return result.encode() if isinstance(result, str) else result
+
+
+def money_in(store: Store) -> int:
+    """The sum of all accounts."""
+    balances = replies.parse(store.query(_BALANCES))
+    assert isinstance(balances, list), "the accounts are a hash"
+    return sum(int(balance) for balance in balances if isinstance(balance, bytes))
