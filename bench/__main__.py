@@ -3,7 +3,20 @@
 import asyncio
 import sys
 
-from bench import client, failover, memory, moving, round_trips, snapshot, startup, throughput, transfer, wal, watching
+from bench import (
+    client,
+    failover,
+    memory,
+    moving,
+    objects,
+    round_trips,
+    snapshot,
+    startup,
+    throughput,
+    transfer,
+    wal,
+    watching,
+)
 
 MEASUREMENTS = {
     "throughput": lambda: asyncio.run(throughput.main(2.0)),
@@ -12,6 +25,7 @@ MEASUREMENTS = {
     "round_trips": lambda: asyncio.run(round_trips.main(4.0)),
     "startup": lambda: startup.main(5),
     "client": lambda: asyncio.run(client.main(2_000)),
+    "objects": lambda: objects.main(2.0),
     "wal": lambda: wal.main(256, None),
     "snapshot": lambda: snapshot.main(1_000_000),
     "watching": lambda: watching.main(5, 2.0),

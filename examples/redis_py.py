@@ -20,7 +20,8 @@ def use(address: str) -> None:
         client.hset("user", mapping={"name": "Ada", "born": 1815})
         print(client.get("greeting"), client.hgetall("user"))
         with client.pipeline() as pipeline:  # MULTI and EXEC: atomic.
-            pipeline.incr("visits").incr("visits")
+            pipeline.incr("visits")
+            pipeline.incr("visits")
             print(pipeline.execute())
 
 

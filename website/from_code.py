@@ -25,6 +25,8 @@ TREE: Final = {
             "docs/client",
             "docs/watch",
             "docs/locks",
+            "docs/objects",
+            "docs/embedded",
             "docs/library",
         ),
         *("docs/simulator", "docs/chaos", "docs/histories", "CONTRIBUTING"),

@@ -150,7 +150,7 @@ def test_a_leader_keeps_its_term_while_the_host_blocks_its_loop_and_while_a_meth
 def test_a_leader_transfers_leadership_when_its_block_ends(nodes, caplog):
     three = nodes.three()
     with caplog.at_level(logging.INFO):
-        leader_of(three).__exit__()
+        leader_of(three).stop()
     assert "transfer" in [getattr(line, "fields", {}).get("kind") for line in caplog.records]
     assert Bank.using(leader_of(three)).balances.blocking() == {"ada": 100}
 
@@ -181,7 +181,7 @@ class NewBank(Bank, name="Bank", schema=2):
 def test_leadership_moves_to_the_server_with_the_newer_code_and_old_callers_continue(nodes):
     three = nodes.three()
     follower = next(node for node in three if node is not leader_of(three))
-    follower.__exit__()
+    follower.stop()
     upgraded = nodes.start(f"n{three.index(follower) + 1}", 3, objects=[NewBank])
     assert NewBank.using(upgraded).total.blocking() == 101
     assert NewBank.using(upgraded).double.blocking("ada") == 200
@@ -214,7 +214,7 @@ def test_a_second_node_with_the_same_directory_stands_by_and_takes_over(nodes):
     first, second = nodes.start(), nodes.start()
     Bank.using(second).deposit.blocking("ada", 1)
     assert (first.is_running, second.is_running) == (True, False)
-    first.__exit__()
+    first.stop()
     assert Bank.using(second).balances.blocking() == {"ada": 1}
 
 
@@ -245,6 +245,12 @@ def test_invalid_settings_are_refused_before_anything_starts(nodes, settings, me
         nodes.new(**settings)
 
 
+@pytest.mark.parametrize("members", ["127.0.0.1:7001", ["127.0.0.1:7001"], {"n1": "localhost"}, "n1=a:1,n2=a:1", None])
+def test_invalid_members_are_refused(tmp_path, members):
+    with pytest.raises(SettingError, match="member"):
+        EmbeddedNode("n1", members, data=tmp_path)
+
+
 def test_the_redis_port_and_the_dashboard_can_be_enabled(nodes):
     resp, http = nodes.site.address("resp"), nodes.site.address("http")
     Bank.using(nodes.start(resp_listen=resp, http_listen=http)).deposit.blocking("ada", 1)
@@ -263,7 +269,6 @@ def test_with_tls_and_users_a_reader_can_call_only_queries(nodes, tmp_path, monk
         node = nodes.start(
             name, 2, tls_ca=ca, tls_cert=tmp_path / f"{name}.crt", tls_key=tmp_path / f"{name}.key", **users
         )
-    eventually(lambda: node.is_running, "the cluster")
     Bank.using(node).deposit.blocking("ada", 1)
     with Bank.connect(nodes.site.address("n1"), user="rita", password="secret of rita", tls_ca=ca) as bank:
         assert bank.balances.blocking() == {"ada": 1}

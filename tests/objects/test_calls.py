@@ -290,5 +290,7 @@ def test_a_retry_after_an_unknown_outcome_returns_and_raises_like_the_call(bank)
 
 @pytest.mark.process
 def test_a_caller_imports_neither_the_server_nor_grpc():
-    program = "import sys; from tfraft import Replicated; print({'grpc', 'uvloop', 'tfraft.node.node'} & {*sys.modules})"
+    program = (
+        "import sys; from tfraft import Replicated; print({'grpc', 'uvloop', 'tfraft.node.node'} & {*sys.modules})"
+    )
     assert subprocess.run([sys.executable, "-c", program], capture_output=True, text=True).stdout == "set()\n"

@@ -18,24 +18,25 @@ _OF_BOTH = ("tls_ca", "tls_cert", "tls_key")
 class EmbeddedNode:
     """Runs the server `server_id` during a `with` or an `async with` block, in a thread with its own event loop.
 
-    `members` maps the ids of all servers, including this one, to their addresses. `data` is its directory. If another
-    process is using that, as another worker of the same web server does, this one takes over when it ends. `objects`
-    are the classes of replicated objects. `settings` are those of `tf-raft serve`, and `timeout_s`, `user`, `password`
-    and `decode_responses` for the clients. Raises SettingError if one is invalid."""
+    `members` maps the ids of all servers, including this one, to their addresses; as text, `n1=host:port,n2=…`.
+    `data` is its directory. If another process is using that, such as another worker of the same web server, this one
+    takes over when it ends. `objects` are the classes of replicated objects. `settings` are those of `tf-raft serve`,
+    and `timeout_s`, `user`, `password` and `decode_responses` for the clients. Raises SettingError."""
 
     def __init__(
         self,
         server_id: str,
-        members: Mapping[str, str],
+        members: Mapping[str, str] | str,
         *,
         data: str | os.PathLike[str],
         objects: Sequence[type[ReplicatedBase]] = (),
         **settings: Any,
     ) -> None:
         # A process that only calls objects needs neither the server nor gRPC.
-        from tfraft.embedded.node_thread import NodeThread, settings_of
+        from tfraft.embedded.node_thread import NodeThread, members_in, settings_of
 
         options = {name: settings.pop(name) for name in _OF_CLIENT if name in settings}
+        members = members_in(members)
         own = settings_of(server_id, members, data, settings)
         options |= {name: getattr(own, name) for name in _OF_BOTH}
         self._thread = NodeThread(own, objects)
@@ -64,7 +65,7 @@ class EmbeddedNode:
         """The same for asyncio."""
         return await self.clients.async_client()
 
-    def __enter__(self) -> Self:
+    def start(self) -> Self:
         """Start the node, and wait until it listens, but not for the other servers. Raises the reason if it cannot."""
         self._thread.start()
         try:
@@ -74,12 +75,18 @@ class EmbeddedNode:
             raise
         return self
 
-    def __exit__(self, *error: object) -> None:
-        """Transfer leadership, and stop the node."""
+    def stop(self) -> None:
+        """Transfer leadership, and stop the node. At the latest, this happens when the process exits."""
         try:
             self._thread.stop()
         finally:
             self.clients.close()
+
+    def __enter__(self) -> Self:
+        return self.start()
+
+    def __exit__(self, *error: object) -> None:
+        self.stop()
 
     async def __aenter__(self) -> Self:
         self._thread.start()

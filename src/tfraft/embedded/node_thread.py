@@ -17,13 +17,15 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
+import msgspec
+
 from tfraft.clusters import event_loop
 from tfraft.clusters.server.access import Guards
 from tfraft.clusters.server.objects import checked_class
 from tfraft.clusters.server.serve import LOCK_RETRY_S, run_server
 from tfraft.clusters.server.server_directory import ServerDirectory
 from tfraft.clusters.server.setting_sources import from_arguments
-from tfraft.clusters.server.settings import OFF, ServeSettings
+from tfraft.clusters.server.settings import OFF, Address, ServeSettings
 from tfraft.clusters.server.shutdown import STOP_TIMEOUT_S, Lifetime
 from tfraft.clusters.user_paths import with_home
 from tfraft.core.state import Role
@@ -32,6 +34,7 @@ from tfraft.embedded import forks
 from tfraft.errors import AddressUnavailable, DataLocked, Outvoted, SettingError, StorageFailed, TfRaftError
 from tfraft.node.node import RaftNode
 from tfraft.objects.definition import ReplicatedBase
+from tfraft.user_text import items_in
 
 logger = logging.getLogger(__name__)
 
@@ -41,16 +44,28 @@ RESTART_PAUSE_S: Final = 2.0
 _NOT_EMBEDDED: Final = ("id", "data_dir", "advertise", "bootstrap", "join", "founders", "log_format", "log_level")
 
 
+def members_in(given: Mapping[str, str] | str) -> Mapping[str, str]:
+    """The addresses of the members by id. Raises SettingError."""
+    try:
+        pairs = (
+            [[part.strip() for part in one.split("=")] for one in items_in(given)] if isinstance(given, str) else given
+        )
+        members = msgspec.convert(dict(pairs), dict[str, Address])
+    except (TypeError, ValueError):
+        raise SettingError(
+            f"members must map ids to addresses, as in n1=10.0.0.1:7001,n2=…: got {given!r:.200}"
+        ) from None
+    if len({*members.values()}) < len(members):
+        raise SettingError(f"each member needs an address of its own: got {given!r:.200}")
+    return members
+
+
 def settings_of(
     server_id: str, members: Mapping[str, str], data: str | os.PathLike[str], given: Mapping[str, Any]
 ) -> ServeSettings:
     """The settings for the arguments of `EmbeddedNode`. Raises SettingError."""
-    if server_id not in members or not hasattr(members, "values"):
-        raise SettingError(
-            f"members must map the id of each server, including {server_id!r}, to its address: got {members!r:.200}"
-        )
-    if len(set(members.values())) < len(members):
-        raise SettingError(f"each member needs an address of its own: got {members!r:.200}")
+    if server_id not in members:
+        raise SettingError(f"members must have all servers, including {server_id!r}: got {', '.join(members):.200}")
     for name in filter(given.__contains__, _NOT_EMBEDDED):
         raise SettingError(f"{name} is only for tf-raft serve: an embedded node has its arguments, and your logging")
     address, given = members[server_id], {name: value for name, value in given.items() if value is not None}

@@ -24,15 +24,15 @@ class Replicated(ReplicatedBase):
 
     @classmethod
     def node(
-        cls, server_id: str, members: Mapping[str, str], *, data: str | os.PathLike[str], **settings: Any
+        cls, server_id: str, members: Mapping[str, str] | str, *, data: str | os.PathLike[str], **settings: Any
     ) -> "ObjectContext[Self]":
-        """For `with` or `async with`: run a node in this process, and use the object. See `EmbeddedNode`."""
+        """For `with`, `async with` or `.start()`: the object, with an `EmbeddedNode` that has these arguments."""
         node = EmbeddedNode(server_id, members, data=data, objects=[cls, *settings.pop("objects", ())], **settings)
         return ObjectContext(cls, node.clients, node)
 
     @classmethod
     def connect(cls, addresses: str, **options: Any) -> "ObjectContext[Self]":
-        """For `with` or `async with`: use the object in a running cluster. The arguments are those of `connect`."""
+        """Like `node`, but only as a client of a cluster. The arguments are those of `tfraft.connect`."""
         return ObjectContext(cls, LazyClients(addresses, options))
 
     @classmethod
@@ -72,16 +72,24 @@ class ObjectContext(Generic[R]):
     def __init__(self, cls: type[R], clients: LazyClients, node: EmbeddedNode | None = None) -> None:
         self._cls, self._clients, self.node = cls, clients, node
 
-    def __enter__(self) -> R:
+    def start(self) -> R:
+        """Like the beginning of a `with` block, which lasts until `stop` or the end of the process."""
         instance = _instance(self._cls, self._clients, expects_blocking=True)
         if self.node is not None:
-            self.node.__enter__()
+            self.node.start()
         return instance
 
-    def __exit__(self, *error: object) -> None:
+    def stop(self) -> None:
+        """Like the end of the block."""
         if self.node is not None:
-            self.node.__exit__()
+            self.node.stop()
         self._clients.close()
+
+    def __enter__(self) -> R:
+        return self.start()
+
+    def __exit__(self, *error: object) -> None:
+        self.stop()
 
     async def __aenter__(self) -> R:
         instance = _instance(self._cls, self._clients)

@@ -58,9 +58,12 @@ class KeyCodec(ValueCodec):
 
     def __init__(self, name: str, annotation: Any) -> None:
         super().__init__(name, annotation)
+        self._is_any_text = annotation is str
         self._is_text = isinstance(msgspec.inspect.type_info(annotation), msgspec.inspect.StrType)
 
     def encode(self, value: object) -> bytes:
+        if self._is_any_text and type(value) is str and value.isascii():  # Saves a tenth of a typical call.
+            return value.encode()
         data = super().encode(value)
         if self._is_text and isinstance(value, str):
             return value.encode()

@@ -1,0 +1,48 @@
+"""All examples pass mypy --strict and pyright, and both find a wrong use of a replicated object."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from tests.support.project import ROOT
+
+pytestmark = pytest.mark.process
+
+EXAMPLES = ROOT / "examples"
+MISTAKES = """
+from ledger import Ledger
+
+async def use(ledger: Ledger) -> None:
+    right: int = await ledger.once("p1").transfer("ada", "bob", 10) + ledger.balance.blocking(account="ada")
+    await ledger.transfer("ada", "bob", "10")
+    ledger.once(right).transfer.blocking("ada")
+    text: str = await ledger.balance("ada")
+    ledger.missing()
+"""
+
+
+def checked(checker, tmp_path):
+    """The lines with errors. Each folder is a program, whose files import each other by their names."""
+    (tmp_path / "mistakes.py").write_text(MISTAKES)
+    files = sorted(EXAMPLES.rglob("*.py"))
+    path = os.pathsep.join(dict.fromkeys(str(file.parent) for file in files))
+    environ = {**os.environ, "MYPYPATH": path, "PYTHONPATH": path, "PYRIGHT_PYTHON_IGNORE_WARNINGS": "1"}
+    command = [sys.executable, "-m", *checker, *files, tmp_path / "mistakes.py"]
+    done = subprocess.run(command, capture_output=True, text=True, cwd=ROOT, env=environ)
+    errors = re.findall(r"(\w+\.py):(\d+).*error: (.*)", done.stdout)
+    assert errors, done.stdout + done.stderr
+    return [int(line) if name == "mistakes.py" else f"{name}:{line}: {text}" for name, line, text in errors]
+
+
+def test_mypy_accepts_the_examples_and_rejects_mistakes(tmp_path):
+    assert checked(["mypy", "--strict"], tmp_path) == [6, 7, 8, 9]
+
+
+@pytest.mark.skipif(shutil.which("node") is None, reason="pyright needs Node.js")
+def test_pyright_accepts_the_examples_and_rejects_mistakes(tmp_path):
+    pytest.importorskip("pyright")
+    assert checked(["pyright", "--pythonpath", sys.executable], tmp_path) == [6, 7, 8, 9]
