@@ -21,5 +21,6 @@ _REASONS = (
     (_PERSISTENCE, "voted_for", "A server gives up a vote that it has not cast, which can only cost an election."),
     (_PERSISTENCE, "disk", "More is saved, or at another time. After each save, a restart keeps all promises."),
     (_PERSISTENCE, "log", "A leader appends another entry of its term, or a follower deletes a conflict earlier."),
+    (("on_append_entries",), "result", "A follower refuses what fits, but accepts when the leader tries again."),
 )
 REASONS = {(function, field): reason for functions, field, reason in _REASONS for function in functions}

@@ -149,7 +149,7 @@ def _replacements(
         rank = 4 if isinstance(node, ast.Name) else 3  # The line that has computed the variable comes first.
         yield from ((rank, ast.BinOp(node, operator, ast.Constant(1))) for operator in (ast.Add(), ast.Sub()))
     if isinstance(node, ast.SetComp) or (isinstance(node, ast.Call) and ast.unparse(node) == "set()"):
-        yield 2, ast.BinOp(node, ast.BitOr(), ast.Set([ast.Attribute(_name("me"), "server_id", ast.Load())]))
+        yield 0, ast.BinOp(node, ast.BitOr(), ast.Set([ast.Attribute(_name("me"), "server_id", ast.Load())]))
 
 
 def _fields_in(function: ast.FunctionDef, fields_of_me: set[str]) -> list[list[ast.expr]]:

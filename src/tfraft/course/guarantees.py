@@ -288,15 +288,16 @@ class CheckedWorld(CourseWorld):
         first = self.history.committed.get(index)
         if first is not None and first.term == server.term_at(index):
             return
-        line = call.computed("commit_index")
         if server.role != LEADER:
             facts = f"{name}'s commit_index goes from {before.commit_index} to {index}, and "
             own = f"its entry {index} is not the leader's" if first else f"no leader has committed entry {index}"
             facts += own if index <= server.last_index else f"its log has {server.last_index} entries"
-            self.violates(call, COMMITS_WHAT_MATCHES, facts, line)
+            self.violates(call, COMMITS_WHAT_MATCHES, facts, call.computed("commit_index"))
         elif not server.is_majority(copies := self.copies(server, index)):
             facts = f"{name} commits entry {index}, which {copies} of {len(server.servers)} servers are known to have"
-            self.violates(call, NEEDS_MAJORITY, facts, call.tested("servers", "match_index") or line)
+            self.violates(
+                call, NEEDS_MAJORITY, facts, call.tested("servers", "match_index") or call.computed("commit_index")
+            )
         elif server.term_at(index) != term and copies < len(server.servers):
             # The copies of a later entry count for this one, too.
             own_entries = (one for one in range(index, server.last_index + 1) if server.term_at(one) == term)

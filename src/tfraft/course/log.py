@@ -167,8 +167,8 @@ def _has(name: str, log: list[Entry], index: int) -> str:
 def _sent(request: AppendEntries) -> str:
     if not request.entries:
         return "no entries"
-    terms = " ".join(str(entry.term) for entry in request.entries)
-    return f"the terms {terms} from entry {request.prev_log_index + 1} on"
+    first, terms = request.prev_log_index + 1, " ".join(str(entry.term) for entry in request.entries)
+    return f"entry {first} of term {terms}" if len(request.entries) == 1 else f"the terms {terms} from entry {first} on"
 
 
 # --- The scenes that show typical mistakes, and the hints ---

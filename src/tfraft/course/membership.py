@@ -351,8 +351,8 @@ def _two_servers_remain(world: Membership) -> None:
             world.deliver_all()
 
 
-def _the_removed_leader_writes(world: Membership) -> None:
-    """All servers have the removal, but s1 does not know that. Only s2 gets the next entry, and then s3 is elected."""
+def _an_unconfirmed_removal(world: Membership) -> None:
+    """All four servers have the entry that removes s1, but their replies are lost."""
     _lead(world)
     _change(world, "+s4")
     world.change("s1", "-s1")
@@ -360,6 +360,11 @@ def _the_removed_leader_writes(world: Membership) -> None:
         world.send("s1", follower)
         world.deliver("s1", follower)
     world.lose_all()
+
+
+def _the_removed_leader_writes(world: Membership) -> None:
+    """Only s2 gets the next entry, and then s3 is elected."""
+    _an_unconfirmed_removal(world)
     world.write("s1")
     world.catch_up("s1", "s2")
     world.elect("s3", "s4")
@@ -409,13 +414,13 @@ def _a_removed_server_votes(world: Membership) -> None:
 
 
 def _a_removed_server_campaigns(world: Membership) -> None:
-    """Only s1 has the entry that removes it. It has lost its leadership, and must not count its own vote."""
-    _lead(world)
-    _change(world, "+s4")
-    world.change("s1", "-s1")
-    world.elect("s2", "s1")
+    """s1 loses its leadership, and must not count its own vote in the next election."""
+    _an_unconfirmed_removal(world)
+    world.timeout("s2")
+    world.deliver("s2", "s1")
     world.lose_all()
     world.elect("s1", "s3")
+    world.elect("s2", "s4")
 
 
 def _an_election_during_a_change(world: Membership) -> None:

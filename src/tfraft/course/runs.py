@@ -90,7 +90,7 @@ def run_scene(world: type[CourseWorld], student: Student, scene: CourseScene) ->
 
     def play(cluster: CourseWorld) -> None:
         scene.play(cluster)
-        if scene.checks_progress and not cluster.mistakes:
+        if scene.checks_progress and not any(one.mistake.rule.is_safety for one in cluster.mistakes):
             cluster.finish(*GROUPS)
 
     yield run_actions(world, student, scene.logs, play)

@@ -177,11 +177,8 @@ class Snapshots(CheckedWorld):
             if server.snapshot is not None and server.snapshot.last_index == server.base_index:
                 server.base_term = server.snapshot.last_term
             if server.base_index < index and server.term_at(index) != request.last_term:
-                facts = (
-                    f"{name} acknowledges a snapshot up to entry {index}, and its log goes from {server.base_index + 1}"
-                )
-                line = None if call.assigned else call.decided()
-                self.violates(call, INSTALLS, f"{facts} to {server.last_index}, without that entry", line)
+                facts = f"{name} acknowledges the snapshot, but its log neither has entry {index} nor begins after it"
+                self.violates(call, INSTALLS, facts, None if call.assigned else call.decided())
 
     def store_entries(self, server: Server, request: AppendEntries, sent: Sent) -> bool:
         """Ignore entries that the snapshot covers."""
@@ -382,6 +379,8 @@ def _other_entries(world: Snapshots) -> None:
     world.write("s1")
     world.catch_up("s1", "s2")
     world.snapshot("s1")
+    world.write("s1")
+    world.catch_up("s1", "s2")
     world.lose_all()
     world.replicate("s1", "s3")
 

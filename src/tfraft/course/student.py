@@ -14,14 +14,14 @@ import sys
 import traceback
 import warnings
 from collections.abc import Callable, Sequence
-from copy import copy, deepcopy
+from copy import copy
 from enum import StrEnum
 from pathlib import Path
 from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any, Final
 
 from tfraft.course.source import Outline, Trail, reads, source_of
-from tfraft.course.student_api import Me, WrongUse
+from tfraft.course.student_api import Me, WrongUse, deep_copy
 from tfraft.record import record
 
 _MODULE: Final = "students_raft"
@@ -183,7 +183,7 @@ class Student:
         """A copy of a saved value for a server that has restarted. Its objects get the classes of the new module."""
         new = vars(self._module_of(me))
         old = (item for _, module in self._modules.values() for item in vars(module).items())
-        return deepcopy(saved, {id(value): new.get(name, value) for name, value in old if isinstance(value, type)})
+        return deep_copy(saved, {id(value): new.get(name, value) for name, value in old if isinstance(value, type)})
 
     def _module_of(self, me: Me) -> ModuleType:
         # Most files are only functions and classes. Loading them for each server would double the time of a check.

@@ -199,7 +199,7 @@ class Durable(Voter, Replica):
             raise WrongUse("me.save() takes values to keep, such as a dict")
         self._record_line("save")
         server: Server = self._server
-        server.disk = deepcopy(value)
+        server.disk = deep_copy(value, {})
         server.state_at_save = {
             "current_term": server.current_term,
             "voted_for": server.voted_for,
@@ -211,6 +211,17 @@ class Durable(Voter, Replica):
         super().request_votes()
         self._record_line("request_votes")
         self._server.disk_at_request = self._server.disk
+
+
+def deep_copy(value: Any, memo: dict[int, Any]) -> Any:
+    """Like `deepcopy`, but several times faster for plain values and logs, which students save after each call."""
+    if value is None or type(value) in (Entry, int, str):
+        return value
+    if type(value) is list:
+        return [item if type(item) is Entry else deep_copy(item, memo) for item in value]
+    if type(value) is dict:
+        return {key: deep_copy(item, memo) for key, item in value.items()}
+    return deepcopy(value, memo)
 
 
 def expect_state(value: Any, server: Server) -> Expected:
