@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import socket
 import sys
 import threading
 from collections.abc import Callable, Coroutine
@@ -112,11 +113,17 @@ class BackgroundLoop:
 
 
 def _loop_factory() -> Callable[[], asyncio.AbstractEventLoop] | None:
-    """uvloop, if it is available: it halves the cost of a call."""
+    """uvloop, if it is available: it makes a call a third cheaper."""
     if "gevent.monkey" in sys.modules or "eventlet.patcher" in sys.modules:  # uvloop would block all green threads.
         return None
     try:
         import uvloop
     except ModuleNotFoundError:
         return None
-    return uvloop.new_event_loop
+
+    class ClientLoop(uvloop.Loop):
+        async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
+            """Use a thread that ends with the loop. The four of uvloop would stay after the client is closed."""
+            return await asyncio.to_thread(socket.getaddrinfo, host, port, **options)
+
+    return ClientLoop

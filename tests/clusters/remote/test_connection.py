@@ -132,22 +132,23 @@ def test_client_finds_the_leader_from_servers_that_do_not_list_their_members(mon
 
 
 PROGRAM = """
-import sys, tfraft
+import os, sys, tfraft
 with tfraft.connect(sys.argv[1]) as client:
     client.set("large", bytes(1_000_000), once="k")
     client.transact(lambda transaction: transaction.rpush("jobs", 1), watch=["jobs"])
     client.execute("BLPOP", "jobs", 1)
     with client.lock("a") as lease, client.watch("*"):
         client.transact(lambda transaction: transaction.incr("n"), lease=lease)
+print(len(os.listdir("/proc/self/task")) <= 2)  # A thread is still listed for a moment after it was joined.
 print([name for name in sys.modules if name.startswith(("grpc", "tfraft.store", "tfraft.node"))])
 """
 
 
 @pytest.mark.process
-def test_client_imports_neither_grpc_nor_the_store():
+def test_client_imports_neither_grpc_nor_the_store_and_leaves_no_thread():
     async def main():
         async with Hosted("n1") as hosted:
             command = [sys.executable, "-c", PROGRAM, hosted.address("n1")]
-            assert await asyncio.to_thread(subprocess.check_output, command, text=True) == "[]\n"
+            assert await asyncio.to_thread(subprocess.check_output, command, text=True) == "True\n[]\n"
 
     run(main())
