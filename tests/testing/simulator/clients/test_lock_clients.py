@@ -1,0 +1,34 @@
+"""Fenced writes under all faults."""
+
+import pytest
+
+from tfraft.testing.museum.registry import EXHIBITS
+from tfraft.testing.simulator.clients.lock_clients import FENCING, LockContender
+from tfraft.testing.simulator.plan import draw_plan, with_locks
+from tfraft.testing.simulator.seeds import run_plan
+from tfraft.testing.simulator.trace import Trace
+
+
+def broken_rule(seed, duration_s=20.0):
+    violation = run_plan(with_locks(draw_plan(seed, duration_s=duration_s)), Trace()).violation
+    return None if violation is None else violation.rule
+
+
+@pytest.mark.slow
+def test_some_fenced_writes_are_refused_and_no_rule_is_broken(monkeypatch):
+    outcomes, check = [], LockContender.check
+    monkeypatch.setattr(LockContender, "check", lambda *given: outcomes.append(check(*given)) or outcomes[-1])
+    assert [broken_rule(seed) for seed in range(1, 7)] == [None] * 6
+    assert set(outcomes) == {True, False}
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize("first", range(1_000, 1_500, 100))
+def test_campaign_of_locks(first):
+    assert [seed for seed in range(first, first + 100) if broken_rule(seed, 60.0)] == []
+
+
+@pytest.mark.slow
+def test_random_seeds_find_the_bug_of_the_museum():
+    with EXHIBITS["only-the-holder-checks-its-lease"].on_show():
+        assert next(filter(None, map(broken_rule, range(1, 10))), None) == FENCING
