@@ -15,6 +15,7 @@ from tfraft import (
     LeaseLost,
     LockNotAcquired,
     LockOwner,
+    Overloaded,
     Refused,
     SettingError,
     Unavailable,
@@ -24,6 +25,7 @@ from tfraft import (
 )
 from tfraft.node import lock_waits
 from tfraft.node.settings import NodeSettings
+from tfraft.node.shortage import Shortage
 
 LONG_S = 3600
 """With this time to live, a test ends before the first renewal."""
@@ -43,6 +45,17 @@ async def queue_length_is(client, count):
         return await client.hlen(KEY) == count
 
     await until(holds)
+
+
+async def renewal(client):
+    """Wait for the next renewal of the only contender."""
+    (field,) = await client.hkeys(KEY)
+    first = await client.hpexpiretime(KEY, field)
+
+    async def is_renewed():
+        return await client.hpexpiretime(KEY, field) > first
+
+    await until(is_renewed)
 
 
 async def queue_up(client, count):
@@ -88,13 +101,7 @@ def test_release_wakes_only_the_next_waiter():
 def test_lease_is_renewed_in_the_background():
     async def main():
         async with cluster() as (_, client), client.lock("a", 3) as lease:
-            (field,) = await client.hkeys(KEY)
-            first = await client.hpexpiretime(KEY, field)
-
-            async def is_renewed():
-                return await client.hpexpiretime(KEY, field) > first
-
-            await until(is_renewed)
+            await renewal(client)
             assert not lease.lost()
 
     run(main())
@@ -220,6 +227,19 @@ def test_locks_are_refused_before_cluster_version_4():
             for call in client.lock("a").acquire, client.lock("a").owner:
                 with pytest.raises(Refused, match="needs a newer version on all servers"):
                     await call()
+
+    run(main())
+
+
+def test_full_server_lets_a_holder_renew_and_release():
+    async def main():
+        async with cluster() as (hosted, client):
+            async with client.lock("a", 3):
+                hosted.nodes["n1"].limits.shortage = Shortage("memory", "it is full")
+                with pytest.raises(Overloaded, match="it is full"):
+                    await client.lock("b").acquire()
+                await renewal(client)
+            assert await client.dbsize() == 0
 
     run(main())
 

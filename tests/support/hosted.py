@@ -7,6 +7,7 @@ from typing import Self
 from tests.support.cluster_lab import until
 from tfraft.adapters.state.memory import MemoryDisk, MemorySnapshotStore, MemoryStateManager
 from tfraft.clusters.local.ports import HOST
+from tfraft.clusters.server.access import NO_GUARDS, Guards
 from tfraft.clusters.server.node_host import HostSettings, start_node
 from tfraft.core.config import IN_PROCESS
 from tfraft.core.configuration import Configuration, ServerId
@@ -20,7 +21,14 @@ CLUSTER = "c" * 32
 class Hosted:
     """Nodes by name. A bound socket that never listens reserves the port of each."""
 
-    def __init__(self, *founders: ServerId, cluster_id: str = CLUSTER, settings: NodeSettings | None = None) -> None:
+    def __init__(
+        self,
+        *founders: ServerId,
+        cluster_id: str = CLUSTER,
+        settings: NodeSettings | None = None,
+        guards: Guards = NO_GUARDS,
+    ) -> None:
+        self._guards = guards
         self._settings = settings or NodeSettings()
         self.nodes: dict[ServerId, RaftNode] = {}
         self.events: list[Event] = []
@@ -59,7 +67,9 @@ class Hosted:
     async def start(self, name: ServerId, founders: Configuration | None = None) -> RaftNode:
         """Start a node, with its earlier state if it ran before. Without founders it waits for a leader."""
         disk = self._disks.setdefault(name, MemoryDisk())
-        place = HostSettings(name, self._cluster_id, self.address(name), config=IN_PROCESS, settings=self._settings)
+        place = HostSettings(
+            name, self._cluster_id, self.address(name), config=IN_PROCESS, settings=self._settings, guards=self._guards
+        )
         node = self.nodes[name] = await start_node(
             place, MemoryStateManager(disk), MemorySnapshotStore(disk), founders, self.events.append
         )

@@ -95,11 +95,15 @@ class Guard:
             raise Denied("wrong user or password")
         return Admission(user.rank, user)
 
+    def is_outdated(self, admission: Admission) -> bool:
+        """Whether the user of a client was removed or changed since it has logged in."""
+        return admission.user is not None and self.users is not None and not self.users.is_current(admission.user)
+
     def refusal(self, admission: Admission, request: NodeRequest) -> str:
         """Why an authenticated client may not make this request; empty if it may."""
         if admission.rank is Rank.NODE:
             return ""
-        if admission.user is not None and self.users is not None and not self.users.is_current(admission.user):
+        if self.is_outdated(admission):
             return "this user was removed, or has a new password or role"
         return why_forbidden(admission.rank, minimum_rank(request))
 

@@ -74,7 +74,8 @@ class TcpPeerConnection(TcpRequester):
     def _on_link_ended(self) -> None:
         self._outbox.clear()
 
-    def _on_refused(self, reason: str, action: str) -> None:
+    def _on_refused(self, reason: str, *, is_untrusted: bool = False) -> None:
         if self.refusal != reason:
+            action = "has an untrusted certificate" if is_untrusted else "rejects messages from this server"
             logger.warning("%s at %s %s: %s", self.server_id, self.address, action, reason)
         self.refusal = reason

@@ -178,10 +178,10 @@ class TcpRequester:
             self._on_room()
             await link.lost
         except ConnectionRefused as refused:
-            self._on_refused(str(refused), "rejects messages from this server")
+            self._on_refused(str(refused))
             return False
         except ssl.SSLCertVerificationError as error:
-            self._on_refused(error.verify_message, "has an untrusted certificate")
+            self._on_refused(error.verify_message, is_untrusted=True)
             return False
         except (OSError, ValueError, Unavailable) as error:  # OSError includes timeouts; ValueError: an invalid host.
             self.failure = error
@@ -208,8 +208,8 @@ class TcpRequester:
     def _on_link_ended(self) -> None:
         """Called when a link has ended, or could not be opened."""
 
-    def _on_refused(self, reason: str, action: str) -> None:
-        self.refusal = reason
+    def _on_refused(self, reason: str, *, is_untrusted: bool = False) -> None:
+        self.refusal = f"its certificate is not trusted: {reason}" if is_untrusted else reason
 
 
 def _host_and_port(address: str) -> tuple[str, int]:

@@ -264,6 +264,8 @@ class PeerSession(asyncio.Protocol):
             return
         if refusal := self._context.guard.refusal(admission, request):
             self._send(number, Answer(AnswerStatus.REFUSED, reason=refusal))
+            if self._context.guard.is_outdated(admission):
+                self._transport.close()  # The client logs in again, which succeeds if only its role has changed.
         elif may_wait(request) and self._waiting_requests < MAX_WAITING_REQUESTS:
             self._waiting_requests += 1
             on_answer = partial(self._answer_waiting, number, admission, request)
