@@ -29,6 +29,7 @@ from tfraft.testing.simulator.plan import (
     Workload,
     draw_plan,
     limited,
+    with_locks,
     with_long_commands,
     with_overlap,
     with_shortages,
@@ -78,6 +79,7 @@ Workloads = Annotated[
 ]
 Upgrades = Annotated[bool, _option("--upgrades", None, "Also upgrade servers to an invented next release, and back.")]
 Long = Annotated[bool, _option("--long-commands", None, "Also keep servers busy with long commands.")]
+Locks = Annotated[bool, _option("--locks", None, "Also let clients compete for a lock, and check fencing.")]
 Shortages = Annotated[bool, _option("--shortages", None, "Also let servers run out of memory or disk space.")]
 Overlapping = Annotated[bool, _option("--overlap", None, "Let round trips overlap, as between distant servers.")]
 Workers = Annotated[int | None, _option("--workers", "N", "Number of processes; by default one per core.")]
@@ -112,6 +114,7 @@ def command(
     replay: ReplayOf = None,
     upgrades: Upgrades = False,
     long_commands: Long = False,
+    locks: Locks = False,
     shortages: Shortages = False,
     overlap: Overlapping = False,
     as_json: AsJson = False,
@@ -128,6 +131,7 @@ def command(
         workloads=workloads_in(workload),
         upgrades=upgrades,
         long_commands=long_commands,
+        locks=locks,
         shortages=shortages,
         overlap=overlap,
         workers=above_0("--workers", workers) if workers is not None else os.cpu_count() or 1,
@@ -196,6 +200,7 @@ class CampaignSettings:
     workloads: tuple[Workload, ...] | None
     upgrades: bool
     long_commands: bool
+    locks: bool
     shortages: bool
     overlap: bool
     workers: int
@@ -213,6 +218,8 @@ class CampaignSettings:
             plan = with_upgrades(plan)
         if self.long_commands:
             plan = with_long_commands(plan)
+        if self.locks:
+            plan = with_locks(plan)
         if self.shortages:
             plan = with_shortages(plan)
         if self.overlap:
@@ -390,6 +397,7 @@ def features(plan: Plan) -> list[str]:
         "sessions": plan.sessions,
         "upgrades": plan.upgrade_every_s,
         "long commands": plan.long_command_every_s,
+        "locks": plan.lock_clients,
         "shortages": plan.shortage_every_s,
         "overlapping round trips": plan.overlaps,
     }

@@ -10,6 +10,7 @@ from tfraft.testing.museum import (
     leadership_transfer,
     leases,
     liveness,
+    locks,
     log,
     log_files,
     membership,
@@ -38,6 +39,7 @@ CHAPTERS = (
     sessions.chapter,
     objects.chapter,
     liveness.chapter,
+    locks.chapter,
 )
 
 EXHIBITS = {name: exhibit for chapter in CHAPTERS for name, exhibit in chapter.exhibits.items()}

@@ -139,6 +139,8 @@ class Plan:
     """The number of additional clients that add and take jobs. None of the random plans has any."""
     backup_every_s: float | None = None
     """The average time between backups; None if there are none."""
+    lock_clients: int = 0
+    """The number of additional clients that compete for a lock (see `with_locks`)."""
     upgrade_every_s: float | None = None
     """The average time between upgrades or rollbacks of a server; None if there are none (see `with_upgrades`)."""
     shortage_every_s: float | None = None
@@ -242,6 +244,11 @@ def with_overlap(plan: Plan) -> Plan:
     draw = RandomStreams(plan.seed).stream("plan", "overlap")
     config = replace(plan.config, overlap_from_s=pick(draw, (0.0001, RaftConfig().overlap_from_s)))
     return replace(plan, config=config, latency_s=0.005, redis_clients=8, think_time_s=pick(draw, (0.03, 0.1)))
+
+
+def with_locks(plan: Plan) -> Plan:
+    """`plan` with clients that compete for a lock, and make fenced writes."""
+    return replace(plan, lock_clients=3)
 
 
 def calm(plan: Plan) -> Plan:

@@ -82,6 +82,8 @@ def recover(world: World) -> None:
     world.operator.stop()
     world.transfer_operator.stop()
     world.backups.stop()
+    for lock_client in world.lock_clients:
+        lock_client.stop()
     world.fault_injector.stop()
     world.upgrades.stop()
     world.shortages.stop()

@@ -29,6 +29,7 @@ from tfraft.testing.simulator.checks.message_checker import MessageChecker
 from tfraft.testing.simulator.checks.oracle import Oracle
 from tfraft.testing.simulator.checks.read_checker import ReadChecker
 from tfraft.testing.simulator.checks.request_checker import RequestChecker
+from tfraft.testing.simulator.clients.lock_clients import LockClient
 from tfraft.testing.simulator.clients.plain_clients import SimulatedClient
 from tfraft.testing.simulator.clients.queue_clients import Jobs, QueueClient
 from tfraft.testing.simulator.clients.redis_clients import PATIENCE_S, RedisClient
@@ -111,6 +112,7 @@ class World:
             self.network.has_handshakes = self.streams.stream("handshakes?")() < 0.7
         self.shortages = ShortageInjector(self.loop, self.streams, plan.shortage_every_s, self.hosts)
         self.turn_observer = TurnObserver(self.hosts, self.coverage, self._on_trigger)
+        self.lock_clients: list[LockClient] = []
         self.clients: list[SimulatedClient | RedisClient] = []
         self.jobs = Jobs()
 
@@ -127,6 +129,10 @@ class World:
             self.hosts[server].start()
         for number in range(1, self.plan.clients + 1):
             self.clients.append(self._new_client(number))
+        for number in range(1, self.plan.lock_clients + 1):
+            self.lock_clients.append(
+                LockClient(self.sender(f"l{number}", 0.5), self.loop, self.streams, self.known_servers)
+            )
         for number in range(1, self.plan.redis_clients + 1):
             self.clients.append(self._new_redis_client(f"r{number}", RedisClient))
         for number in range(1, self.plan.queue_clients + 1):

@@ -1,7 +1,7 @@
 """Clients that compete for a lock, and check that the fenced writes of two holders never interleave.
 
-They trust no clock: a holder may pause for longer than its lease lasts, and then writes as if nothing had happened. Each
-write stores its token, and returns the one before, which must not be higher.
+They trust no clock: a holder may pause for longer than its lease lasts, and then writes as if nothing had happened.
+Each write stores its token, and returns the one before, which must not be higher.
 """
 
 from collections.abc import Callable
