@@ -45,6 +45,7 @@ class CheckedNode:
         self.server_id = node.server_id
         self.machine = node.machine
         self.version = node.version
+        self.slow_log = node.slow_log
         self._node = node
         self._ask = ask
         self._loop = loop
