@@ -20,6 +20,7 @@ from tfraft.core.requests import (
     TransferLeadership,
 )
 from tfraft.core.state import Role
+from tfraft.node.waits import may_wait
 from tfraft.ports import OnAnswer
 from tfraft.testing.simulator.checks.oracle import Oracle
 from tfraft.testing.simulator.checks.read_checker import ReadChecker
@@ -161,6 +162,8 @@ class RequestChecker:
                 if request.sequence_num >= self._confirmed_below.get(request.client_id, 0):
                     raise Violation("a command is answered", f"{request} was refused: {answer.reason}")
                 self._check_not_executed(pending)
+            case ClientQuery() as query, AnswerStatus.OK if may_wait(query):
+                pass  # It was confirmed when it began to wait, possibly by the quorum of an earlier configuration.
             case ClientQuery() as query, AnswerStatus.OK:
                 self._read_checker.check_answer(pending.host, query, pending.asked_at, pending.committed_before)
             case ClientRequest(), AnswerStatus.TIMEOUT if pending.host.shutdown.has_drained:
