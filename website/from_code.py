@@ -10,7 +10,15 @@ from sphinx.application import Sphinx
 from website.frame import navigation, stylesheet
 
 TREE: Final = {
-    "Learn": ["README", "docs/site", "docs/tutorial/index", "docs/prompt", "docs/dashboard", "docs/learn"],
+    "Learn": [
+        "README",
+        "docs/site",
+        "docs/tutorial/index",
+        "docs/prompt",
+        "docs/dashboard",
+        "docs/learn",
+        "docs/teaching",
+    ],
     "How to": [
         *(
             "docs/operations",

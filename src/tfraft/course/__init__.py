@@ -13,6 +13,7 @@ election, log, persistence, snapshots, membership
 steps       these steps in their order
 final/      the sixth step, in which students write the whole node
 syllabus    all six steps, and the check for each
+classroom/  the course without answers, and grades for a folder of submissions
 carry       begins the file of a step with the student's code from earlier ones
 observers   record a run as sentences and as a trace
 edits       small edits of the student's code

@@ -63,7 +63,11 @@ class Report:
 
     @property
     def grade(self) -> int:
-        """From 0 to 100: the share of scenes that passed, where all random clusters together count as one more."""
+        """From 0 to 100: the share of scenes that passed, where all random clusters together count as one more.
+
+        An unsafe file gets 0, because it must not outscore a safe one, however incomplete that is."""
+        if self.is_unsafe:
+            return 0
         all_seeds = not self.failed and self.seeds == self.wanted_seeds
         return 100 * (len(self.passed) + all_seeds) // (len(self.passed) + len(self.failed) + 1)
 
@@ -78,14 +82,14 @@ def check(
     seeds: int = SEEDS,
     before_run: Callable[[], None] = lambda: None,
     on_result: OnResult = lambda title, passed: None,
+    first_seed: int = 1,
 ) -> Report:
     """Check a student's file. `before_run` is called before each run, which takes some milliseconds."""
     with redirect_stdout(io.StringIO()):
-        return _check(step, path, seeds, before_run, on_result)
+        return _check(step, Student(path, step.world.functions, before_run), seeds, on_result, first_seed)
 
 
-def _check(step: CourseStep, path: Path, seeds: int, before_run: Callable[[], None], on_result: OnResult) -> Report:
-    student = Student(path, step.world.functions, before_run)
+def _check(step: CourseStep, student: Student, seeds: int, on_result: OnResult, first_seed: int) -> Report:
     passed: list[str] = []
     failed: dict[str, list[Run]] = {}
     for scene in step.scenes:
@@ -98,7 +102,7 @@ def _check(step: CourseStep, path: Path, seeds: int, before_run: Callable[[], No
     titles, passed_seeds = list(failed), 0
     while not failed and passed_seeds < seeds:
         title = f"random cluster {passed_seeds + 1}"
-        run = run_actions(step.world, student, *random_run(step.world, passed_seeds + 1))
+        run = run_actions(step.world, student, *random_run(step.world, first_seed + passed_seeds))
         on_result(title, run.mistake is None)
         if run.mistake is None:
             passed_seeds += 1

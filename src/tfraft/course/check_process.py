@@ -28,12 +28,14 @@ TIMEOUT_S: Final = 60.0
 """The timeout for all runs together. They need about a second, but the student's code may sleep in each call."""
 
 
-def check_apart(step: AnyStep, path: Path, seeds: int, run_timeout_s: float = RUN_TIMEOUT_S) -> Report:
+def check_apart(
+    step: AnyStep, path: Path, seeds: int, run_timeout_s: float = RUN_TIMEOUT_S, first_seed: int = 1
+) -> Report:
     """Check a student's file in a separate process."""
     with tempfile.TemporaryDirectory(prefix="tf-raft-learn-") as name:
         # -P: the file of a student may be called random.py.
         command = [sys.executable, "-P", "-m", "tfraft.course.check_process"]
-        arguments = [step.name, str(path.absolute()), str(seeds), name, str(run_timeout_s)]
+        arguments = [step.name, str(path.absolute()), str(seeds), name, str(run_timeout_s), str(first_seed)]
         quiet = subprocess.DEVNULL
         # With a fixed hash seed, sets of names have the same order in each check.
         environ = {**os.environ, "PYTHONHASHSEED": "0"}
@@ -60,7 +62,7 @@ def _ended(step: AnyStep, path: Path, seeds: int, stopped: str, code: int) -> Re
     return Report([], [scene.title for scene in step.scenes], 0, seeds, failure, (ENDS,))
 
 
-def main(step: str, path: str, seeds: str, directory: str, run_timeout_s: str) -> None:
+def main(step: str, path: str, seeds: str, directory: str, run_timeout_s: str, first_seed: str) -> None:
     """Check the file, and write the report into the directory."""
     deadline = time.monotonic() + TIMEOUT_S
     # Modules next to the student's file can be imported, and do not hide others.
@@ -71,7 +73,7 @@ def main(step: str, path: str, seeds: str, directory: str, run_timeout_s: str) -
             left_s = min(float(run_timeout_s), max(deadline - time.monotonic(), 0.001))
             faulthandler.dump_traceback_later(left_s, exit=True, file=stopped)
 
-        report = check_step(step_named(step), Path(path), int(seeds), limit_run)
+        report = check_step(step_named(step), Path(path), int(seeds), limit_run, first_seed=int(first_seed))
         faulthandler.cancel_dump_traceback_later()
     (Path(directory) / "report").write_bytes(msgspec.json.encode(report))
 

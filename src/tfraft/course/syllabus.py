@@ -1,5 +1,6 @@
 """All steps of the course in their order, including the final one, and the check for each."""
 
+import hashlib
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Final
@@ -55,14 +56,20 @@ def seeds_of(step: AnyStep) -> int:
     return NODE_SEEDS if isinstance(step, FinalStep) else SEEDS
 
 
+def first_seed_of(secret: str | None) -> int:
+    """The seed of the first random cluster. With a secret, students cannot know it."""
+    return int.from_bytes(hashlib.sha256(secret.encode(errors="replace")).digest()[:6]) if secret else 1
+
+
 def check_step(
     step: AnyStep,
     path: Path,
     seeds: int,
     before_run: Callable[[], None] = lambda: None,
     on_result: OnResult = lambda title, passed: None,
+    first_seed: int = 1,
 ) -> Report:
     """Check a student's file in this process. `before_run` is called before each run, which takes some milliseconds."""
     if isinstance(step, FinalStep):
-        return check_node(FileProgram(path, before_run), seeds, on_result)
-    return check(step, path, seeds, before_run, on_result)
+        return check_node(FileProgram(path, before_run), seeds, on_result, first_seed)
+    return check(step, path, seeds, before_run, on_result, first_seed)

@@ -62,7 +62,7 @@ def test_a_mistake_gives_a_grade_and_a_trace(folder, capsys):
     (folder / "election.py").write_text(changed("election", "> len(me.servers)", ">= len(me.servers)"))
     assert learn("check", "election", "--json", "--trace", "bug.trace") == ExitCode.VIOLATION
     value = json.loads(capsys.readouterr().out)["value"]
-    assert value["grade"] == 90
+    assert value["grade"] == 0
     assert value["failed"] == ["two of four servers are no majority"]
     assert value["mistake"]["line"] == answer("election").splitlines().index('            me.role = "leader"')
     assert value["mistake"]["harm"] == "there are two leaders in term 1: s1 and s3"
@@ -75,7 +75,7 @@ def test_a_mistake_gives_a_grade_and_a_trace(folder, capsys):
         (["check", "election"], "election.py does not exist   (tf-raft learn new election)"),
         (["check"], "check needs the name of a step"),
         (["new", "paxos"], "there is no step 'paxos'"),
-        (["teach"], "expected list, new, check, hint, answer or run, not 'teach'"),
+        (["teach"], "expected list, new, check, hint, answer, run, grade or package, not 'teach'"),
         (["new", "election", "--trace", "a"], "--trace is only for check"),
     ],
 )
@@ -106,7 +106,7 @@ def test_learn_run_uses_each_file_of_the_student(folder, steps):
 
 @pytest.mark.process
 def test_new_carries_forward_the_file_that_has_passed_under_another_name(folder, capsys):
-    (folder / "mine.py").write_text(answer("election") + "# Zoë\n", encoding="utf-8-sig")
+    (folder / "mine.py").write_text(answer("election") + "# Zoë\n", encoding="utf-16")
     learn("check", "election", "mine.py", "--seeds", "1")
     assert learn("new", "persistence") == 0
     assert "Your code of mine.py is copied into it.\nThere is no log.py here" in capsys.readouterr().out

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+import secrets
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
@@ -10,6 +11,7 @@ from typing import Annotated, Any
 
 import typer
 
+from tfraft.cli.commands import learn_classroom
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.options import AsJson, above_0, command_option
 from tfraft.cli.output.results import print_result
@@ -22,9 +24,10 @@ from tfraft.clusters.cluster import Cluster
 from tfraft.course.carry import continued_by
 from tfraft.course.check import Report, explanation, wrapped
 from tfraft.course.check_process import check_apart
-from tfraft.course.syllabus import NODE, SYLLABUS, AnyStep, files_to_run, seeds_of, step_named
+from tfraft.course.classroom.worker import GradingSettings
+from tfraft.course.source import source_of
+from tfraft.course.syllabus import NODE, SYLLABUS, AnyStep, files_to_run, first_seed_of, seeds_of, step_named
 from tfraft.errors import SettingError
-from tfraft.user_text import text_of
 
 EPILOG = """
 \b
@@ -35,11 +38,18 @@ Examples:
   tf-raft learn check election my_raft.py  the same for a file with another name
   tf-raft learn hint election              a hint, and another one each time
   tf-raft learn answer election            a solution
-  tf-raft learn check election --json      a grade from 0 to 100, for classes
   tf-raft learn check election --trace bug.trace      the run that failed, for tf-raft replay
+  tf-raft learn run                        a cluster with the store, on your files
+  tf-raft learn run node                   a cluster of your whole nodes
+
+\b
+For teachers:
+  tf-raft learn package dist               a wheel without solutions and hints, in the folder dist
+  tf-raft learn grade election handed-in   grade a folder, into grades-election.csv and grades-election.html
 
 \b
 check runs your file in a separate process with a time limit. This is not a sandbox: check only files that you trust.
+grade uses bubblewrap as a sandbox, and says so if it cannot.
 
 \b
 Exit codes:
@@ -49,15 +59,29 @@ Exit codes:
 
 _option = partial(command_option, "learn")
 
-What = Annotated[str, typer.Argument(metavar="[list|new|check|hint|answer|run]", help="What to do.")]
-StepName = Annotated[str | None, typer.Argument(metavar="STEP", help="The step of the course.")]
-File = Annotated[str | None, typer.Argument(metavar="FILE", help="Your file.  [default: the step's name with .py]")]
-Seeds = Annotated[int | None, _option("--seeds", "N", "Number of random clusters.  [default: 200; 40 for node]")]
+What = Annotated[str, typer.Argument(metavar="[list|new|check|hint|answer|run|grade|package]", help="What to do.")]
+StepName = Annotated[str | None, typer.Argument(metavar="STEP", help="The step of the course; for package, a folder.")]
+File = Annotated[
+    str | None,
+    typer.Argument(metavar="FILE", help="Your file; for grade, a folder.  [default: the step's name with .py]"),
+]
+Seeds = Annotated[
+    int | None, _option("--seeds", "N", "Number of random clusters.  [default: 200, or 40 for node; half for grade]")
+]
 TraceTo = Annotated[
     str | None, _option("--trace", "FILE", "Write a trace of a failed run to this file, for tf-raft replay.")
 ]
+Secret = Annotated[
+    str | None, _option("--secret", "TEXT", "Derive private seeds from this text.  [default for grade: a random one]")
+]
+Output = Annotated[
+    str | None, _option("--output", "NAME", "For grade: write NAME.csv and NAME.html.  [default: grades-STEP]")
+]
+TimeLimit = Annotated[int, _option("--time-limit", "S", "For grade: seconds of CPU time for each submission.")]
+MemoryLimit = Annotated[int, _option("--memory-limit", "MB", "For grade: memory for each submission.")]
 
 _MAX_PRINTED_LINES = 20
+_MIN_MEMORY_MB = 128
 
 
 def command(
@@ -66,6 +90,10 @@ def command(
     file: File = None,
     seeds: Seeds = None,
     trace: TraceTo = None,
+    secret: Secret = None,
+    output: Output = None,
+    time_limit: TimeLimit = 30,
+    memory_limit: MemoryLimit = 512,
     as_json: AsJson = False,
 ) -> int:
     """Each step is a file with a few functions. A simulated cluster runs them, finds mistakes and explains them."""
@@ -77,13 +105,17 @@ def command(
         return show_all(as_json=as_json)
     if what == "run":
         return run(None if step is None else step_named(step), as_json=as_json)
-    if what not in ("new", "check", "hint", "answer"):
-        names = "list, new, check, hint, answer or run"
+    if what == "package":
+        return learn_classroom.package(Path(step or "."), as_json=as_json)
+    if what not in ("new", "check", "hint", "answer", "grade"):
+        names = "list, new, check, hint, answer, run, grade or package"
         raise SettingError(f"expected {names}, not {what!r}   (tf-raft learn new election)")
     if step is None:
         raise SettingError(f"{what} needs the name of a step   (`tf-raft learn` lists them)")
     chosen = step_named(step)
     path = Path(file or f"{chosen.name}.py")
+    # Grading plays each run twice.
+    seeds = seeds or seeds_of(chosen) // (2 if what == "grade" else 1)
     match what:
         case "new":
             return create(chosen, path, as_json=as_json)
@@ -91,10 +123,16 @@ def command(
             return hint(chosen, as_json=as_json)
         case "answer":
             return answer(chosen, as_json=as_json)
+        case "grade":
+            if file is None:
+                raise SettingError(f"grade needs the folder of submissions   (tf-raft learn grade {step} FOLDER)")
+            if not (1 <= time_limit <= 3600 and _MIN_MEMORY_MB <= memory_limit <= 2**20):
+                raise SettingError(f"--time-limit takes 1 to 3600 s, and --memory-limit {_MIN_MEMORY_MB} MB to 1 TB")
+            secret = secret or secrets.token_hex(8)
+            settings = GradingSettings(chosen.name, seeds, first_seed_of(secret), time_limit, memory_limit * 2**20)
+            return learn_classroom.grade(path, settings, secret, output or f"grades-{chosen.name}", as_json=as_json)
         case _:
-            return check(
-                chosen, path, seeds or seeds_of(chosen), None if trace is None else Path(trace), as_json=as_json
-            )
+            return check(chosen, path, seeds, first_seed_of(secret), trace, as_json=as_json)
 
 
 def show_all(*, as_json: bool) -> int:
@@ -121,7 +159,7 @@ def create(step: AnyStep, path: Path, *, as_json: bool) -> int:
     own = _own_files(Path()) | _own_files(path.parent)
     earlier = continued_by(step.name, own)
     try:
-        start = step.start_with({name: text_of(own[name].read_bytes()) for name in earlier if name in own})
+        start = step.start_with({name: source_of(own[name]) for name in earlier if name in own})
         with path.open("x", encoding="utf-8") as file:
             file.write(start)
     except FileExistsError:
@@ -162,11 +200,11 @@ def answer(step: AnyStep, *, as_json: bool) -> int:
     return ExitCode.OK
 
 
-def check(step: AnyStep, path: Path, seeds: int, trace: Path | None, *, as_json: bool) -> int:
+def check(step: AnyStep, path: Path, seeds: int, first_seed: int, trace: str | None, *, as_json: bool) -> int:
     """Check the student's file, and explain the first mistake."""
     if not path.is_file():
         raise SettingError(f"{path} does not exist   ({_command('new', step, path)})")
-    report = check_apart(step, path, seeds)
+    report = check_apart(step, path, seeds, first_seed=first_seed)
     lines = [f"{'ok    ' if scene.title in report.passed else 'FAILED'}  {scene.title}" for scene in step.scenes]
     if report.failure is None:
         _remember(step, "finished", True)
@@ -177,7 +215,7 @@ def check(step: AnyStep, path: Path, seeds: int, trace: Path | None, *, as_json:
             lines.append(f"FAILED  {report.failure.title}")
         lines += ["", *explanation(report.failure, path), *_printed(report.failure.printed)]
         if trace is not None:
-            _write(trace, report.failure.trace)
+            _write(Path(trace), report.failure.trace)
             lines += ["", f"Step by step: tf-raft replay {trace}"]
     print_result(_grade(step, report), lines, as_json=as_json, ok=report.failure is None)
     return ExitCode.OK if report.failure is None else ExitCode.VIOLATION

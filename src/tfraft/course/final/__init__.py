@@ -2,6 +2,7 @@
 
 program     the student's file as the program of a server: `me`, and what a call has done
 network     servers, clocks, disks and clients in simulated time
+moves       what scenes are made of, and the audit at the end of each run
 scenes      the scenes that show typical mistakes, random runs, and the hints
 verdict     runs all of them, and gives the answers of the clients to the linearizability checker
 live        a running cluster of these nodes, for the prompt and the dashboard

@@ -8,8 +8,8 @@ from typing import Any, Final
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, Consistency
 from tfraft.course.cluster import StudentCluster, explained
+from tfraft.course.final.moves import RETRY_MS
 from tfraft.course.final.program import CLIENTS, FileProgram
-from tfraft.course.final.scenes import RETRY_MS
 from tfraft.course.server import LEADER
 from tfraft.course.student import Broken
 from tfraft.course.world import Sent

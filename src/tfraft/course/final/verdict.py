@@ -7,8 +7,9 @@ from dataclasses import replace
 from typing import Final
 
 from tfraft.course.check import FailedRun, OnResult, Report
+from tfraft.course.final.moves import DirectedNetwork
 from tfraft.course.final.program import NodeProgram
-from tfraft.course.final.scenes import SCENES, DirectedNetwork, NodeScene, random_play
+from tfraft.course.final.scenes import SCENES, NodeScene, random_play
 from tfraft.course.student import Broken, Guarantee, Mistake, Rule
 from tfraft.testing.judge.explanation import explain
 from tfraft.testing.judge.history import Reply

@@ -1,0 +1,72 @@
+"""The actions of `learn` for teachers: `grade` and `package`."""
+
+import os
+from itertools import count
+from pathlib import Path
+
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.output.results import print_result
+from tfraft.course.classroom.grading import Graded, grade_all
+from tfraft.course.classroom.overview import as_csv, as_html, row_of, summary
+from tfraft.course.classroom.sandbox import best_confinement
+from tfraft.course.classroom.starter import write_wheel
+from tfraft.course.classroom.submissions import entries_of
+from tfraft.course.classroom.worker import GradingSettings
+from tfraft.errors import SettingError
+from tfraft.terminal.escapes import safe
+from tfraft.terminal.streams import print_to_stderr
+
+
+def package(folder: Path, *, as_json: bool) -> int:
+    """Write the package for a class."""
+    try:
+        wheel = write_wheel(folder)
+    except OSError as error:
+        raise SettingError(f"{folder} cannot be written: {error.strerror or error}") from None
+    lines = [f"{wheel} has the course without solutions and hints. Students install it: pip install {wheel.name}"]
+    print_result({"file": str(wheel)}, lines, as_json=as_json)
+    return ExitCode.OK
+
+
+def grade(folder: Path, settings: GradingSettings, secret: str, output: str, *, as_json: bool) -> int:
+    """Grade each submission in a folder, and write `output` with the endings .csv and .html."""
+    stem = output.removesuffix(".csv").removesuffix(".html")
+    table, page = Path(f"{stem}.csv"), Path(f"{stem}.html")
+    try:
+        entries, others = entries_of(folder, settings.step)
+    except OSError as error:
+        raise SettingError(f"{folder} is not a folder that can be read: {error.strerror or error}") from None
+    if not entries:
+        raise SettingError(f"{folder} has no submissions: expected a Python file, a folder or a zip for each student")
+    for path in (table, page):
+        _write(path, b"", "ab")  # Better to fail now than after minutes.
+    how = best_confinement()
+    notes = ["Each submission has run in a sandbox (bubblewrap)."]
+    if how.lack:
+        notes = [f"NO SANDBOX: {how.lack}. Submissions can read and change your files, and use the network."]
+        print_to_stderr(safe(notes[0]))
+    if others := [path for path in others if path.resolve() not in (table.resolve(), page.resolve())]:
+        notes.append(f"Not graded, because they are no submissions for this step: {', '.join(p.name for p in others)}")
+    done = count(1)
+
+    def show_progress(graded: Graded) -> None:
+        print_to_stderr(
+            f"{next(done):4}/{len(entries)}  {graded.report.grade:3}  {graded.result:11}{safe(graded.name)}"
+        )
+
+    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    grades = grade_all(entries, settings, how, cores, show_progress)
+    _write(table, as_csv(grades))
+    _write(page, as_html(settings.step, grades, notes))
+    lines = [summary(grades), *notes, f"Grades: {table}   Overview: {page}   The same seeds again: --secret {secret}"]
+    value = {"step": settings.step, "grades": list(map(row_of, grades)), "sandbox": not how.lack, "secret": secret}
+    print_result(value | {"csv": str(table), "html": str(page)}, lines, as_json=as_json)
+    return ExitCode.OK
+
+
+def _write(path: Path, data: bytes, mode: str = "wb") -> None:
+    try:
+        with path.open(mode) as file:
+            file.write(data)
+    except OSError as error:
+        raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None

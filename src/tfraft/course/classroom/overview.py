@@ -1,0 +1,76 @@
+"""The grades of a class as a table for spreadsheets, and as a page with the most common mistakes."""
+
+import csv
+import io
+import unicodedata
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Sequence
+from html import escape
+from typing import Final
+
+from tfraft.course.classroom.grading import Graded
+from tfraft.course.student import Rule
+from tfraft.terminal.escapes import safe
+from tfraft.testing.report.html_document import html, table
+
+COLUMNS: Final = ("name", "grade", "result", "scenes_passed", "scenes", "failed_in", "rule", "details", "file")
+_STYLE: Final = """<style>body { max-width: 1100px; } tr + tr { border-top: 1px solid var(--grid); }
+th, td { text-align: left; vertical-align: top; overflow-wrap: break-word; max-width: 32em; }</style>"""
+
+
+def row_of(graded: Graded) -> dict[str, str | int]:
+    """The values of COLUMNS."""
+    report, failure = graded.report, graded.report.failure
+    why = (failure.title, failure.mistake.rule.text, failure.mistake.facts[:500]) if failure else ("", "", "")
+    counts = (len(report.passed), len(report.passed) + len(report.failed))
+    return dict(zip(COLUMNS, (graded.name, report.grade, graded.result, *counts, *why, graded.file), strict=True))
+
+
+def as_csv(grades: Iterable[Graded]) -> bytes:
+    """A row for each submission, in UTF-8 with the byte order mark that Excel needs."""
+    text = io.StringIO()
+    writer = csv.writer(text, quoting=csv.QUOTE_NONNUMERIC)
+    writer.writerow(COLUMNS)
+    for graded in grades:
+        writer.writerow(_cell(value) if isinstance(value, str) else value for value in row_of(graded).values())
+    return text.getvalue().encode("utf-8-sig")
+
+
+def _cell(text: str) -> str:
+    """The text on one line, after an apostrophe if a spreadsheet would take it for a formula."""
+    is_formula = unicodedata.normalize("NFKC", text).lstrip().startswith(("=", "+", "-", "@"))
+    return "'" * is_formula + safe(text)
+
+
+def summary(grades: Sequence[Graded]) -> str:
+    """How many submissions have each result."""
+    results = ", ".join(f"{count} {result}" for result, count in Counter(one.result for one in grades).most_common())
+    return f"{len(grades)} submission{'s' * (len(grades) != 1)}: {results}"
+
+
+def as_html(step: str, grades: Sequence[Graded], notes: Iterable[str]) -> bytes:
+    """The page. Each of `notes` is a paragraph of plain text."""
+    names: defaultdict[Rule, list[str]] = defaultdict(list)
+    for graded in grades:
+        for rule in graded.report.broken_rules:
+            names[rule].append(graded.name)
+    mistakes = [
+        (len(who), f"{rule.text} {rule.section}", rule.guarantee or "", ", ".join(who))
+        for rule, who in sorted(names.items(), key=lambda item: -len(item[1]))
+    ]
+    scenes = Counter(one.report.failure.title for one in grades if one.report.failure and one.result != "broken")
+    shown = ("name", "grade", "result", "failed_in", "details")
+    parts = [
+        _STYLE,
+        f"<h1>Grades for {step}</h1>",
+        *(f"<p>{escape(safe(note))}</p>" for note in (summary(grades), *notes)),
+        _section("The most common mistakes", ("files", "broken rule", "needed for", "students"), mistakes),
+        _section("The scenes that show them", ("files", "scene"), [row[::-1] for row in scenes.most_common()]),
+        _section("All submissions", shown, [[row_of(one)[column] for column in shown] for one in grades]),
+    ]
+    return html(f"Grades for {step}", parts).encode()
+
+
+def _section(title: str, heads: Sequence[str], rows: Sequence[Sequence[object]]) -> str:
+    cells = ([safe(str(value)) for value in row] for row in rows)
+    return f"<h2>{title}</h2>{table([head.replace('_', ' ') for head in heads], cells)}" if rows else ""

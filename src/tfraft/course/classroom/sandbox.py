@@ -1,0 +1,135 @@
+"""Runs a module of tf-raft in a process of its own, inside bubblewrap if that works on this machine.
+
+In the sandbox there are only Python, its libraries and tf-raft without the solutions, all read-only, and a small
+temporary folder. It has no network, and sees no other process.
+"""
+
+import os
+import shutil
+import signal
+import subprocess
+import sys
+from collections.abc import Sequence
+from contextlib import suppress
+from importlib import import_module
+from itertools import product
+from pathlib import Path
+from tempfile import TemporaryDirectory, TemporaryFile
+from typing import Final
+
+import msgspec
+
+from tfraft.record import record
+
+_PACKAGES: Final = (Path(__file__).parents[2], Path(msgspec.__file__).parent)
+_NOBODY: Final = 65534
+_PROBE_S: Final = 60.0
+_LEAVES_ROOT: Final = "TFRAFT_SANDBOX_LEAVES_ROOT"
+_AS_USER: Final = ("--unshare-all", "--cap-drop", "ALL")
+_AS_ROOT: Final = (
+    *("--unshare-ipc", "--unshare-pid", "--unshare-net", "--unshare-uts", "--setenv", _LEAVES_ROOT, "1"),
+    *("--cap-drop", "ALL", "--cap-add", "CAP_SETUID", "--cap-add", "CAP_SETGID"),
+)
+
+
+@record
+class Confinement:
+    """How a process is started: the command before Python's arguments. `lack` is the reason if there is no sandbox."""
+
+    command: Sequence[str] = (sys.executable,)
+    lack: str = ""
+
+
+class ConfinedProcesses:
+    """The processes that several threads run. `stop` ends them all."""
+
+    def __init__(self) -> None:
+        self._running: set[int] = set()
+        self._is_stopped = False
+
+    def run(self, how: Confinement, module: str, given: bytes, timeout_s: float) -> tuple[int | None, bytes]:
+        """Run a module with this input. Returns its exit code, or None after the timeout, and its output."""
+        # With a fixed hash seed, sets of names have the same order in each process.
+        environ = {"PYTHONHASHSEED": "0", "PYTHONUTF8": "1", "PYTHONPATH": os.environ.get("PYTHONPATH", "")}
+        with TemporaryFile() as stdin, TemporaryFile() as stdout, TemporaryDirectory(ignore_cleanup_errors=True) as cwd:
+            stdin.write(given)
+            stdin.seek(0)
+            process = subprocess.Popen(
+                [*how.command, "-P", "-m", module],
+                stdin=stdin,
+                stdout=stdout,
+                stderr=stdout,
+                cwd=cwd,
+                env=environ,
+                start_new_session=True,
+            )
+            self._running.add(process.pid)
+            try:
+                code = process.wait(0 if self._is_stopped else timeout_s)
+            except subprocess.TimeoutExpired:
+                code = None
+            finally:
+                _kill_group(process.pid)
+                self._running.discard(process.pid)
+                process.wait()
+            stdout.seek(0)
+            return code, stdout.read()
+
+    def stop(self) -> None:
+        """End all processes, and those that are still to start."""
+        self._is_stopped = True
+        for process_id in list(self._running):
+            _kill_group(process_id)
+
+
+def _kill_group(process_id: int) -> None:
+    with suppress(ProcessLookupError, PermissionError):
+        os.killpg(process_id, signal.SIGKILL)
+
+
+def best_confinement() -> Confinement:
+    """Bubblewrap, if tf-raft can run in it."""
+    bwrap = shutil.which("bwrap")
+    if bwrap is None:
+        return Confinement(lack="bubblewrap (bwrap) is not installed")
+    reason = ""
+    users = (_AS_ROOT, _AS_USER) if os.geteuid() == 0 else (_AS_USER,)
+    for user, size in product(users, (("--size", "16777216"), ())):  # Bubblewrap before 0.7 has no --size.
+        how = Confinement((bwrap, *user, *_options(size)))
+        try:
+            code, output = ConfinedProcesses().run(how, "tfraft.course.classroom.sandbox", b"", _PROBE_S)
+        except OSError as error:
+            code, output = None, str(error).encode()
+        if code == 0:
+            return how
+        reason = output.decode(errors="replace").strip().rpartition("\n")[2]
+    return Confinement(lack=f"bubblewrap does not work here ({reason})")
+
+
+def leave_root() -> None:
+    """In a sandbox that root has started, become the user nobody: the limit on processes does not apply to root."""
+    if _LEAVES_ROOT in os.environ:
+        os.chmod(".", 0o777)
+        os.setgroups([])
+        os.setgid(_NOBODY)
+        os.setuid(_NOBODY)
+
+
+def _options(size: Sequence[str]) -> list[str]:
+    python = os.path.realpath(sys.executable)
+    libraries = (f"{prefix}/{name}" for prefix in ("", "/usr", sys.base_prefix) for name in ("lib", "lib64"))
+    options = ["--die-with-parent", "--new-session", *size, "--tmpfs", "/tmp"]
+    for path in dict.fromkeys((*libraries, "/etc/ld.so.cache", python)):
+        options += ["--dir", os.path.dirname(path), "--ro-bind-try", path, path]  # Or only root may enter the folder.
+    for package in _PACKAGES:
+        options += ["--dir", "/packages", "--ro-bind", str(package), f"/packages/{package.name}"]
+    for hidden in ("/packages/tfraft/course/files", str(_PACKAGES[0])):  # It may be installed among the libraries.
+        options += ["--tmpfs", hidden, "--remount-ro", hidden]
+    for device in ("/dev/null", "/dev/urandom"):
+        options += ["--dir", "/dev", "--dev-bind", device, device]
+    return [*options, "--remount-ro", "/", "--chdir", "/tmp", "--setenv", "PYTHONPATH", "/packages", python, "-S"]
+
+
+if __name__ == "__main__":  # The test of `best_confinement`.
+    leave_root()
+    import_module("statistics")

@@ -1,0 +1,282 @@
+"""Records what a student's code does, and repeats that without the code.
+
+A transcript has a line of JSON for each run, with an item for each call. It is repeated through the public names of
+`me`, so a forged one can do only what a solution can: to pass, it must be the transcript of a correct Raft.
+"""
+
+import json
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence, Set
+from copy import copy
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+
+from tfraft.course.final.program import FileProgram, NodeEffect, NodeTurn
+from tfraft.course.server import Entry
+from tfraft.course.student import (
+    ENDS,
+    HAS_FUNCTIONS,
+    IS_PYTHON,
+    RAISES_NOTHING,
+    USES_WHAT_EXISTS,
+    Broken,
+    Call,
+    Mistake,
+    Rule,
+    Student,
+)
+from tfraft.course.student_api import Me, WrongUse
+
+PLAYS_FAIR: Final = Rule("The code changes the cluster only through me, and leaves the check alone.")
+_RAISED: Final = {rule.text: rule for rule in (ENDS, HAS_FUNCTIONS, IS_PYTHON, RAISES_NOTHING, USES_WHAT_EXISTS)}
+_METHODS: Final = {
+    "append",
+    "append_command",
+    "delete_from",
+    "discard_through",
+    "request_votes",
+    "save",
+    "save_snapshot",
+}
+"""The methods of `me` that change something."""
+
+
+class TranscriptWriter:
+    """Collects the calls of a run. `write` gets the line of each run."""
+
+    def __init__(self, write: Callable[[str], object]) -> None:
+        self._write = write
+        self._calls: list[Any] | None = None
+
+    def next_run(self) -> None:
+        """End the present run, if there is one, and begin another."""
+        if self._calls is not None:
+            self._write(json.dumps(self._calls, separators=(",", ":")) + "\n")
+        self._calls = []
+
+    def add(self, function: str, *values: Any) -> None:
+        """Add a call that has returned."""
+        assert self._calls is not None
+        self._calls.append((function, *values))
+
+    def add_failure(self, mistake: Mistake) -> None:
+        """Add a call that has raised."""
+        self.add("", mistake.rule.text, mistake.facts + (f" (line {mistake.line})" if mistake.line else ""))
+
+
+class TranscriptReader:
+    """The calls in the lines of a transcript."""
+
+    def __init__(self, lines: Iterator[bytes]) -> None:
+        self._lines = lines
+        self._calls: Iterator[Any] = iter(())
+
+    def next_run(self) -> None:
+        """Begin the next run."""
+        self._calls = iter(json.loads(next(self._lines, b"[]")))
+
+    def take(self, function: str) -> list[Any]:
+        """The values of the next call. Raises Broken if it has raised, or is not a call of this function."""
+        match next(self._calls, None):
+            case [name, *values] if name == function:
+                return values
+            case ["", str(rule), str(facts)] if rule in _RAISED:
+                raise Broken(Mistake(_RAISED[rule], facts))
+        raise Broken(Mistake(PLAYS_FAIR, f"{function}() was not called when the check called it"))
+
+
+# --- The first five steps ---
+
+
+class RecordedStudent(Student):
+    """A student whose calls are added to a transcript."""
+
+    def __init__(
+        self, path: Path, functions: Sequence[str], writer: TranscriptWriter, before_run: Callable[[], None]
+    ) -> None:
+        super().__init__(path, functions, before_run)
+        self._writer = writer
+        self._classes: dict[type[Me], type[Me]] = {}
+        self._saved: dict[str, Any] = {}
+        self._seen: dict[str, Any] = {}
+        self._changes: list[Any] = []
+        """Fields with their new values, and methods with their arguments, in the order of the present call."""
+
+    def begin(self) -> None:
+        self._saved.clear()
+        try:
+            super().begin()
+        except Broken as broken:
+            self._writer.add_failure(broken.mistake)
+            raise
+        self._writer.add("begin")
+
+    def call(self, name: str, me: Me, *arguments: Any) -> Call:
+        kind = type(me)
+        self._seen, self._changes = {field: copy(getattr(me._server, field)) for field in _fields_of(me)}, []
+        if kind not in self._classes:
+            recording = self._recording_class(kind)
+            self._classes |= {kind: recording, recording: recording}
+        object.__setattr__(me, "__class__", self._classes[kind])
+        try:
+            call = super().call(name, me, *arguments)
+        except Broken as broken:
+            self._writer.add_failure(broken.mistake)
+            raise
+        self._note_fields(me)
+        self._writer.add(name, self._changes, _packed(call.result))
+        return call
+
+    def read_back(self, saved: Any, me: Me) -> Any:
+        return super().read_back(self._saved[saved[0]], me)
+
+    def _label(self, value: Any, previous: list[str] | None) -> list[str]:
+        """What the check gets as a saved value in both processes. Only on_restart needs the value itself."""
+        if previous and type(value) in (dict, list, tuple, str) and value == self._saved[previous[0]]:
+            return previous[:]
+        label = f"save {len(self._saved) + 1}"
+        self._saved[label] = value
+        return [label]
+
+    def _note_fields(self, me: Me, *, is_change: bool = True) -> None:
+        """Compare the fields with their last values, because the code can also change them in place."""
+        for field, seen in self._seen.items():
+            if (value := getattr(me._server, field)) != seen:
+                self._seen[field] = copy(value)
+                if is_change:
+                    self._changes.append((field, _packed(value)))
+
+    def _recording_class(self, kind: type[Me]) -> type[Me]:
+        """A subclass whose methods also record their arguments."""
+
+        def recording(name: str) -> Callable[..., None]:
+            def method(me: Me, *arguments: Any, **named: Any) -> None:
+                self._note_fields(me)
+                disk = me._server.disk
+                getattr(kind, name)(me, *arguments, **named)
+                if name == "save":
+                    me._server.disk = self._label(me._server.disk, disk)
+                    arguments, named = (me._server.disk,), {}
+                self._changes.append((name, _packed((arguments, named))))
+                self._note_fields(me, is_change=False)
+
+            return method
+
+        methods = {name: recording(name) for name in _METHODS if hasattr(kind, name)}
+        return type(kind.__name__, (kind,), {"__slots__": (), **methods})
+
+
+class ReplayedStudent(Student):
+    """A student that does what a transcript says."""
+
+    def __init__(self, reader: TranscriptReader) -> None:
+        super().__init__(Path(), ())
+        self._reader = reader
+
+    def begin(self) -> None:
+        self._reader.next_run()
+        self._reader.take("begin")
+
+    def read_back(self, saved: Any, me: Me) -> Any:
+        return saved
+
+    def call(self, name: str, me: Me, *arguments: Any) -> Call:
+        me._begin_call()
+        self.last_call = Call(name, me, None, self.outline, [])
+        changes, result = self._reader.take(name)
+        try:
+            for what, packed in changes:
+                _repeat(me, what, _unpacked(packed))
+        except WrongUse as error:
+            raise Broken(Mistake(USES_WHAT_EXISTS, f"{name}(): {error}")) from None
+        self.last_call.result = _unpacked(result)
+        return self.last_call
+
+
+def _repeat(me: Me, name: str, value: Any) -> None:
+    if name in _METHODS:
+        getattr(me, name)(*value[0], **value[1])
+    elif name in me._writable:
+        setattr(me, name, value)
+    elif name in _fields_of(me):
+        getattr(me, name).update(value)
+    else:
+        raise Broken(Mistake(PLAYS_FAIR, f"it changes me.{name:.60}"))
+
+
+def _fields_of(me: Me) -> tuple[str, ...]:
+    """The fields that a student can change. `next_index` is a dict, even where it cannot be assigned."""
+    return (*me._writable, "next_index") if "next_index" in me._readable else tuple(me._writable)
+
+
+def _packed(value: Any) -> Any:
+    """The value for JSON, in which a list begins with the name of the type."""
+    if value is None or isinstance(value, str | int | float):
+        return value
+    if isinstance(value, Entry):
+        return ["entry", *map(_packed, (value.term, value.command, value.servers))]
+    if isinstance(value, Mapping):
+        return ["dict", *map(_packed, value.items())]
+    if isinstance(value, Collection):
+        return [
+            "set" if isinstance(value, Set) else "tuple" if isinstance(value, tuple) else "list",
+            *map(_packed, value),
+        ]
+    return f"{value!r:.60}" if value else None
+
+
+def _unpacked(value: Any) -> Any:
+    if type(value) is not list:
+        return value
+    items = [_unpacked(item) for item in value[1:]]
+    return Entry(*items) if value[0] == "entry" else _CONTAINERS[value[0]](items)
+
+
+_CONTAINERS: Final[dict[str, Callable[[Any], Any]]] = {"dict": dict, "list": list, "set": set, "tuple": tuple}
+
+
+# --- The final step ---
+
+
+class RecordedProgram(FileProgram):
+    """A node whose calls are added to a transcript, without the contents of messages and saves."""
+
+    def __init__(self, path: Path, writer: TranscriptWriter, before_run: Callable[[], None]) -> None:
+        super().__init__(path, before_run)
+        self._writer = writer
+        self._timers: dict[Any, int] = {}
+
+    def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
+        try:
+            turn = super().call(server_id, now_ms, function, *arguments)
+        except Broken as broken:
+            self._writer.add_failure(broken.mistake)
+            raise
+        self._writer.add(function, list(map(self._without_content, turn.effects)), turn.role, turn.term)
+        return turn
+
+    def _without_content(self, effect: NodeEffect) -> NodeEffect:
+        kind, subject, value = effect
+        if kind == "timer":
+            return kind, self._timers.setdefault(subject, len(self._timers)), value
+        return effect if kind == "answer" else (kind, subject, None)
+
+
+class ReplayedProgram:
+    """A node that does what a transcript says."""
+
+    def __init__(self, reader: TranscriptReader) -> None:
+        self._reader = reader
+
+    def begin(self, servers: tuple[str, ...], seed: int) -> None:
+        """See `NodeProgram`."""
+        self._reader.next_run()
+
+    def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
+        """See `NodeProgram`."""
+        turn = NodeTurn(*self._reader.take(function))
+        for kind, _, value in turn.effects:
+            if kind == "answer":
+                msgspec.convert(value, tuple[int | bool, int | bool | str | None])
+        return turn

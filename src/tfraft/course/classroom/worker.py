@@ -1,0 +1,156 @@
+"""The two processes of a submission. Each reads an `Assignment` from its input, and writes only its result.
+
+With the student's files, the process runs them and writes a transcript. With a transcript, it writes the report.
+"""
+
+import os
+import resource
+import signal
+import sys
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import IO, Final
+
+import msgspec
+
+from tfraft.course.check import FailedRun, Report
+from tfraft.course.classroom.sandbox import leave_root
+from tfraft.course.classroom.transcript import (
+    RecordedProgram,
+    RecordedStudent,
+    ReplayedProgram,
+    ReplayedStudent,
+    TranscriptReader,
+    TranscriptWriter,
+)
+from tfraft.course.final.verdict import check_node
+from tfraft.course.runs import random_run, run_actions, run_scene
+from tfraft.course.steps import CourseStep
+from tfraft.course.student import Student
+from tfraft.course.syllabus import FinalStep, step_named
+from tfraft.record import inspected, record
+
+MAX_FILE_BYTES: Final = 64 * 2**20
+"""Maximum size of a file that a process writes, including the transcript, which needs a few megabytes."""
+RUN_SHARE: Final = 0.1
+"""The share of the time limit that one run may use, so that an endless loop does not use all of it."""
+WAITING: Final = 5
+"""How much longer than its CPU time a process may take, because the machine may be busy."""
+
+
+@record
+class GradingSettings:
+    """What is the same for all submissions. `cpu_s` and `memory_bytes` are the limits of each."""
+
+    step: str
+    seeds: int
+    first_seed: int
+    cpu_s: int
+    memory_bytes: int
+
+
+@inspected
+@record
+class Assignment:
+    """The input of a process. `files` has the content of each file by its name; that of the step is `STEP.py`."""
+
+    settings: GradingSettings
+    files: dict[str, bytes]
+    transcript: bytes = b""
+
+
+def verdict(step: CourseStep, student: Student, settings: GradingSettings) -> Report:
+    """The report without an explanation. Random clusters also run after a failure, which may hide an unsafe one."""
+    runs = {scene.title: list(run_scene(step.world, student, scene)) for scene in step.scenes}
+    failed = {title: bad for title, all_runs in runs.items() if (bad := [run for run in all_runs if run.mistake])}
+    titles, rules = list(failed), dict.fromkeys(rule for bad in failed.values() for run in bad for rule in run.rules)
+    passed_seeds = 0
+    for number in range(settings.seeds):
+        if any(rule.is_safety for rule in rules):
+            break
+        run = run_actions(step.world, student, *random_run(step.world, settings.first_seed + number))
+        rules |= dict.fromkeys(run.rules)
+        if run.mistake is not None:
+            failed[f"random cluster {number + 1}"] = [run]
+        passed_seeds += not failed
+    mistakes = [(title, run.mistake, run.rules) for title, some in failed.items() for run in some if run.mistake]
+    # An unsafe run is the reason for the grade, so it comes first.
+    mistakes.sort(key=lambda found: not any(rule.is_safety for rule in found[2]))
+    failure = next((FailedRun(title, [], mistake) for title, mistake, _ in mistakes), None)
+    passed = [title for title in runs if title not in titles]
+    return Report(passed, titles, passed_seeds, settings.seeds, failure, tuple(rules))
+
+
+def record_transcript(
+    path: Path, settings: GradingSettings, write: Callable[[str], object], on_run: Callable[[], None] = lambda: None
+) -> None:
+    """Run a student's file in this process, and write the line of each run."""
+    step, writer = step_named(settings.step), TranscriptWriter(write)
+
+    def before_run() -> None:
+        writer.next_run()
+        on_run()
+
+    if isinstance(step, FinalStep):
+        check_node(RecordedProgram(path, writer, before_run), settings.seeds, first_seed=settings.first_seed)
+    else:
+        verdict(step, RecordedStudent(path, step.world.functions, writer, before_run), settings)
+    writer.next_run()
+
+
+def judge_transcript(assignment: Assignment) -> Report:
+    """Play the check with a transcript. May raise anything if that is forged."""
+    settings, reader = assignment.settings, TranscriptReader(iter(assignment.transcript.splitlines()))
+    step = step_named(settings.step)
+    if isinstance(step, FinalStep):
+        return check_node(ReplayedProgram(reader), settings.seeds, first_seed=settings.first_seed)
+    return verdict(step, ReplayedStudent(reader), settings)
+
+
+def _limit(settings: GradingSettings) -> None:
+    limits = {
+        resource.RLIMIT_CPU: settings.cpu_s,
+        resource.RLIMIT_AS: settings.memory_bytes,
+        resource.RLIMIT_FSIZE: MAX_FILE_BYTES,
+        resource.RLIMIT_NOFILE: 32,
+        resource.RLIMIT_NPROC: 0,
+        resource.RLIMIT_CORE: 0,
+    }
+    for kind, limit in limits.items():
+        with suppress(ValueError):  # The limit is lower already, or this system does not have it.
+            resource.setrlimit(kind, (limit, limit))
+
+
+def _run_files(assignment: Assignment, output: IO[bytes]) -> None:
+    settings = assignment.settings
+    for name, content in assignment.files.items():
+        Path(name).write_bytes(content)
+    # Modules next to the student's file can be imported, and do not hide others.
+    sys.path.append(os.getcwd())
+
+    def limit_run() -> None:
+        # Without handlers, these signals end the process, even inside a call that never returns to Python.
+        signal.setitimer(signal.ITIMER_PROF, RUN_SHARE * settings.cpu_s)
+        signal.setitimer(signal.ITIMER_REAL, RUN_SHARE * settings.cpu_s * WAITING)
+
+    record_transcript(Path(f"{settings.step}.py"), settings, lambda line: output.write(line.encode()), limit_run)
+
+
+def main() -> None:
+    """Do the assignment. Anything else that is written to the standard streams is discarded."""
+    assignment = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=Assignment)
+    with os.fdopen(os.dup(1), "wb") as output, open(os.devnull, "wb") as nowhere:
+        os.dup2(nowhere.fileno(), 1)
+        os.dup2(nowhere.fileno(), 2)
+        leave_root()
+        _limit(assignment.settings)
+        if assignment.files:
+            _run_files(assignment, output)
+        else:
+            output.write(msgspec.json.encode(judge_transcript(assignment)))
+    os._exit(0)  # The student's code may have left threads and exit handlers.
+
+
+if __name__ == "__main__":
+    main()
