@@ -132,7 +132,7 @@ def test_entering_does_not_wait_for_the_other_servers(nodes):
         Bank.using(node).balances.blocking()
 
 
-def test_a_leader_keeps_its_term_while_the_host_blocks_its_loop_and_while_a_method_sleeps(nodes):
+def test_a_leader_keeps_its_term_while_the_host_blocks_its_loop_and_while_methods_sleep(nodes):
     async def block():
         async with AsyncExitStack() as stack:
             three = [await stack.enter_async_context(nodes.new(name, 3)) for name in nodes.members(3)]
@@ -142,6 +142,7 @@ def test_a_leader_keeps_its_term_while_the_host_blocks_its_loop_and_while_a_meth
             term = raft.current_term
             time.sleep(2.5 * raft.config.election_timeout_s)  # noqa: ASYNC251 -- the subject of the test
             await bank.dawdle(2.5 * raft.config.election_timeout_s, 1)
+            await asyncio.gather(*(bank.dawdle(raft.config.election_timeout_s / 20, 1) for _ in range(50)))
             assert raft.current_term == term
 
     asyncio.run(block())

@@ -269,6 +269,8 @@ def test_a_result_that_an_older_caller_cannot_read_says_that_the_method_was_exec
 class Silent:
     """A channel whose replies arrive only in the retry."""
 
+    timeout_s = 0.0
+
     def __init__(self, channel):
         self.channel = channel
 

@@ -1,6 +1,7 @@
 """Fields behave like Python's own values, and keep only what has their type."""
 
 import heapq
+from collections import deque
 from collections.abc import Mapping, MutableMapping, MutableSequence, MutableSet, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
@@ -160,6 +161,7 @@ def test_a_class_variable_is_not_a_field():
         (Mapping[str, int], {"x": {"a": 1}}, "Holder.x starts empty"),
         ("Missing", {}, "name 'Missing' is not defined"),
         (list[int] | set[int], {}, "Holder.x has a type that cannot be stored"),
+        (deque[int], {}, "Holder.x has a type that cannot be stored"),
         (int, {"x": lambda self: 1}, "Holder.x is the name of a method"),
     ],
 )

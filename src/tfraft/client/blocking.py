@@ -34,13 +34,13 @@ class Client(BlockingScans):
 
     def __init__(self, connection: ForkSafeConnection, settings: CallSettings) -> None:
         self._connection = connection
-        self._settings = settings
+        self.settings = settings
         self._awaiting: AsyncClient | None = None
 
     def send(self, request: Request[T]) -> T:
         cluster, background = self._connection.current()
         if self._awaiting is None or self._awaiting.cluster is not cluster:  # It changes with a fork.
-            self._awaiting = AsyncClient(cluster, self._settings)
+            self._awaiting = AsyncClient(cluster, self.settings)
         return run_blocking(background, partial(self._awaiting.send, request))
 
     def execute(self, *words: Word, once: Text | None = None) -> Any:
@@ -79,22 +79,22 @@ class Client(BlockingScans):
         They start now, or after `since`, the cursor or the revision of a change. With `initial` and without `since`,
         they start with a reset, which has the current contents."""
         cluster, background = self._connection.current()
-        client = AsyncClient(cluster, self._settings)
+        client = AsyncClient(cluster, self.settings)
         return Watcher(client.watch(pattern, key=key, prefix=prefix, since=since, initial=initial), background)
 
     # --- The same client with other settings ---
 
     def reading(self, consistency: Consistency, *, max_staleness_s: float = 0.0) -> "Client":
         """The same client with this consistency for reads. `max_staleness_s` is only for STALE."""
-        return Client(self._connection, self._settings.reading(consistency, max_staleness_s))
+        return Client(self._connection, self.settings.reading(consistency, max_staleness_s))
 
     def with_timeout(self, timeout_s: float) -> "Client":
         """The same client with a timeout for each call."""
-        return Client(self._connection, self._settings.with_timeout(timeout_s))
+        return Client(self._connection, self.settings.with_timeout(timeout_s))
 
     def with_deadline(self, within_s: float) -> "Client":
         """The same client with a common deadline: all calls end within `within_s` from now."""
-        return Client(self._connection, self._settings.with_deadline(within_s))
+        return Client(self._connection, self.settings.with_deadline(within_s))
 
     # --- Many commands ---
 
@@ -112,7 +112,7 @@ class Client(BlockingScans):
         if transaction:
             return self.transaction()
         cluster, _ = self._connection.current()
-        return BlockingPipeline(cluster, self._settings, raise_errors).on(self._connection)
+        return BlockingPipeline(cluster, self.settings, raise_errors).on(self._connection)
 
     def transaction(
         self, watch: Sequence[Text] = (), *, once: Text | None = None, lease: BaseLease | None = None
@@ -122,7 +122,7 @@ class Client(BlockingScans):
         With `once` they are executed only if no write with this key was; otherwise the results are those of that
         write. With `lease` they are executed only while it holds its lock; otherwise `LeaseLost` is raised."""
         cluster, _ = self._connection.current()
-        return BlockingTransaction(cluster, self._settings, watch, once, lease).on(self._connection)
+        return BlockingTransaction(cluster, self.settings, watch, once, lease).on(self._connection)
 
     def transact(
         self,
@@ -135,7 +135,7 @@ class Client(BlockingScans):
         """Run `change`, which queues commands, and execute them atomically; repeat this if a watched key has changed.
 
         Returns the results. Raises `WatchedKeyChanged` when the timeout of a call is over."""
-        deadline = time.monotonic() + self._settings.left_s
+        deadline = time.monotonic() + self.settings.left_s
         while True:
             try:
                 with self.transaction(watch, once=once, lease=lease) as transaction:
@@ -151,11 +151,11 @@ class Client(BlockingScans):
         """A lock with one holder at a time, in the order of arrival. It expires `ttl_s` after its holder has failed.
 
         Acquiring it waits for at most `wait_s`, or forever. Others can read the `value` of the holder."""
-        return BlockingLock(self._connection, self._settings, LockRequest.of(name, ttl_s, wait_s, value))
+        return BlockingLock(self._connection, self.settings, LockRequest.of(name, ttl_s, wait_s, value))
 
     def election(self, name: Text, ttl_s: float = 10.0) -> BlockingElection:
         """An election of one leader among the clients that campaign. It uses the lock with this name."""
-        return BlockingElection(self._connection, self._settings, LockRequest.of(name, ttl_s))
+        return BlockingElection(self._connection, self.settings, LockRequest.of(name, ttl_s))
 
     # --- The end ---
 

@@ -10,6 +10,7 @@ from typing import Any
 
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.blocking import Client
+from tfraft.client.settings import CallSettings
 from tfraft.clusters.addresses import addresses_in
 from tfraft.clusters.remote.connect import aconnect, connect
 from tfraft.errors import Unavailable
@@ -26,6 +27,7 @@ class LazyClients:
         addresses_in(addresses)
         signature(connect).bind(addresses, **options)
         self._addresses, self._options = addresses, options
+        self.timeout_s = CallSettings(options.get("timeout_s", CallSettings().timeout_s)).timeout_s
         self._blocking: list[Client] = []
         self._by_loop: dict[tuple[int, asyncio.AbstractEventLoop], _Held] = {}
         """Also by process id: after a fork, the loops of the parent must be left alone."""
@@ -96,6 +98,7 @@ class GivenClient:
 
     def __init__(self, client: Client | AsyncClient) -> None:
         self._client = client
+        self.timeout_s = client.settings.timeout_s
 
     def execute(self, words: list[bytes]) -> Any:
         if isinstance(self._client, AsyncClient):

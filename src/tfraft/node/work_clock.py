@@ -14,10 +14,12 @@ class WorkClock:
     Reading it takes a system call, which in some containers costs as much as a command. So the value is reused."""
 
     def __init__(self) -> None:
+        self.waited_s = 0.0
+        """Time that counts in addition: that of methods of replicated objects, which may sleep."""
         self._used_s = 0.0
         self._valid_until = -inf
 
     def __call__(self) -> float:
         if (now := time.monotonic()) >= self._valid_until:
             self._used_s, self._valid_until = _processor_time(), now + RESOLUTION_S
-        return self._used_s
+        return self._used_s + self.waited_s

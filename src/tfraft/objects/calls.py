@@ -19,8 +19,6 @@ from tfraft.record import record
 
 PROBE: Final = b"?"
 """In place of the arguments, asks only whether a server could run the method."""
-PATIENCE_S: Final = 10.0
-"""How long a call is repeated while leadership moves to a server that has the method."""
 
 running: Final = ContextVar("running", default="")
 """The name of the method that this thread is running, if any."""
@@ -34,8 +32,8 @@ _REFUSALS: Final = {"TRYAGAIN": _TryAgain, "NOMETHOD": Refused, "OOM": Overloade
 
 
 class _Patience:
-    def __init__(self) -> None:
-        self._backoff, self._ends_at = Backoff(0.02, 0.25), time.monotonic() + PATIENCE_S
+    def __init__(self, timeout_s: float) -> None:
+        self._backoff, self._ends_at = Backoff(0.02, 0.25), time.monotonic() + timeout_s
 
     def pause_s(self, refusal: _TryAgain) -> float:
         """The pause before the next attempt. Raises Refused if there is none."""
@@ -46,6 +44,9 @@ class _Patience:
 
 class CommandChannel(Protocol):
     """Executes commands of the store, like a client."""
+
+    timeout_s: float
+    """How long a call is repeated while leadership moves to a server that has the method."""
 
     def execute(self, words: list[bytes]) -> Any:
         """The reply. Raises CommandError if it is an error."""
@@ -71,7 +72,7 @@ class Caller:
         raise AttributeError(f"{field.title} exists only inside commands and queries: add a @command that changes it")
 
     def call(self, method: MethodSignature, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-        words, patience = self._words(method, args, kwargs), _Patience()
+        words, patience = self._words(method, args, kwargs), _Patience(self.channel.timeout_s)
         while True:
             try:
                 with self._errors_decoded(method):
@@ -87,7 +88,7 @@ class Caller:
         return coroutine
 
     async def _send(self, method: MethodSignature, words: list[bytes]) -> Any:
-        patience = _Patience()
+        patience = _Patience(self.channel.timeout_s)
         while True:
             try:
                 with self._errors_decoded(method):

@@ -26,6 +26,8 @@ from typing import (
     get_type_hints,
 )
 
+import msgspec
+
 from tfraft.errors import SettingError
 from tfraft.objects.values import KeyCodec, ValueCodec
 
@@ -193,6 +195,8 @@ class DeclaredField:
         elif default is _NO_DEFAULT and origin in (list, set):
             default = origin()
         self.keys, self.values = KeyCodec(f"a key of {self.title}", keys), ValueCodec(self.title, values)
+        if values is not object and isinstance(msgspec.inspect.type_info(values), msgspec.inspect.CustomType):
+            raise SettingError(f"{self.title} has a type that cannot be stored: {values!r}")
         if self.kind is None and default is not _NO_DEFAULT:
             self.default = self.values.encode(default)
 

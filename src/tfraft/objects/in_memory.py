@@ -13,6 +13,8 @@ from tfraft.store.database import Database
 class PrivateStore:
     """A `CommandChannel` to a new, empty store."""
 
+    timeout_s = 0.0
+
     def __init__(self, cls: type[ReplicatedBase]) -> None:
         self._database, self._lock = Database(), threading.Lock()
         self._runner = MethodRunner(effect_bytes=1 << 62)

@@ -50,7 +50,7 @@ class MethodRunner:
         self._effect_bytes = effect_bytes
         self._types: dict[bytes, ObjectType] = {}
         self.sha = self.text = b""
-        """The name of the method that runs, or ran last, and its arguments."""
+        """The name of the method that runs, or ran last, and that of its module."""
         self.within_time_limit: Callable[[Callable[[], Any]], Any] = lambda work: work()
         """Returns the result of code of the user. Raises Overdue inside it, and then ScriptStopped."""
         self.may_find_server: Callable[[bytes], bool] = lambda probe: False
@@ -69,10 +69,11 @@ class MethodRunner:
         """Execute a command with the flag `runs_method` on a draft. Raises ScriptStopped.
 
         `shortage` is the error for methods that do not free space, if there is no room."""
-        self.sha, self.text = b".".join(args[1:3])[:100].decode(errors="replace").encode(), args[3]
+        self.sha, self.text = b".".join(args[1:3])[:100].decode(errors="replace").encode(), b""
         effects = Effects()
         try:
             declared, method = self._find(database, args)
+            self.text = declared.cls.__module__.encode()
             call = MethodCall(database, declared, method, args, effects, shortage, self.within_time_limit)
             reply = replies.OK if args[3] == PROBE else replies.bulk(call.result())
         except CommandFailed as failure:

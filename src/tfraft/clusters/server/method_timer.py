@@ -12,6 +12,7 @@ from time import monotonic, sleep
 from typing import Any, Final
 
 from tfraft.node.busy import BusyWatch
+from tfraft.node.work_clock import RESOLUTION_S, WorkClock
 from tfraft.objects.runner import Overdue
 from tfraft.store.scripting.runner import ScriptStopped
 
@@ -21,11 +22,12 @@ TICK_S: Final = 0.05
 class MethodTimer:
     """Limits work in the thread that creates it to `limit_s`, until the node of `busy` stops.
 
-    A long tick counts only in part, so that a pause of the whole process stops no method."""
+    A long tick counts only in part, so that a pause of the whole process stops no method. Time in which methods wait
+    counts as work for `busy` and `clock`, so that it causes no election, and rounds of drafts end in time."""
 
-    def __init__(self, limit_s: float, busy: BusyWatch) -> None:
+    def __init__(self, limit_s: float, busy: BusyWatch, clock: WorkClock) -> None:
         self._limit_s = limit_s
-        self._busy = busy
+        self._busy, self._clock = busy, clock
         self._thread_id = ctypes.c_ulong(threading.get_ident())
         self._lock = threading.Lock()
         self._current: object = None
@@ -35,7 +37,7 @@ class MethodTimer:
 
     def run(self, work: Callable[[], Any]) -> Any:
         """The result of `work`. Raises ScriptStopped if it takes too long, whatever it does with the interruption."""
-        call = object()
+        call, began = object(), monotonic()
         try:
             result = self._interruptible(call, work)
         except BaseException:
@@ -44,6 +46,10 @@ class MethodTimer:
         else:
             if self._overdue is not call:
                 return result
+        finally:
+            if (took_s := monotonic() - began) > RESOLUTION_S:
+                with self._lock:
+                    self._count(min(took_s, 2 * TICK_S))  # The other thread has counted the rest.
         raise ScriptStopped(f"it ran for more than {self._limit_s:g} s (script_time_limit_s)")
 
     def _interruptible(self, call: object, work: Callable[[], Any]) -> Any:
@@ -57,6 +63,9 @@ class MethodTimer:
                 pass
             _receive_interruption()
 
+    def _count(self, seconds: float) -> None:
+        self._clock.waited_s = self._busy.waited_s = self._busy.waited_s + seconds
+
     def _watch(self) -> None:
         seen, seen_at, running_s = None, monotonic(), 0.0
         while not self._busy.is_stopped:
@@ -68,7 +77,7 @@ class MethodTimer:
                     seen, running_s = call, 0.0
                     continue
                 running_s += tick_s
-                self._busy.waited_s += tick_s
+                self._count(tick_s)
                 if running_s >= self._limit_s:
                     self._overdue = call
                     ctypes.pythonapi.PyThreadState_SetAsyncExc(self._thread_id, ctypes.py_object(Overdue))

@@ -20,6 +20,7 @@ from tfraft.core.requests import AnswerStatus, ClientQuery, Consistency, Transfe
 from tfraft.core.state import Role
 from tfraft.errors import SettingError
 from tfraft.node.node import RaftNode
+from tfraft.node.work_clock import WorkClock
 from tfraft.objects.definition import ReplicatedBase, type_of
 from tfraft.store import replies
 
@@ -61,7 +62,9 @@ async def serve_objects(node: RaftNode, classes: Sequence[type[ReplicatedBase]],
     for cls in classes:
         methods.load(cls)
     if classes:
-        methods.within_time_limit = MethodTimer(node.scripts.runner.limits.time_s, node.busy).run
+        scripts = node.scripts.runner
+        assert isinstance(scripts.clock, WorkClock), "a server measures real time"
+        methods.within_time_limit = MethodTimer(scripts.limits.time_s, node.busy, scripts.clock).run
     founded_at = monotonic() + FOUNDING_S
     methods.is_founding = lambda: len(node.raft.state.configuration.voters) < founders and monotonic() < founded_at
     methods.may_find_server = search.may_succeed
