@@ -10,7 +10,7 @@ from tfraft.store import codec
 from tfraft.testing.museum.exhibit import CLASSIC, Chapter
 from tfraft.testing.museum.script import script
 from tfraft.testing.museum.scripted_cluster import ScriptedCluster
-from tfraft.testing.simulator.clients.ledger import transfer
+from tfraft.testing.simulator.ledger import transfer
 
 chapter = Chapter("Replicated objects")
 exhibit = chapter.exhibit

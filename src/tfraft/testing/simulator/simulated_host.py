@@ -23,8 +23,8 @@ from tfraft.node.opening import load
 from tfraft.node.shutdown import DRAIN_S, has_open_requests
 from tfraft.node.status import Event, EventKind
 from tfraft.ports import OnAnswer, OnReply, PeerFactory
-from tfraft.testing.simulator.clients.ledger import SimulatedLedger
 from tfraft.testing.simulator.disk import SimulatedState, VirtualDisk
+from tfraft.testing.simulator.ledger import SimulatedLedger
 from tfraft.testing.simulator.network import SimulatedNetwork
 from tfraft.testing.simulator.node_loop import Run
 from tfraft.testing.simulator.peers import Peer, host_at

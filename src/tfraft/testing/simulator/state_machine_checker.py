@@ -18,7 +18,7 @@ from tfraft.store.session import Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
 from tfraft.store.transactions import apart
-from tfraft.testing.simulator.clients.ledger import money_in
+from tfraft.testing.simulator.ledger import money_in
 from tfraft.testing.simulator.violation import Violation
 from tfraft.version import CLUSTER_VERSION
 

@@ -10,7 +10,7 @@ from tfraft.record import record
 from tfraft.store import codec, replies
 from tfraft.store.transactions import transaction
 from tfraft.testing.judge.history import Reply, Words
-from tfraft.testing.simulator.clients.ledger import result_of_method
+from tfraft.testing.simulator.ledger import result_of_method
 from tfraft.testing.simulator.random_streams import Draw, pick
 
 STRINGS: Final = (b"a", b"b", b"c")

@@ -10,13 +10,13 @@ from typing import Final
 
 from tfraft.record import record
 from tfraft.testing.judge.history import Words
-from tfraft.testing.simulator.clients.ledger import OWNERS, TOTAL_MOVED, transfer
 from tfraft.testing.simulator.clients.operations import (
     ClientOperation,
     random_register_operation,
     random_register_read,
     read_with,
 )
+from tfraft.testing.simulator.ledger import OWNERS, TOTAL_MOVED, transfer
 from tfraft.testing.simulator.plan import Workload
 from tfraft.testing.simulator.random_streams import Draw, pick
 from tfraft.testing.simulator.state_machine_checker import STOPPED_KEY
