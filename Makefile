@@ -3,7 +3,7 @@
 # Pass arguments in ARGS:  make start ARGS="TCP 5"     make test ARGS="tests/paper -k vote"
 
 .DEFAULT_GOAL := help
-.PHONY: help start test check lint types layers format bench reference docs site browse simulate museum mutants faults redis programs fuzz proto clean pure lowest coverage chaos FORCE
+.PHONY: help start test check lint types layers format bench reference docs site browse lessons simulate museum mutants faults redis programs fuzz proto clean pure lowest coverage chaos FORCE
 .NOTPARALLEL:
 MAKEFLAGS += --no-builtin-rules --no-print-directory
 # If this is set, each process compiles all modules again, which takes a third of the startup time of a node.
@@ -86,6 +86,9 @@ site: $(DEV_READY) ## build the site in build/site: a live cluster, lessons, mus
 
 browse: $(DEV_READY) ## build the site, and serve it on this machine
 	@exec $(BIN)/python -m website.build build/site --serve $(ARGS)
+
+lessons: $(DEV_READY) ## take all lessons of the site in a browser
+	@$(BIN)/python -m pytest tests/dashboard/test_tab_lessons.py -m campaign $(ARGS)
 
 simulate: $(DEV_READY) ## run the long simulator campaign
 	@$(BIN)/python -m pytest tests/testing/simulator -m campaign -n $(WORKERS) --timeout=0 $(ARGS)

@@ -195,6 +195,17 @@ def test_request_without_a_quorum_times_out_and_names_the_missing_nodes(kind: st
     run(main())
 
 
+def test_error_claims_no_quorum_for_a_majority_that_is_partitioned() -> None:
+    async def main() -> None:
+        async with make("memory") as cluster:
+            await cluster.kill_node("n3")
+            await cluster.partition([["n1"], ["n2"]])
+            with pytest.raises(Unavailable, match=r"n3 not running, 2 of 3 left; the network is partitioned"):
+                await cluster.execute([b"GET", b"k"], timeout_s=0.3)
+
+    run(main())
+
+
 def test_partition_without_a_majority_is_named_in_the_error() -> None:
     async def main() -> None:
         async with make("memory") as cluster:

@@ -10,7 +10,7 @@ from contextlib import asynccontextmanager
 from typing import Any, Final, NoReturn
 
 import pytest
-from playwright.async_api import Browser, HttpCredentials, Page, Playwright, async_playwright
+from playwright.async_api import Browser, HttpCredentials, Page, Playwright, async_playwright, expect
 
 from tests.support.project import ROOT
 from tests.support.recorder import run_on
@@ -28,6 +28,9 @@ QUIET: Final = (
     "--no-first-run",
 )
 """Disables the network requests of Chromium at startup, such as those for updates."""
+
+
+expect.set_options(timeout=DEADLINE_MS)
 
 
 def find_chromium() -> str:

@@ -3,7 +3,7 @@
 import pytest
 from playwright.async_api import expect
 
-from tests.dashboard.chromium import DEADLINE_MS, DESK, PHONE, browsing, run
+from tests.dashboard.chromium import DESK, PHONE, browsing, run
 from tests.support.project import SOURCE
 from tfraft.dashboard.page_server import TracePageServer
 from tfraft.testing.museum.registry import EXHIBITS
@@ -13,7 +13,6 @@ pytestmark = pytest.mark.process
 
 LIMIT_S = 200.0
 STORIES = SOURCE / "dashboard" / "static" / "stories"
-expect.set_options(timeout=DEADLINE_MS)
 
 
 @pytest.mark.parametrize(("size", "dark"), [(DESK, False), (PHONE, True)], ids=["desk-light", "phone-dark"])

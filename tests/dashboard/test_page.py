@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from playwright.async_api import HttpCredentials, Locator, Page, expect
 
-from tests.dashboard.chromium import DEADLINE_MS, DESK, PHONE, browsing, run, take_picture
+from tests.dashboard.chromium import DESK, PHONE, browsing, run, take_picture
 from tests.support.people import cheap, password_of, users
 from tests.support.project import SOURCE
 from tfraft.adapters.network.access.guard import Guard
@@ -25,7 +25,6 @@ CALM = RaftConfig(election_timeout_s=1.0, heartbeat_interval_s=0.1)
 """Long enough that only the test itself causes elections, even on a busy machine."""
 LIMIT_S = 200.0
 """A browser needs several times as long on a busy machine; each step has a deadline of its own."""
-expect.set_options(timeout=DEADLINE_MS)
 
 
 @asynccontextmanager

@@ -1,5 +1,6 @@
 """The site as a whole: its files, the navigation bar, the gallery of bugs, and the task of the course."""
 
+import asyncio
 import re
 from dataclasses import replace
 from html import unescape
@@ -9,13 +10,17 @@ import pytest
 from playwright.async_api import expect
 
 from tests.dashboard.chromium import browsing, run, take_picture
-from tests.dashboard.test_tab import LIMIT_S
+from tests.dashboard.test_tab import ANSWER_MS, LIMIT_S, START_MS
 from tfraft.course.steps import STEPS
+from tfraft.store import codec
+from tfraft.store.store import Store
 from tfraft.testing.museum.exhibit import Chapter
 from tfraft.testing.museum.registry import EXHIBITS
 from website.course.task import task_and_code
+from website.frame import PARTS
 from website.museum.build import gallery
 from website.museum.titles import TITLES
+from website.tab.cluster import TabCluster, data_of
 from website.tab.runs import trace_of_bug
 
 BUG = "any-log-is-good-enough"
@@ -66,6 +71,41 @@ def test_page_that_is_opened_from_disk_shows_only_a_notice(site_folder, name):
     run(story(), limit_s=LIMIT_S)
 
 
+@of_the_built_site
+def test_navigation_bar_leads_through_all_parts(site):
+    headings = {
+        "Manual": "tf-raft",
+        "Course": "Write your own Raft",
+        "Museum": "The museum of bugs",
+        "Lessons": "Twelve lessons",
+        "Introduction": "Raft in three minutes",
+    }
+    assert headings.keys() == PARTS.keys()
+
+    async def story():
+        async with browsing(f"{site}/museum/", "site", site=site) as page:
+            for name, heading in headings.items():
+                await page.locator("#site").get_by_role("link", name=name).click()
+                await expect(page.get_by_role("heading", name=heading).first).to_be_visible()
+                await expect(page.locator("#site [aria-current]")).to_have_text(name)
+                await look(page, name.lower())
+
+    run(story(), limit_s=LIMIT_S)
+
+
+@of_the_built_site
+def test_bug_in_the_gallery_plays_beside_its_description(site):
+    async def story():
+        async with browsing(f"{site}/museum/", "site-bug", site=site) as page:
+            await expect(page.get_by_role("article")).to_have_count(len(EXHIBITS))
+            await page.get_by_role("link", name="Any log is good enough").click()
+            await expect(page.locator("#guide")).to_contain_text("Voters do not compare logs", timeout=START_MS)
+            await expect(page.locator("#caption")).to_contain_text("the network is partitioned")
+            await look(page, "bug")
+
+    run(story(), limit_s=LIMIT_S)
+
+
 def test_new_bug_of_a_new_topic_gets_a_card_with_its_text_formatted():
     bug = replace(EXHIBITS[BUG], name="a-pre-vote-is-lost", lesson="`match_index` < 3 is <b>lost</b>.")
     page = gallery((Chapter("Feeds & watches", {bug.name: bug}), Chapter("Empty")), {bug.name: trace_of_bug(BUG)})
@@ -73,6 +113,29 @@ def test_new_bug_of_a_new_topic_gets_a_card_with_its_text_formatted():
     assert '#bug=a-pre-vote-is-lost">A pre-vote is lost</a>' in page
     assert "<code>match_index</code> &lt; 3 is &lt;b&gt;lost&lt;/b&gt;." in page
     assert "Dissertation §3.6.1 · paper §5.4.1" in page
+
+
+def test_data_of_a_server_is_short_whatever_it_stores():
+    store = Store()
+    for words in ([b"SET", b"a", b"\xff" + b"x" * 10_000], [b"RPUSH", b"b", b"1"], [b"MSET", *b"c 1 d 2 e 3".split()]):
+        store.apply(codec.encode(words))
+    assert data_of(store) == [f"a = \ufffd{'x' * 30}…", "b = (list)", "c = 1", "d = 2", "and 1 more"]
+
+
+def test_data_that_arrives_in_a_snapshot_is_reported():
+    async def story():
+        reports = asyncio.Queue()
+        async with TabCluster(3, lambda *report: reports.put_nowait(report)) as cluster:
+            behind, other = (one.server_id for one in cluster.members if one.server_id != cluster.leader[0])
+            await cluster.kill_node(behind)
+            await cluster.execute([b"SET", b"a", b"1"])
+            snapshot = await cluster.take_snapshot(cluster.leader[0])
+            await cluster.take_snapshot(other)
+            await cluster.start_node(behind)
+            while await reports.get() != (behind, snapshot.base.index, ["a = 1"]):
+                pass
+
+    asyncio.run(asyncio.wait_for(story(), ANSWER_MS / 1000))
 
 
 def test_each_title_belongs_to_a_bug():

@@ -1,8 +1,5 @@
 """The page without a server: static files from which a cluster starts in the tab of a browser."""
 
-import re
-from urllib.request import urlopen
-
 import pytest
 from playwright.async_api import expect
 
@@ -15,19 +12,28 @@ START_MS = 300_000
 """Python takes seconds to start in a browser, and much longer on a busy machine."""
 ANSWER_MS = 60_000
 SIZES = (1440, 1024, 390)
-PAGE_BYTES = 500_000
-"""The size of the page itself, with the story that plays first."""
 
 
-def test_first_visit_loads_less_than_20_mb(site):
-    with urlopen(f"{site}/live/") as page:
-        python_bytes = int(re.search(r'name="tfraft-download" content="(\d+)"', page.read().decode())[1])
-    assert python_bytes < 20_000_000 - PAGE_BYTES
+@pytest.mark.parametrize(("address", "ready"), [("", "This is a real Raft cluster"), ("learn/", "Python is ready")])
+def test_first_visit_loads_less_than_20_mb(site, site_folder, address, ready):
+    """Counts the files as they are, for a web server that compresses nothing."""
+
+    async def story():
+        async with browsing("about:blank", "first-visit", site=site) as page:
+            urls = set()
+            page.on("request", lambda request: urls.add(request.url))
+            await page.goto(f"{site}/{address}")
+            await expect(page.get_by_text(ready)).to_be_visible(timeout=START_MS)
+            files = [site_folder / url.removeprefix(f"{site}/") for url in urls if url.startswith(site)]
+            assert "packages.zip" in {file.name for file in files}
+            assert sum(file.stat().st_size for file in files) < 20_000_000
+
+    run(story(), limit_s=LIMIT_S)
 
 
 def test_cluster_in_a_tab_elects_a_new_leader(site):
     async def story():
-        async with browsing(f"{site}/live/", "tab") as page:
+        async with browsing(f"{site}/", "tab") as page:
             await expect(page.locator("#caption")).to_contain_text("three servers start")
             leader = page.locator(".node[data-role=leader]")
             await expect(page.get_by_label("Nodes of a new cluster")).to_be_visible(timeout=START_MS)
@@ -36,6 +42,8 @@ def test_cluster_in_a_tab_elects_a_new_leader(site):
             await page.locator("#client input").fill("SET greeting hello")
             await page.keyboard.press("Enter")
             await expect(page.locator("#client")).to_contain_text("OK", timeout=ANSWER_MS)
+
+            await expect(page.locator("#data .values")).to_have_text(["greeting = hello"] * 3, timeout=ANSWER_MS)
 
             first = await leader.get_attribute("data-node")
             await page.get_by_role("button", name="Kill").click()

@@ -6,71 +6,214 @@ import pytest
 from playwright.async_api import expect
 
 from tests.dashboard.chromium import browsing, run, take_picture
-from tests.dashboard.test_tab import ANSWER_MS, LIMIT_S, SIZES, START_MS
+from tests.dashboard.test_site import WIDTHS, of_the_built_site
+from tests.dashboard.test_tab import ANSWER_MS, LIMIT_S, START_MS
 from tests.docs.lessons import LESSONS
-from tfraft.testing.museum.registry import EXHIBITS
 from website.tab.lessons import lessons
 
+DESK, PHONE = (1440, 900), (390, 844)
+MAX_STEPS = 10
+READ = """async () => {
+    const { clusterTime } = await import("./live/tab/tab.js");
+    const look = async (frames) => {
+        for (let frame = 0; frame < frames; frame++) await new Promise(requestAnimationFrame);
+        const text = (id) => document.getElementById(id).innerText;
+        return [await clusterTime(), text("guide"), text("data"), text("client")];
+    };
+    return [await look(10), await look(60)];
+}"""
+"""The time in the cluster and the texts of the page, when the reader starts to read and many frames later."""
+EXERCISES = {
+    1: "leader, Kill, leader, Kill, leader, allow actions that lose the quorum, Kill",
+    2: "follower, Isolate, SET b 1, SET b 2, SET b 3, solved, Heal the network",
+    3: "down, Start, Make leader",
+    4: "follower, Make leader, changed, follower, Make leader",
+    5: "SET b 2, follower, Kill, follower, allow actions that lose the quorum, Kill, running, Kill, solved, Start",
+    6: "down, Start, −, leader, Kill, solved, +",
+    7: "down, Start, leader, Stop",
+    8: "Add a node, Add a node",
+    9: "leader, Isolate",
+    10: "SET b 1, follower, Snapshot",
+    11: "leader, Kill, INCR visits",
+    12: "leader, Isolate, GET a",
+}
+"""What a reader does who follows the text of each exercise: servers to select, buttons to press, commands to send."""
+SERVERS = {
+    "leader": "[data-role=leader]",
+    "follower": "[data-role=follower]",
+    "down": "[data-role=down]",
+    "running": ":not([data-role=down])",
+}
 
-def test_each_lesson_plays_a_bug_of_the_museum():
-    shown = [re.findall(r'href="#bug=([\w-]+)"', "".join(lesson["pages"])) for lesson in lessons()]
-    assert len(shown) == len(LESSONS)
-    assert all(len(names) == 1 and names[0] in EXHIBITS for names in shown), shown
+
+class Reader:
+    def __init__(self, page):
+        self.page = page
+        self.guide = page.locator("#guide")
+        self.forward = page.locator("#guide menu .strong")
+        self.result = page.locator("#guide .result")
+
+    async def go_on(self):
+        """Press the main button with the keyboard, and wait until the lesson waits for the reader again."""
+        await expect(self.forward).to_have_attribute("aria-disabled", "false", timeout=START_MS)
+        await self.forward.press("Enter")
+        await expect(self.forward).to_have_attribute("aria-disabled", "false", timeout=ANSWER_MS)
+
+    async def read(self, picture):
+        """Take a long time to read: nothing may change meanwhile."""
+        before, after = await self.page.evaluate(READ)
+        assert before == after
+        await self.look(picture)
+
+    async def look(self, picture):
+        assert not re.search(r"`|\*\*|undefined|\[|NaN", " ".join(await self.guide.locator("p").all_inner_texts()))
+        await expect(self.page.locator("[data-failed], #guide .error:not(:empty)")).to_have_count(0)
+        width = self.page.viewport_size["width"]
+        assert await self.page.evaluate("document.documentElement.scrollWidth") <= width
+        await take_picture(self.page, f"{picture}-{width}")
+
+    async def data(self):
+        """The data of each server, without the names of the servers."""
+        return sorted(await self.page.locator("#data .values").all_inner_texts())
+
+    async def press(self, label):
+        """Press the button that is drawn with this label at both widths."""
+        button = self.page.locator(":is(main, footer) :is(button, label)").filter(
+            has_text=re.compile(rf"^\s*{re.escape(label)}"), visible=True
+        )
+        for width in WIDTHS:
+            await self.page.set_viewport_size({"width": width, "height": 900})
+            await expect(button.first).to_be_visible(timeout=ANSWER_MS)
+        await button.first.click()
+
+    async def exercise(self, actions):
+        """Do these actions; returns the labels of the buttons that were pressed."""
+        page, pressed, chosen = self.page, set(), ""
+        for action in actions.split(", "):
+            if action in SERVERS:
+                chosen = await page.locator(f".node{SERVERS[action]}").first.get_attribute("data-node")
+                await page.locator(f".node[data-node={chosen}]").press("Enter")
+                await expect(page.locator("#inspector h2")).to_contain_text(chosen)
+            elif action == "solved":
+                await expect(self.result).to_contain_text("Solved", timeout=ANSWER_MS)
+            elif action == "changed":
+                await expect(page.locator(f".node[data-node={chosen}][data-role=leader]")).to_be_visible(
+                    timeout=ANSWER_MS
+                )
+            elif action[:3] in ("SET", "GET", "INC"):
+                await page.get_by_label("Command", exact=True).fill(action)
+                await self.press("Send")
+                await expect(page.locator(".requests output").last).to_contain_text(" · ", timeout=ANSWER_MS)
+                pressed.add("Send")
+            else:
+                await self.press(action)
+                await expect(page.locator("#cluster-actions .outcome")).not_to_contain_text("…", timeout=ANSWER_MS)
+                pressed.add(action)
+                if action == "Kill":
+                    await expect(page.locator(f".node[data-node={chosen}][data-role=down]")).to_be_visible(
+                        timeout=ANSWER_MS
+                    )
+        await expect(self.result).to_contain_text("Solved", timeout=ANSWER_MS)
+        return pressed
 
 
-@pytest.mark.slow
-@pytest.mark.process
-@pytest.mark.timeout(1200)
-def test_introduction_can_be_completed_with_the_keyboard(site):
+def test_each_lesson_cites_the_paper_and_shows_code():
+    assert len(list(lessons())) == len(LESSONS)
+    for lesson in lessons():
+        assert re.fullmatch(r"Dissertation §.* · (paper .*|not in the paper)", lesson["sections"])
+        assert '<code class="language-python">' in lesson["code"]
+
+
+@of_the_built_site
+def test_introduction_waits_for_a_slow_reader(site):
+    one, two, three = "order1 = cake", "order1 = cake\norder2 = bread", "order1 = cake\norder2 = bread\norder3 = tea"
+    data_after = [
+        [one, one, one],
+        [one, one, one],
+        [one, two, two],
+        [one, two, f"{two}\nSET order3 tea only in the log"],
+        [one, three, three],
+        [three, three, three],
+    ]
+
     async def story():
-        async with browsing(f"{site}/live/#introduction", "tab-introduction", site=site) as page:
-            guide = page.locator("#guide")
-            await expect(guide).to_contain_text("A shop stores its orders")
-            await page.get_by_role("button", name="next ›").press("Enter")
-            await expect(page.get_by_role("button", name="Kill")).to_be_enabled(timeout=START_MS)
-            await page.get_by_role("button", name="Kill").press("Enter")
-            await expect(guide).to_contain_text("You caused an election", timeout=ANSWER_MS)
-            await expect(guide).to_contain_text("Two votes of three are a majority")
-            for width in SIZES:
-                await page.set_viewport_size({"width": width, "height": 900})
-                assert await page.evaluate("document.documentElement.scrollWidth") <= width
-                await take_picture(page, f"tab-introduction-{width}")
-            await page.get_by_role("button", name="next ›").press("Enter")
+        async with browsing(f"{site}/#introduction", "introduction", DESK, site=site) as page:
+            reader = Reader(page)
+            await expect(reader.guide).to_contain_text("A shop keeps its orders", timeout=ANSWER_MS)
+            for number, data in enumerate(data_after, 2):
+                await reader.go_on()
+                await reader.read(f"introduction-{number}-before")
+                await reader.guide.locator("label[data-right]").click()
+                await reader.go_on()
+                await expect(reader.result).to_contain_text("You were right", timeout=ANSWER_MS)
+                await reader.read(f"introduction-{number}")
+                assert await reader.data() == data
+            await expect(page.locator(".requests li").last).to_contain_text(re.compile("SET order3 tea.*OK"))
 
-            await page.locator("#client input").fill("SET order cake")
-            await page.keyboard.press("Enter")
-            await expect(guide).to_contain_text("disconnect the leader", timeout=ANSWER_MS)
-            await page.get_by_label("allow actions that lose the quorum").press(" ")
-            await page.get_by_role("button", name="Isolate").press("Enter")
-            await expect(guide).to_contain_text("Store something else", timeout=ANSWER_MS)
-            await page.locator("#client input").fill("SET order bread")
-            await page.keyboard.press("Enter")
-            await expect(guide).to_contain_text("There is no answer", timeout=ANSWER_MS)
-            await page.get_by_role("button", name="Heal the network").press("Enter")
-            await expect(guide).to_contain_text("the three ideas of Raft", timeout=ANSWER_MS)
+            for _ in range(3):
+                await page.get_by_role("button", name="Back").click()
+            await expect(reader.guide).to_contain_text("4 of 8")
+            await expect(page.locator("#data")).not_to_contain_text("order3")
 
     run(story(), limit_s=LIMIT_S)
 
 
-@pytest.mark.slow
-@pytest.mark.process
-@pytest.mark.timeout(1200)
-def test_solution_of_each_exercise_solves_it(site):
+@of_the_built_site
+def test_introduction_tells_the_truth_to_a_reader_who_skips(site):
     async def story():
-        async with browsing(f"{site}/live/#lesson=1", "tab-lessons", site=site) as page:
-            await expect(page.locator("#client")).to_be_visible(timeout=START_MS)  # The cluster answers.
-            place, onwards = page.locator("#guide .place"), page.locator("#guide menu button").last
-            for lesson in LESSONS:
-                number = int(lesson.name[:2])
-                await expect(page.get_by_label("Lesson", exact=True).last).to_have_value(str(number))
-                while (text := await place.text_content()).split(" of ")[0] != text.split(" of ")[1]:
-                    if await page.locator("#guide summary").is_visible():
-                        await page.locator("#guide summary").click()
-                        await page.get_by_role("button", name="Do it for me").click()
-                    else:
-                        await onwards.click()
-                    await expect(place, lesson.name).not_to_have_text(text, timeout=ANSWER_MS)
-                await onwards.click()
-            await expect(page.locator("#guide")).to_be_hidden()
+        async with browsing(f"{site}/live/#lesson=2", "introduction-skipped", PHONE, site=site) as page:
+            reader = Reader(page)
+            await reader.go_on()
+            await reader.forward.click()  # The reader leaves in the middle of this experiment.
+            await page.get_by_role("link", name="Introduction", exact=True).click()
+            await reader.go_on()
+            told = []
+            for number in range(2, 8):
+                await reader.forward.dblclick()
+                await expect(reader.result).to_be_visible(timeout=ANSWER_MS)
+                await expect(page.locator("#picture")).to_be_in_viewport(ratio=1)
+                await reader.look(f"introduction-{number}")
+                told.append(await reader.result.inner_text())
+                await reader.go_on()
+            before, after = map(int, re.search(r"It was term (\d+), and now it is term (\d+)", told[1]).groups())
+            assert before < after
+            await expect(reader.guide).to_contain_text("the three ideas of Raft")
+
+            await page.get_by_role("link", name="experiment with a cluster").click()
+            await expect(reader.guide).to_be_hidden()
+            await expect(page.locator("#data")).not_to_contain_text("order", timeout=ANSWER_MS)
+            await expect(page.get_by_role("button", name="Kill")).to_be_enabled(timeout=ANSWER_MS)
+
+    run(story(), limit_s=LIMIT_S)
+
+
+@of_the_built_site
+@pytest.mark.parametrize("number", [pytest.param(one, marks=[pytest.mark.campaign] * (one != 3)) for one in EXERCISES])
+def test_lesson_asks_before_each_experiment_and_its_exercise_names_the_buttons_that_solve_it(site, number):
+    async def story():
+        async with browsing(f"{site}/#lesson={number}", "lesson", PHONE if number % 2 else DESK, site=site) as page:
+            reader = Reader(page)
+            await expect(reader.guide.get_by_role("heading")).to_contain_text(f"{number}. ", timeout=ANSWER_MS)
+            await reader.go_on()
+            for step in range(2, MAX_STEPS):
+                if "Your turn" in await reader.guide.inner_text():
+                    break
+                await reader.guide.locator("label:not([data-right])").first.click()
+                await reader.go_on()
+                if await reader.forward.inner_text() == "Skip ›":
+                    await reader.go_on()
+                    await expect(page.locator("#health")).to_contain_text("violate")
+                await expect(reader.result).to_contain_text("Not quite", timeout=ANSWER_MS)
+                await reader.look(f"lesson-{number}-{step}")
+                await reader.go_on()
+            await expect(reader.result).to_be_hidden()
+            if number == 10:
+                assert await reader.data() == ["a = 2"] * 3
+            await reader.look(f"lesson-{number}-exercise")
+            pressed = await reader.exercise(EXERCISES[number])
+            assert set(await reader.guide.locator("kbd").all_inner_texts()) == pressed
+            await reader.forward.click()
+            following = f"{number + 1}. " if number < len(LESSONS) else "Write your own Raft"
+            await expect(page.get_by_role("heading", name=following)).to_be_visible(timeout=ANSWER_MS)
 
     run(story(), limit_s=LIMIT_S)

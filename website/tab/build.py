@@ -70,7 +70,7 @@ def _add_python(tab: Path, scratch: Path, with_answers: bool) -> None:
         with ZipFile(wheel) as archive:
             archive.extractall(packages)
     copy_package(packages / "tfraft", with_answers=with_answers)
-    for module in ("cluster.py", "runs.py"):
+    for module in ("cluster.py", "runs.py", "stoppable_time.py"):
         shutil.copy(HERE / module, packages)
     for unused in UNUSED:
         shutil.rmtree(packages / "tfraft" / unused)

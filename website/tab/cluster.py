@@ -1,28 +1,115 @@
 """A cluster in a browser's tab: the page's requests come as calls, and the dashboard answers them as it does over HTTP.
 
-Runs in a Web Worker, in Python compiled to WebAssembly. `worker.js` calls `start` once, then `answer` for each request.
+Runs in a Web Worker, in Python compiled to WebAssembly. `worker.js` calls `start` for each new cluster, and `answer`
+for each request.
 """
 
 import asyncio
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Coroutine, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import Any, Final
 
 from starlette.types import ASGIApp, Message
 
-from tfraft.clusters.local.open import open_cluster
+from tfraft.clusters.local.memory import MemoryCluster
+from tfraft.core.config import IN_PROCESS
 from tfraft.dashboard.app import live
 from tfraft.dashboard.cluster_view import OwnCluster
 from tfraft.dashboard.forks import forks_of
+from tfraft.errors import OutcomeUnknown, SettingError, Unavailable
+from tfraft.node.status import Event, EventKind
+from tfraft.ports import StateMachine
+from tfraft.store import codec
+from tfraft.store.replies import parse
+from tfraft.trace.step import Step
 
 Send = Callable[[str, object], None]
 """Takes the name of a part of an answer, and the part: `start` with status and headers, `body` with bytes, `end`."""
+OnData = Callable[[str, int, list[str]], None]
+"""Takes a server, the index of the last entry that it has applied, and its data as lines of text."""
+
+ATTEMPTS: Final = 300
+ATTEMPT_S: Final = 2.0
+SHOWN_KEYS: Final = 4
+SHOWN_CHARACTERS: Final = 32
 
 
-async def start(nodes: int) -> ASGIApp:
-    """The dashboard of a new cluster, as `tf-raft start memory NODES` has it."""
-    cluster = open_cluster("memory", nodes)
-    app = live(OwnCluster(cluster, "tf-raft", (), forks_of(cluster, (), live)))
-    await cluster.__aenter__()
-    return app
+class TabCluster(MemoryCluster):
+    """A cluster with its dashboard in `app`, like `tf-raft start memory NODES`. It reports the data of each server.
+
+    A snapshot removes all entries that it covers, so that readers see its effect on a short log."""
+
+    def __init__(self, nodes: int, on_data: OnData) -> None:
+        super().__init__(nodes, config=replace(IN_PROCESS, keep_entries=0), slow_motion=True)
+        self._on_data: OnData = on_data
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._view = OwnCluster(self, "tf-raft", (), forks_of(self, (), live))
+        self.app = live(self._view)
+        self.watch(self._on_step)
+        self.observe(self._on_event)
+
+    async def execute(self, args: Sequence[bytes], timeout_s: float = ATTEMPT_S, *more: Any, **named: Any) -> bytes:
+        """Execute a command, and keep trying for ten minutes: learners need time to repair a cluster.
+
+        One long timeout would not do, because the client would wait half of it for a leader that is cut off."""
+        attempt = partial(super().execute, args, timeout_s, *more, **named)
+        for _ in range(ATTEMPTS - 1):
+            try:
+                return await attempt()
+            except OutcomeUnknown as error:
+                if not error.can_retry:
+                    raise
+                attempt = error.retry
+            except Unavailable:
+                continue
+        return await attempt()
+
+    async def leave(self) -> None:
+        """End the reports and the event streams. The nodes stop in the background, which may take seconds."""
+        self._on_data = lambda server, applied, lines: None
+        await self._view.end_streams()
+        self._in_background(self.__aexit__(None, None, None))
+
+    def _on_step(self, step: Step) -> None:
+        if step.node is not None and "applied" in step.state:
+            self._in_background(self._report(step.node))  # The node applies the entries after this step.
+
+    def _on_event(self, event: Event) -> None:
+        if event.kind is EventKind.SNAPSHOT:  # The leader's snapshot is loaded some time after the step.
+            self._in_background(self._report(event.server_id))
+
+    async def _report(self, server: str) -> None:
+        with suppress(SettingError):  # It may have been removed meanwhile.
+            if status := await self.status(server):
+                self._on_data(server, status.last_applied, data_of(self.machine_of(server)))
+
+    def _in_background(self, work: Coroutine[Any, Any, None]) -> None:
+        self._tasks.add(task := asyncio.ensure_future(work))
+        task.add_done_callback(self._tasks.discard)
+
+
+def data_of(store: StateMachine) -> list[str]:
+    """The first keys of a store with their values, such as `a = 1`. Other values than strings appear as their type."""
+
+    def ask(*words: bytes) -> Any:
+        return parse(store.query(codec.encode(words)))
+
+    def shown(data: bytes) -> str:
+        text = data[: 4 * SHOWN_CHARACTERS].decode(errors="replace")
+        return text if len(text) <= SHOWN_CHARACTERS else f"{text[: SHOWN_CHARACTERS - 1]}…"
+
+    keys, lines = sorted(ask(b"KEYS", b"*")), []
+    for key in keys[:SHOWN_KEYS]:
+        kind = ask(b"TYPE", key).text
+        lines.append(f"{shown(key)} = {shown(ask(b'GET', key)) if kind == 'string' else f'({kind})'}")
+    return lines + ([f"and {len(keys) - SHOWN_KEYS} more"] if len(keys) > SHOWN_KEYS else [])
+
+
+async def start(nodes: int, on_data: OnData) -> TabCluster:
+    """A new cluster that has a leader."""
+    return await TabCluster(nodes, on_data).__aenter__()
 
 
 async def answer(

@@ -1,7 +1,6 @@
-"""The lessons of docs/tutorial as pages beside the cluster in the tab.
+"""What the lessons beside the cluster take from docs/tutorial: titles, sections, and the lines of code.
 
-A lesson becomes three short pages: the idea, the bug with its explanation, and the lines of code. The bug is a link
-that plays it. The parts for a terminal are left out; `guide/exercises.js` has an exercise for the cluster instead.
+The tests of the tutorial keep these lines equal to the source. The experiments for the page are in `guide/`.
 """
 
 import re
@@ -14,18 +13,13 @@ from markdown_it import MarkdownIt
 
 TUTORIAL: Final = Path(__file__).parents[2] / "docs" / "tutorial"
 _CODE: Final = re.compile(r"(?<=```python\n).*?(?=```)", re.DOTALL)
-_BUG: Final = re.compile(r"```console\n\$ tf-raft museum run ([\w-]+) .*?```", re.DOTALL)
 
 
-def lessons() -> Iterator[dict[str, object]]:
-    """The title of each lesson, and its pages as HTML."""
-    render = MarkdownIt().render
+def lessons() -> Iterator[dict[str, str]]:
+    """The title of each lesson, its sections in the dissertation and the paper, and its code as HTML."""
     for path in sorted(TUTORIAL.glob("[0-9]*.md")):
-        idea, *sections = re.split(r"^## ", path.read_text(encoding="utf-8"), flags=re.MULTILINE)
-        heading, _, idea = idea.partition("\n")
-        parts = dict(section.split("\n", 1) for section in sections)
-        bug, _, rest = _BUG.sub(r"[Watch this bug](#bug=\1)\n\0", parts["Break it"], count=1).partition("\0")
-        assert rest, f"{path.name} has no bug to show"
-        code = _CODE.sub(lambda block: dedent(block[0]), parts["The lines that do it"])
-        pages = (idea, f"{bug}\n{parts['Why']}", code)
-        yield {"title": heading.removeprefix("# "), "pages": [render(page) for page in pages]}
+        text = path.read_text(encoding="utf-8")
+        heading, sections, _ = text.split("\n\n", 2)
+        code = text.partition("## The lines that do it\n")[2].partition("\n## ")[0]
+        html = MarkdownIt().render(_CODE.sub(lambda block: dedent(block[0]), code))
+        yield {"title": heading.partition(". ")[2], "sections": sections.strip("*"), "code": html}

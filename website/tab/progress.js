@@ -26,6 +26,11 @@ export class Progress {
     this.show("", 0);
   }
 
+  /** Give the line another CSS class. @param {string} name */
+  mark(name) {
+    this.#place.classList.add(name);
+  }
+
   /** @param {string} state  A sentence. @param {number} share */
   show(state, share) {
     this.#words.textContent = [this.#before, state, this.#after].filter(Boolean).join(" ");
@@ -36,10 +41,10 @@ export class Progress {
   showLoading({ loaded, state }) {
     if (loaded)
       this.show(
-        `${megabytes(loaded)} of ${megabytes(DOWNLOAD_BYTES)} MB are loaded.`,
+        `${megabytes(loaded)} of ${megabytes(DOWNLOAD_BYTES)} MB loaded.`,
         (LOADED * Math.min(loaded, DOWNLOAD_BYTES)) / DOWNLOAD_BYTES,
       );
-    else if (state === "python") this.show("Python starts.", LOADED + 0.1);
+    else if (state === "python") this.show("Python is starting.", LOADED + 0.1);
   }
 
   /** Replace the line by something else. @param {...(Node | string)} content  Nothing removes it. */

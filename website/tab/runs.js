@@ -3,12 +3,13 @@
  * They have a Python of their own, because the cluster would stand still for seconds.
  */
 
+import { linkIn } from "../server/run_links.js";
 import { Progress } from "./progress.js";
 
 const RUN = /^(?:bugs|seeds)\/.*\.jsonl/;
 const load = window.fetch.bind(window);
 /** A link to a run; the cluster then starts afterwards, so that the run is there sooner. */
-export const isLinked = /^#(?:bug|seed)=/.test(location.hash);
+export const isLinked = ["bug", "seed"].includes(linkIn(location.hash)?.kind ?? "");
 
 /** @type {Worker | null} */
 let worker = null;
@@ -45,7 +46,7 @@ async function compute(path) {
     worker?.terminate();
     worker = null;
   }
-  const progress = (current = new Progress("The simulator computes this run in your browser."));
+  const progress = (current = new Progress("The simulator is computing this run in your browser."));
   worker ??= new Worker(new URL("worker.js", import.meta.url), { type: "module" });
   const response = await answerOf(worker, path, progress);
   progress.end();
@@ -58,7 +59,7 @@ function answerOf(worker, path, progress) {
   return new Promise((done) => {
     const take = (/** @type {MessageEvent} */ { data }) => {
       progress.showLoading(data);
-      if (data.computed) progress.show(`${Math.round(100 * data.computed)} % are done.`, data.computed);
+      if (data.computed) progress.show(`${Math.round(100 * data.computed)} % done.`, data.computed);
       const { trace, refused, failed } = data;
       const text = trace ?? refused ?? failed;
       if (text === undefined) return;

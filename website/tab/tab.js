@@ -14,10 +14,12 @@ const PAGE = new URL(".", document.baseURI).href;
 const API = /^(?:forks\/[0-9]+\/)?(?:v1\/|openapi\.json$|$)/;
 const FORK = /^forks\/[0-9]+\//;
 const SIZES = [3, 4, 5, 6, 7, 9, 11, 13, 15];
+const KEPT_REPORTS = 500;
 
 const parameters = new URLSearchParams(location.search);
 const fork = FORK.exec(parameters.get("fork") ?? "")?.[0] ?? "";
 const nodes = SIZES.find((size) => String(size) === parameters.get("nodes")) ?? 3;
+export const isFork = Boolean(fork);
 const load = window.fetch.bind(window);
 const openWindow = window.open.bind(window);
 
@@ -27,42 +29,87 @@ const original = fork ? /** @type {any} */ (window.opener)?.tfraftWorker : undef
 const given = /** @type {any} */ (window).tfraftWorker;
 const worker = original ?? given ?? new Worker(new URL("worker.js", import.meta.url), { type: "module" });
 /** @type {any} */ (window).tfraftWorker = worker;
-const ready = original ? Promise.resolve() : isLinked ? first.then(started) : started();
+let ready = original ? Promise.resolve() : isLinked ? first.then(started) : started();
 
 /** Start the cluster, and say how far it is. */
 function started() {
-  const progress = new Progress("A real cluster is starting in this tab.", "Until then you see a recorded run.");
+  const progress = new Progress("A real cluster is starting in this tab.", "Until then, you see a recording.");
+  progress.mark("cluster");
   const fail = (/** @type {string} */ why) => progress.end(`The cluster could not start in this browser: ${why}`);
   return new Promise((done) => {
-    worker.addEventListener("message", ({ data }) => {
+    const take = (/** @type {MessageEvent} */ { data }) => {
       progress.showLoading(data);
-      if (data.state === "cluster") progress.show("The cluster starts.", 0.9);
+      if (data.state === "cluster") progress.show("The servers are electing a leader.", 0.9);
       else if (data.failed) fail(data.failed.trim().split("\n").at(-1));
       else if (data.state === "ready") {
+        worker.removeEventListener("message", take);
         progress.end(...sizeChoice());
         done(undefined);
       }
-    });
+    };
+    worker.addEventListener("message", take);
     worker.addEventListener("error", (event) => fail(event.message ?? "the worker did not load"));
     worker.postMessage({ start: nodes });
   });
 }
 
-/** What runs here, and how many nodes there are to be. */
+/** Send a message to the worker, and return its first reply that `isReply`. @param {object} message @param {(data: any) => boolean} isReply */
+function exchange(message, isReply) {
+  return new Promise((done) => {
+    const take = (/** @type {MessageEvent} */ { data }) => {
+      if (!isReply(data)) return;
+      worker.removeEventListener("message", take);
+      done(data);
+    };
+    worker.addEventListener("message", take);
+    worker.postMessage(message);
+  });
+}
+
+/** End the cluster, and start another one. Requests wait for it. @param {number} [count] */
+export async function replaceCluster(count = nodes) {
+  ready = ready.then(() => {
+    reported.clear();
+    return exchange({ start: count }, ({ state }) => state === "ready");
+  });
+  await takeToken();
+}
+
+/** Stop time in the worker, or let it continue. @param {boolean} isRunning */
+export const setTimeRunning = (isRunning) => worker.postMessage({ isRunning });
+
+/** The time in the worker, in seconds since 1970. @returns {Promise<number>} */
+export async function clusterTime() {
+  const id = Math.random();
+  return (await exchange({ id, clock: true }, (data) => data.id === id)).now;
+}
+
+/** The latest reports of each server about its data. @type {Map<string, {applied: number, lines: string[]}[]>} */
+const reported = new Map();
+worker.addEventListener("message", ({ data }) => {
+  if (data.server) reported.set(data.server, [...(reported.get(data.server) ?? []), data].slice(-KEPT_REPORTS));
+});
+
+/** The data of a server after it had applied this entry. @param {string} server @param {number} applied */
+export function dataOf(server, applied) {
+  const earlier = reported.get(server)?.filter((report) => report.applied <= applied) ?? [];
+  return earlier.sort((one, other) => one.applied - other.applied).at(-1)?.lines ?? [];
+}
+
+/** What runs here, with a choice of the number of nodes. */
 function sizeChoice() {
   const select = document.createElement("select");
   select.setAttribute("aria-label", "Nodes of a new cluster");
   select.append(...SIZES.map((size) => new Option(`${size} nodes`, String(size), size === nodes, size === nodes)));
   select.addEventListener("change", () => location.assign(`${PAGE}?nodes=${select.value}`));
-  const link = (/** @type {string} */ text, /** @type {string} */ hash) =>
-    Object.assign(document.createElement("a"), { textContent: text, href: hash });
+  const link = document.createElement("a");
+  link.textContent = "Start with the three-minute introduction.";
+  link.href = "#introduction";
   return [
-    "This cluster runs in this tab, and ends with it. Start a new one with ",
+    "This is a real Raft cluster of ",
     select,
-    " · New to Raft? ",
-    link("A three-minute introduction", "#introduction"),
-    " · ",
-    link("Twelve lessons", "#lesson=1"),
+    ", running in this tab. Send it a command, or kill a server. New to Raft? ",
+    link,
   ];
 }
 
@@ -117,10 +164,16 @@ window.fetch = (input, init) => {
 
 /** The stream of events from the worker, with what the page uses of an `EventSource`. */
 class TabEvents extends EventTarget {
+  #isClosed = false;
+
   /** @param {string | URL} address */
   constructor(address) {
     super();
     void this.#follow(pathOf(address) ?? "");
+  }
+
+  close() {
+    this.#isClosed = true;
   }
 
   /** @param {string} path */
@@ -133,6 +186,7 @@ class TabEvents extends EventTarget {
     for (;;) {
       const { done, value } = await reader.read();
       if (done) break;
+      if (this.#isClosed) continue; // The stream ends with its cluster.
       const events = (text + decoder.decode(value, { stream: true })).split("\n\n");
       text = events.pop() ?? "";
       for (const event of events) this.#tell(event);
@@ -184,10 +238,10 @@ function isOriginalOpen() {
   }
 }
 
-// What changes something needs the token of this run, which the page at / has.
-void ask(fork)
-  .then((response) => response.text())
-  .then((page) => {
-    const token = /name="tfraft-token" content="([^"]*)"/.exec(page)?.[1] ?? "";
-    document.querySelector('meta[name="tfraft-token"]')?.setAttribute("content", token);
-  });
+/** Requests that change something need the token of the cluster, which its own page has. */
+async function takeToken() {
+  const page = await (await ask(fork)).text();
+  const token = /name="tfraft-token" content="([^"]*)"/.exec(page)?.[1] ?? "";
+  document.querySelector('meta[name="tfraft-token"]')?.setAttribute("content", token);
+}
+void takeToken();

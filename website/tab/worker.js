@@ -1,8 +1,9 @@
 /** Runs Python with a cluster, and hands the page's requests to the cluster's dashboard. Or computes simulated runs.
  *
- * From the page come {start: nodes}, {id, method, path, headers, body}, {id, cancel: true}, and {run: address}. To the page
- * go {loaded: bytes}, {state: "python" | "cluster" | "ready"}, {failed: text}, {id, part, value} for an answer, and
- * {computed: share} and {trace: text} for a run, or {refused: text} if there is no such run.
+ * From the page come {start: nodes}, {id, method, path, headers, body}, {id, cancel: true}, {isRunning} for time,
+ * {id, clock: true}, and {run: address}. To the page go {loaded: bytes}, {state: "python" | "cluster" | "ready"},
+ * {failed: text}, {id, part, value} for an answer, {id, now: seconds} for the clock, {server, applied, lines} with the
+ * data of a server, and {computed: share} and {trace: text} for a run, or {refused: text} if there is no such run.
  */
 
 // @ts-ignore  Added when the site is built.
@@ -11,7 +12,13 @@ import { loadPyodide } from "./pyodide/pyodide.js";
 const REPORT_EVERY_BYTES = 200_000;
 
 /** @type {any} */
+let cluster;
+/** @type {any} */
 let dashboard;
+/** @type {any} */
+let time;
+/** @type {() => number} */
+let clock;
 /** @type {any} */
 let answer;
 /** @type {any} */
@@ -56,10 +63,18 @@ async function load() {
 /** @param {number} nodes */
 async function start(nodes) {
   const python = await (loading ??= load());
-  const cluster = python.pyimport("cluster");
+  time ??= python.pyimport("stoppable_time").install();
+  clock = python.pyimport("time").time;
+  const module = python.pyimport("cluster");
   postMessage({ state: "cluster" });
-  dashboard = await cluster.start(nodes);
-  answer = cluster.answer;
+  await cluster?.leave();
+  cluster = await module.start(
+    nodes,
+    (/** @type {string} */ server, /** @type {number} */ applied, /** @type {any} */ lines) =>
+      postMessage({ server, applied, lines: lines.toJs() }),
+  );
+  dashboard = cluster.app;
+  answer = module.answer;
   toPython = python.toPy;
   postMessage({ state: "ready" });
 }
@@ -94,6 +109,8 @@ function fail(error) {
 self.addEventListener("message", ({ data }) => {
   if (data.start) start(data.start).catch(fail);
   else if (data.run) run(data.run).catch(fail);
+  else if ("isRunning" in data) time?.set_running(data.isRunning);
+  else if (data.clock) postMessage({ id: data.id, now: clock() });
   else if (data.cancel) tasks.get(data.id)?.cancel?.();
   else void serve(data);
 });

@@ -26,7 +26,7 @@ _KINDS: Final[list[tuple[type[Exception], int, str, str]]] = [
     (OutcomeUnknown, 504, "the outcome is unknown", "check the state before you repeat it"),
     (Overloaded, 503, "there are too many requests", "try again later"),
     (Refused, 409, "it was not done", "GET /v1/status shows the state of each node"),
-    (Unavailable, 503, "there was no answer", "without a quorum, only the status is available"),
+    (Unavailable, 503, "there was no answer", "GET /v1/status shows whether there is a leader"),
     (TfRaftError, 500, "it failed", ""),
     (TimeoutError, 504, "there was no answer in time", "check the state before you repeat it"),
 ]

@@ -1,58 +1,46 @@
-/** What the steps of the introduction and of the lessons see of the cluster: the state in the picture.
+/** What the introduction and the lessons see of the cluster: the state in the picture.
  *
  * @import {Node} from "../../model/types.js"
  * @import {Scene} from "../../view/scene.js"
  */
 
-import { areLinked, hasQuorum, isFaulty, majority } from "../../model/quorum.js";
+import { areLinked, majority } from "../../model/quorum.js";
 import { leaderOf } from "../../model/world.js";
 import { quorumStateOf } from "../../view/scene.js";
 
 /**
  * @typedef {object} Cluster
- * @property {string | null} leader  Null if it does not reach a majority.
+ * @property {string} leader  Empty if there is none, or if it does not reach a majority.
  * @property {number} term  The highest one.
  * @property {string[]} voters
  * @property {string[]} running
- * @property {string[]} away  Voters that do not run.
- * @property {string[]} paused  Those of them that are only paused.
- * @property {boolean} hasQuorum  Whether a majority runs and is connected.
- * @property {boolean} isWhole  Whether all voters run, there is a leader, and no fault is simulated.
- * @property {number} writes  The number of committed commands in the log.
- * @property {number} noOps  The number of committed entries without a command.
- * @property {boolean} isWaiting  Whether a command that the reader sent has no answer yet.
+ * @property {string[]} followers  The running voters except the leader.
+ * @property {string[]} down  The voters that do not run.
+ * @property {boolean} isSettled  Whether there is a leader, and all servers that it reaches have applied its whole log.
+ * @property {boolean} isLeaderless  Whether no server considers itself the leader.
  * @property {Record<string, Node>} nodes
- * @property {Record<string, number>} snapshots  The last index in the snapshot of each server.
+ * @property {number} t  The time of the latest event in the picture.
  */
 
-const COMMAND = 0;
-const NO_OP = 1;
-
-/** @param {Scene} scene @param {boolean} isWaiting @returns {Cluster} */
-export function clusterOf(scene, isWaiting) {
-  const quorumState = quorumStateOf(scene);
-  const { voters, running, network } = quorumState;
-  const nodes = Object.values(scene.world.nodes);
-  const claimant = leaderOf(scene.world)?.id ?? "";
-  const reached = voters.filter((id) => running.includes(id) && areLinked(network, id, claimant));
-  const leader = running.includes(claimant) && reached.length >= majority(voters.length) ? claimant : null;
-  const committed = (/** @type {number} */ kind) =>
-    Math.max(
-      ...nodes.map(({ log, commit }) => log.filter((entry) => entry.kind === kind && entry.index <= commit).length),
-    );
+/** @param {Scene} scene @returns {Cluster} */
+export function clusterOf(scene) {
+  const { voters, network } = quorumStateOf(scene);
+  const { nodes, t } = scene.world;
+  const running = voters.filter((id) => nodes[id] && nodes[id].role !== "down" && !nodes[id].paused);
+  const claimant = leaderOf(scene.world);
+  const reached = running.filter((id) => areLinked(network, id, claimant?.id ?? ""));
+  const leader = claimant && reached.length >= majority(voters.length) ? claimant : null;
+  const isUpToDate = (/** @type {string} */ id) => nodes[id].term === leader?.term && nodes[id].applied === leader.last;
   return {
-    leader,
-    term: Math.max(...nodes.map(({ term }) => term)),
+    leader: leader?.id ?? "",
+    term: Math.max(...Object.values(nodes).map(({ term }) => term)),
     voters,
     running,
-    away: voters.filter((id) => !running.includes(id)),
-    paused: scene.status?.nodes.filter(({ state }) => state === "paused").map(({ id }) => id) ?? [],
-    hasQuorum: hasQuorum(quorumState),
-    isWhole: leader !== null && !isFaulty(network) && voters.every((id) => running.includes(id)),
-    writes: committed(COMMAND),
-    noOps: committed(NO_OP),
-    isWaiting,
-    nodes: scene.world.nodes,
-    snapshots: Object.fromEntries(scene.status?.nodes.map(({ id, status }) => [id, status?.snapshot_index ?? 0]) ?? []),
+    followers: running.filter((id) => id !== leader?.id),
+    down: voters.filter((id) => !running.includes(id)),
+    isSettled: leader !== null && reached.every(isUpToDate),
+    isLeaderless: !claimant,
+    nodes,
+    t,
   };
 }

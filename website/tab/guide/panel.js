@@ -1,241 +1,128 @@
-/** The introduction and the lessons beside the cluster: one step at a time, which continues when the reader has done it.
- *
- * `#introduction` and `#lesson=3` open them.
+/** The panel beside the cluster. It shows what the address asks for: `#introduction`, `#lessons`, `#lesson=3`, or the
+ * description of a `#bug`.
  *
  * @import {Scene} from "../../view/scene.js"
- * @import {Cluster} from "./cluster.js"
- * @import {Action, Step} from "./steps.js"
  */
 
 import { app } from "../../app.js";
-import { ask } from "../../server/api.js";
-import { byId, change, make, write } from "../../view/dom.js";
-import { clusterOf } from "./cluster.js";
-import { EXERCISES } from "./exercises.js";
+import { linkIn } from "../../server/run_links.js";
+import { byId, change, make } from "../../view/dom.js";
+import { bugs } from "../runs.js";
+import { BASICS } from "./basics.js";
+import { EXTENSIONS } from "./extensions.js";
 import { INTRODUCTION } from "./introduction.js";
-import { heal, resume, start } from "./steps.js";
+import { restart } from "./lab.js";
+import { LessonView } from "./lesson_view.js";
+import { ServerDataView } from "./server_data.js";
 
-/** @typedef {{title: string, pages: string[]}} Lesson  The pages are HTML. */
-/** @type {Lesson[]} */
-const LESSONS = await (await fetch(new URL("lessons.json", import.meta.url))).json();
-const TITLES = ["Raft in three minutes", ...LESSONS.map(({ title }) => title)];
+const LESSONS = [...BASICS, ...EXTENSIONS];
+/** From `lessons.py`; `code` is HTML. @type {{title: string, sections: string, code: string}[]} */
+const TUTORIAL = await (await fetch(new URL("lessons.json", import.meta.url))).json();
 
-/** Time between two looks at the cluster. */
-const LOOK_EVERY_MS = 100;
-/** Time for a repair, before it is tried again. */
-const REPAIR_MS = 5000;
+/** The address of a link in the navigation bar. @param {string} name */
+const addressOf = (name) => siteLinks().find((link) => link.textContent === name)?.href ?? "";
+const siteLinks = () => /** @type {HTMLAnchorElement[]} */ ([...byId("site").children]);
 
-/** What the address asks for: the number of a lesson, 0 for the introduction, or null. */
-function chosen() {
-  const lesson = /^#lesson=(\d+)$/.exec(location.hash);
-  if (lesson && LESSONS[Number(lesson[1]) - 1]) return Number(lesson[1]);
-  return location.hash === "#introduction" ? 0 : null;
-}
-
-/** The inverse of `chosen`. @param {number} lesson */
-const hashOf = (lesson) => (lesson ? `#lesson=${lesson}` : "#introduction");
-
-/** @param {number} number @returns {Step[]} */
-function stepsOf(number) {
-  if (number === 0) return INTRODUCTION;
-  return [...LESSONS[number - 1].pages.map((html) => ({ html })), ...EXERCISES[number]];
-}
+/** An element with HTML that the build of the site has written. @param {string} html */
+const withHtml = (html) => Object.assign(make("div", { class: "text" }), { innerHTML: html });
 
 /** A part of the page, like those in view/. */
 class Guide {
-  #title = make("h2", {});
-  #choice = make("select", { "aria-label": "Lesson", change: () => this.#go(Number(this.#choice.value)) });
-  #place = make("span", { class: "place" });
-  #text = make("div", { class: "text", "aria-live": "polite" });
-  #solution = make("p", {});
-  #remark = make("p", { class: "remark", role: "status" });
-  #outcome = make("p", { class: "outcome", role: "alert" });
-  #solver = make("button", { type: "button", click: () => void this.#solve() }, "Do it for me");
-  #details = make("details", {}, make("summary", {}, "Show how"), this.#solution, this.#solver);
-  #back = make("button", { type: "button", click: () => this.#enter(this.#step - 1, true) }, "‹ back");
-  #next = make("button", { type: "button", click: () => this.#forward() });
-  #panel = make(
-    "section",
-    { id: "guide", class: "card", "aria-label": "Learn Raft", hidden: true },
-    make(
-      "header",
-      {},
-      make("div", { class: "choice" }, this.#title, this.#choice),
-      make(
-        "button",
-        { type: "button", class: "quiet", "aria-label": "Close the lesson", click: () => this.#close() },
-        "✕",
-      ),
-    ),
-    this.#text,
-    this.#remark,
-    this.#details,
-    this.#outcome,
-    make("menu", {}, this.#place, this.#back, this.#next),
-  );
-
-  /** 0 is the introduction. @type {number | null} */
+  #panel = make("section", { id: "guide", class: "card", "aria-label": "Learn Raft", hidden: true });
+  /** @type {LessonView | null} */
   #lesson = null;
-  /** @type {Step[]} */
-  #steps = [];
-  #step = 0;
-  /** The state at the beginning of the step; null until it has begun. @type {Cluster | null} */
-  #then = null;
-  /** The state at the beginning of the step before. @type {Cluster | null} */
-  #before = null;
-  /** @type {Cluster | null} */
-  #now = null;
-  #lookedAt = 0;
-  #repairedAt = -Infinity;
-  /** Whether the reader went back to this step, and has done it already. */
-  #isReview = false;
-  /** The texts that depend on the cluster, by step. They do not change when the reader goes back. @type {string[]} */
-  #told = [];
+  /** The name of the bug that is described; empty if none. */
+  #bug = "";
 
   constructor() {
-    this.#choice.append(...TITLES.map((title, number) => new Option(title, String(number))));
     byId("inspector").before(this.#panel);
-    addEventListener("hashchange", () => this.open());
-    this.open();
+    addEventListener("hashchange", () => this.#open());
+    this.#open();
   }
 
-  /** Open what the address asks for. */
-  open() {
-    const lesson = chosen();
-    if (lesson === null) return;
-    // The introduction is about three servers, which is the default.
-    if (lesson === 0 && location.search) return void (location.search = "");
-    this.#lesson = lesson;
-    this.#choice.value = String(lesson);
-    write(this.#title, `${TITLES[lesson]} ▾`);
-    this.#steps = stepsOf(lesson);
-    document.body.dataset.guide = lesson ? "lesson" : "introduction";
-    this.#told = [];
-    change(this.#panel, "hidden", false);
-    this.#enter(0);
-  }
-
-  /** Called for each frame of the page. @param {Scene} scene */
+  /** @param {Scene} scene */
   show(scene) {
-    const now = performance.now();
-    // The way back to the present must be visible.
-    change(document.body, "data-past", scene.hasServer && !scene.present);
-    if (this.#lesson === null || !scene.present || now - this.#lookedAt < LOOK_EVERY_MS) return;
-    this.#lookedAt = now;
-    // A bug that was played has replaced the address of the lesson.
-    if (!location.hash) history.replaceState(null, "", hashOf(this.#lesson));
-    this.#now = clusterOf(scene, app.page.client.isWaiting);
-    const step = this.#steps[this.#step];
-    if (!this.#then) this.#begin(step, this.#now);
-    else if (!this.#isReview && step.done?.(this.#now, this.#then)) this.#enter(this.#step + 1);
-    else write(this.#remark, step.remark?.(this.#now, this.#then) ?? "");
+    this.#lesson?.show(scene);
+    const bug = app.opened && app.linked?.kind === "bug" ? app.linked.name : "";
+    if (bug !== this.#bug) void this.#describe(bug);
   }
 
-  /** @param {number} lesson */
-  #go(lesson) {
-    location.hash = hashOf(lesson);
-  }
-
-  #close() {
+  #open() {
+    const { hash } = location;
+    const number = Number(/^#lesson=(\d+)$/.exec(hash)?.[1] ?? 0);
+    const before = this.#lesson;
+    before?.close();
     this.#lesson = null;
-    delete document.body.dataset.guide;
-    change(this.#panel, "hidden", true);
-    history.replaceState(null, "", location.pathname + location.search);
-  }
-
-  #forward() {
-    const isLast = this.#step === this.#steps.length - 1;
-    if (!isLast) this.#enter(this.#step + 1);
-    else if (this.#lesson === LESSONS.length) this.#close();
-    else this.#go((this.#lesson ?? 0) + 1);
-  }
-
-  /** @param {number} number @param {boolean} [isReview] */
-  #enter(number, isReview = false) {
-    this.#step = number;
-    this.#isReview = isReview;
-    this.#before = this.#then;
-    this.#then = null;
-    const step = this.#steps[number];
-    const isLast = number === this.#steps.length - 1;
-    const isTask = Boolean(step.done) && !isReview;
-    // The picture may still show the bug of the lesson.
-    if (isTask) app.goLive();
-    write(this.#place, `${number + 1} of ${this.#steps.length}`);
-    change(this.#back, "disabled", number === 0);
-    const onwards = !isLast ? "next ›" : this.#lesson === LESSONS.length ? "finish" : "next lesson ›";
-    write(this.#next, isTask ? "skip ›" : onwards);
-    change(this.#next, "class", isTask ? null : "strong");
-    this.#details.open = false;
-    change(this.#details, "hidden", !isTask || !step.solution);
-    change(this.#solver, "disabled", true);
-    write(this.#solution, step.solution ?? "");
-    write(this.#remark, "");
-    write(this.#outcome, "");
-    if (step.html)
-      this.#text.innerHTML = step.html; // Only our own texts.
-    else if (typeof step.text === "string") this.#text.replaceChildren(...paragraphs(step.text));
-    this.#text.scrollTop = 0;
-    if (this.#now) this.#begin(step, this.#now);
-  }
-
-  /** Start to look at the cluster, as soon as the step can begin. @param {Step} step @param {Cluster} now */
-  #begin(step, now) {
-    if (step.isWhole && !now.isWhole && !this.#isReview) return this.#repair(now);
-    this.#then = now;
-    change(this.#solver, "disabled", false);
-    if (typeof step.text !== "function") return;
-    const text = (this.#told[this.#step] ??= step.text(now, this.#before ?? now));
-    this.#text.replaceChildren(...paragraphs(text));
-  }
-
-  /** @param {Cluster} now */
-  #repair(now) {
-    if (performance.now() - this.#repairedAt < REPAIR_MS) return;
-    this.#repairedAt = performance.now();
-    void this.#act([heal, ...now.away.map((id) => (now.paused.includes(id) ? resume(id) : start(id)))]);
-  }
-
-  async #solve() {
-    const step = this.#steps[this.#step];
-    if (this.#now && step.solve) await this.#act(step.solve(this.#now));
-  }
-
-  /** @param {Action[]} actions */
-  async #act(actions) {
-    try {
-      for (const action of actions) {
-        if (typeof action === "string") type(action);
-        else await ask(...action);
-      }
-    } catch (error) {
-      write(this.#outcome, error instanceof Error ? error.message : String(error));
+    this.#bug = "";
+    app.page.isLocked = false;
+    delete document.body.dataset.step;
+    if (!linkIn(hash)) {
+      app.linked = null;
+      app.goLive();
     }
-    void app.poller?.refresh();
+    if (hash === "#introduction") this.#introduce();
+    else if (LESSONS[number - 1]) this.#teach(number);
+    else if (hash.startsWith("#lesson")) this.#list();
+    else this.#fill("", "", "");
+    // A lesson leaves its cluster broken, and with time standing still.
+    if (before && !this.#lesson) void restart();
   }
-}
 
-/** Send a command as the reader does. @param {string} command */
-function type(command) {
-  const form = /** @type {HTMLFormElement} */ (byId("client"));
-  const input = form.querySelector("input");
-  if (input) input.value = command;
-  form.requestSubmit();
-}
-
-/** Paragraphs with **bold** words and `code`. @param {string} text */
-function paragraphs(text) {
-  return text.split("\n\n").map((paragraph) => {
-    const parts = paragraph.split(/(\*\*.+?\*\*|`.+?`)/);
-    return make(
+  #introduce() {
+    const ending = make(
       "p",
       {},
-      ...parts.map((part) => {
-        if (part.startsWith("**")) return make("b", {}, part.slice(2, -2));
-        return part.startsWith("`") ? make("code", {}, part.slice(1, -1)) : part;
-      }),
+      "You can also ",
+      make("a", { href: "#" }, "experiment with a cluster"),
+      " on your own.",
     );
-  });
+    this.#lesson = new LessonView(INTRODUCTION, ending, { label: "Start lesson 1", address: "#lesson=1" });
+    this.#fill("Introduction", "Raft in three minutes", "", ...this.#lesson.parts);
+  }
+
+  /** @param {number} number */
+  #teach(number) {
+    const { title, sections, code } = TUTORIAL[number - 1];
+    const ending = make("details", {}, make("summary", {}, "The lines of tf-raft that do this"), withHtml(code));
+    const onwards = LESSONS[number]
+      ? { label: "Next lesson", address: `#lesson=${number + 1}` }
+      : { label: "Write your own Raft", address: addressOf("Course") };
+    this.#lesson = new LessonView(LESSONS[number - 1], ending, onwards);
+    this.#fill("Lessons", `${number}. ${title}`, sections, ...this.#lesson.parts);
+  }
+
+  #list() {
+    const items = LESSONS.map(({ summary }, row) =>
+      make("li", {}, make("a", { href: `#lesson=${row + 1}` }, TUTORIAL[row].title), summary),
+    );
+    const about = "Each takes five minutes: you predict, watch a real cluster, and see a bug break the rule.";
+    this.#fill("Lessons", "Twelve lessons", about, make("ol", { class: "lessons" }, ...items));
+  }
+
+  /** @param {string} name */
+  async #describe(name) {
+    this.#bug = name;
+    const bug = name && (await bugs())[name];
+    if (name !== this.#bug || this.#lesson) return;
+    if (!bug) return this.#fill("", "", "");
+    const back = make("a", { href: `${addressOf("Museum")}#${name}` }, "‹ All bugs");
+    this.#fill("Museum", bug.title, "", withHtml(bug.html), back);
+  }
+
+  /**
+   * @param {string} part  Its name in the navigation bar; empty hides the panel.
+   * @param {string} title
+   * @param {string} subtitle
+   * @param {...HTMLElement} content
+   */
+  #fill(part, title, subtitle, ...content) {
+    const header = make("header", {}, make("h2", {}, title), subtitle && make("p", { class: "hint" }, subtitle));
+    this.#panel.replaceChildren(header, ...content);
+    change(this.#panel, "hidden", !part);
+    change(document.body, "data-guide", part.toLowerCase() || null);
+    for (const link of siteLinks()) change(link, "aria-current", link.textContent === part && "page");
+    document.title = `${title || "A live Raft cluster"} · tf-raft`;
+  }
 }
 
-app.page.parts.push(new Guide());
+app.page.parts.push(new ServerDataView(), new Guide());

@@ -1,44 +1,50 @@
-/** The steps of the introduction and of the lessons, and the actions that they ask for.
+/** The kinds of steps in the introduction and the lessons, and their texts.
  *
- * @import {Request} from "../../server/actions.js"
+ * A text has paragraphs with **bold** words, `code`, and [Buttons] of the page, whose labels the tests check.
+ *
  * @import {Cluster} from "./cluster.js"
+ * @import {Lab} from "./lab.js"
  */
+
+import { make } from "../../view/dom.js";
 
 /**
- * @typedef {object} Step
- * @property {string | ((now: Cluster, before: Cluster) => string)} [text]  Paragraphs with **bold** words and `code`.
- *   `before` is the state at the beginning of the previous step.
- * @property {string} [html]  Instead of a text, such as a part of a lesson from docs/tutorial.
- * @property {(now: Cluster, then: Cluster) => boolean} [done]  Whether the reader has done it; `then` is the state at the
- *   beginning of this step. Without it, the reader continues with a button.
- * @property {boolean} [isWhole]  The step begins when all servers run and are connected. The page repairs them.
- * @property {(now: Cluster, then: Cluster) => string} [remark]  What to do after a mistake; empty if there was none.
- * @property {string} [solution]
- * @property {(now: Cluster) => Action[]} [solve]  What does the same as the solution.
+ * @typedef {object} Step  A text. All other properties are for an experiment, a bug, or an exercise.
+ * @property {string} text
+ * @property {string} [question]  What the reader predicts, before an experiment or a bug.
+ * @property {string[]} [choices]
+ * @property {number} [right]  The index of the right choice.
+ * @property {string} [action]  The label of the button that starts the experiment.
+ * @property {(lab: Lab) => Promise<void>} [run]  The experiment. It ends when the picture shows its result.
+ * @property {string} [bug]  The name of a bug of the museum, which plays instead of an experiment.
+ * @property {(now: Cluster, then: Cluster) => boolean} [done]  For an exercise, in which the reader uses the page: whether
+ *   it is solved. `then` is the state at its start.
+ * @property {string | ((now: Cluster) => string)} [result]  Shown afterwards.
  *
- * @typedef {Request | string} Action  A request to the API, or a command that is typed below the picture.
+ * @typedef {object} Lesson
+ * @property {string} summary  For the list of lessons.
+ * @property {number} [nodes]  Three by default.
+ * @property {(lab: Lab) => Promise<void>} [prepare]  Runs while the reader reads the first step.
+ * @property {[Step, ...(Step | ((now: Cluster) => Step))[]]} steps  A function gets the state at the start of its step.
  */
 
-/** @param {string} verb */
-const ofNode = (verb) => (/** @type {string} */ node) =>
-  /** @type {Request} */ (["POST", `v1/nodes/${node}:${verb}`, {}]);
-export const kill = ofNode("kill");
-export const start = ofNode("start");
-export const resume = ofNode("resume");
-export const snapshot = ofNode("snapshot");
+/** Names as in a sentence: "n1, n2 and n3". @param {string[]} ids */
+export const listed = (ids) => new Intl.ListFormat("en-GB").format([...ids].sort());
 
-/** Waits for the answer, unlike a typed command. @param {string} command @returns {Request} */
-export const write = (command) => ["POST", "v1/commands", { command: command.split(" ") }];
-/** @param {string[][]} groups @returns {Request} */
-export const partition = (groups) => ["POST", "v1/network:partition", { groups }];
-/** @param {string} to @returns {Request} */
-export const makeLeader = (to) => ["POST", "v1/leader:transfer", { to }];
-/** @param {string} node @param {number} ms @returns {Request} */
-export const slow = (node, ms) => ["POST", "v1/network:slow", { node, ms }];
-/** @type {Request} */
-export const heal = ["POST", "v1/network:heal", {}];
+/** Groups for a partition in which no server reaches another. @param {string[]} ids */
+export const apart = (ids) => ({ groups: ids.map((id) => [id]) });
 
-/** The running servers that do not lead. @param {Cluster} cluster */
-export const followers = ({ running, leader }) => running.filter((id) => id !== leader);
-/** The leader, or any server if there is none. @param {Cluster} cluster */
-export const leaderOr = ({ leader, voters }) => leader ?? voters[0];
+/** Groups for a partition that cuts off one server. @param {string} id @param {string[]} voters */
+export const without = (id, voters) => ({ groups: [[id], voters.filter((other) => other !== id)] });
+
+/** @param {string} text */
+export const paragraphs = (text) => text.split("\n\n").map((paragraph) => make("p", {}, ...formatted(paragraph)));
+
+/** @param {string} text @returns {(Node | string)[]} */
+export function formatted(text) {
+  return text.split(/(\*\*.+?\*\*|`.+?`|\[.+?\])/).map((part) => {
+    if (part.startsWith("**")) return make("b", {}, ...formatted(part.slice(2, -2)));
+    if (part.startsWith("[")) return make("kbd", {}, part.slice(1, -1));
+    return part.startsWith("`") ? make("code", {}, part.slice(1, -1)) : part;
+  });
+}

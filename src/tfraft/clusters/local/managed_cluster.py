@@ -117,7 +117,8 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
     def _reachability(self) -> str:
         """Possible reasons for a missing answer, for error messages."""
         cut = self._faults.description()
-        reasons = [self._roster.describe_missing(), f"the network is partitioned: {cut}" if cut else ""]
+        missing = self._roster.describe_missing(is_partitioned=bool(cut))
+        reasons = [missing, f"the network is partitioned: {cut}" if cut else ""]
         return "; ".join(filter(None, reasons)) or "no leader was found"
 
     # --- Start and end ---

@@ -16,7 +16,7 @@ from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.memory import MemoryDisk, MemorySnapshotStore, MemoryStateManager
 from tfraft.adapters.state.slow_disk import SlowDisk
-from tfraft.clusters.cluster import ClusterInfo
+from tfraft.clusters.cluster import ClusterInfo, NodeState
 from tfraft.clusters.cluster_file import ClusterKind, NodeRecord
 from tfraft.clusters.local.cluster_directory import ClusterDirectory, DirectorySettings
 from tfraft.clusters.local.disk_history import (
@@ -103,6 +103,11 @@ class MemoryCluster(ManagedCluster):
             raise SettingError("to fork from the past, create the cluster with slow_motion=True")
         at_s = time.time() if at_s is None else at_s
         return cluster_moment(self._histories, self._networks.at(at_s), at_s)
+
+    def machine_of(self, server_id: ServerId) -> StateMachine:
+        """The state machine of a running node, to look at. Raises SettingError if the node does not run."""
+        self._roster.require(server_id, NodeState.RUNNING)
+        return cast(MemoryNodes, self._running_nodes).machine_of(server_id)
 
     def _make_nodes(self, home: ClusterDirectory | None) -> Nodes:
         return MemoryNodes(
@@ -280,6 +285,10 @@ class MemoryNodes(Nodes):
     def _rate(self) -> float:
         """The speed of time for the nodes."""
         return 1.0 if self._clock is None else self._clock.rate
+
+    def machine_of(self, server_id: ServerId) -> StateMachine:
+        """The state machine of a node."""
+        return self._nodes[server_id].machine
 
     async def status(self, server_id: ServerId) -> NodeStatus | None:
         return self._nodes[server_id].status()

@@ -77,17 +77,20 @@ class Roster:
         """An id that no node of this cluster has had; `removed` are those of earlier runs."""
         return f"n{1 + max([self._highest_number, *map(number_in, removed)])}"
 
-    def describe_missing(self) -> str:
+    def describe_missing(self, *, is_partitioned: bool = False) -> str:
         """Which nodes are not running, and whether the rest is a quorum; empty if all are running.
 
-        Counts all nodes as voters, since only the leader knows who votes."""
+        Counts all nodes as voters, since only the leader knows who votes. In a partition, a majority that runs may
+        still be no quorum."""
         absent = [member.server_id for member in self.members if member.state is not NodeState.RUNNING]
         if not absent:
             return ""
         total, majority = len(self._members), len(self._members) // 2 + 1
         remaining = total - len(absent)
-        quorum = "still a quorum" if remaining >= majority else f"no quorum, which is {majority}"
-        return f"{' '.join(absent)} not running, {remaining} of {total} left: {quorum}"
+        text = f"{' '.join(absent)} not running, {remaining} of {total} left"
+        if remaining < majority:
+            return f"{text}: no quorum, which is {majority}"
+        return text if is_partitioned else f"{text}: still a quorum"
 
     # --- State changes ---
 

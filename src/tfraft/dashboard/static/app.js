@@ -37,6 +37,12 @@ class App {
   opened = null;
   /** @type {StatusPoller | null} */
   poller = null;
+  /** @type {EventStream | null} */
+  events = null;
+  /** @type {() => void} */
+  onFollowed = () => {};
+  /** Resolved when the page follows a cluster. @type {Promise<void>} */
+  followed = new Promise((done) => (this.onFollowed = done));
   rate = new CommitRate();
   operate = new OperateView(byId("operate"));
   /** The link to the recorded run that is opened, if it has one. @type {Link | null} */
@@ -50,22 +56,39 @@ class App {
     this.page.runner.offered = offered;
     this.page.runner.faultButtons = faultButtons;
     showRoleBanner(role);
+    const statusEvents = this.#listen(mayFollow(role));
+    this.poller = new StatusPoller((status) => {
+      statusEvents?.take(status);
+      this.rate.take(status);
+      this.operate.take(status);
+    });
+    this.onFollowed();
+  }
+
+  /** Follow a new cluster at the same address. The page without a server starts one for each lesson. */
+  async followAgain() {
+    this.events?.close();
+    this.#listen(true);
+    this.page.client.clear();
+    this.page.runner.showOutcome("");
+    this.page.selection = null;
+    await this.poller?.refresh();
+  }
+
+  /** Start a live session. Without access to events, it needs the status, which goes to the result. @param {boolean} hasEvents */
+  #listen(hasEvents) {
     /** @type {number | null} */
     let startedAt = null;
     const begin = (/** @type {Header} */ header) => {
       // Another run of the server has another token, which is only in a newly loaded page.
       if (startedAt !== null && header.started_at !== startedAt) location.reload();
       startedAt = header.started_at;
-      this.live?.begin(header);
+      live.begin(header);
     };
-    const add = (/** @type {TraceEvent} */ event) => this.live?.history.add(event);
-    const statusEvents = mayFollow(role) ? null : new StatusEvents(begin, add);
-    this.live = new LiveSession(statusEvents ?? new EventStream(begin, add));
-    this.poller = new StatusPoller((status) => {
-      statusEvents?.take(status);
-      this.rate.take(status);
-      this.operate.take(status);
-    });
+    const add = (/** @type {TraceEvent} */ event) => live.history.add(event);
+    const source = hasEvents ? (this.events = new EventStream(begin, add)) : new StatusEvents(begin, add);
+    const live = (this.live = new LiveSession(source));
+    return source instanceof StatusEvents ? source : null;
   }
 
   /**

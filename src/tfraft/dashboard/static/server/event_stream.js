@@ -22,6 +22,7 @@ export class EventStream {
    */
   constructor(begin, add) {
     const source = new EventSource(addressOf("v1/events"));
+    this.close = () => source.close();
     source.addEventListener("open", () => (this.#stopped = null));
     source.addEventListener("error", () => (this.#stopped ??= this.present));
     source.addEventListener("header", (message) => begin(checkedHeader(JSON.parse(message.data))));
@@ -31,6 +32,12 @@ export class EventStream {
       this.#ahead = Math.max(event.t - here(), this.#ahead - DRIFT_S);
       add(event);
     });
+  }
+
+  /** Stop the clock, or let it continue from there, for a cluster whose own time does the same. @param {boolean} isRunning */
+  setRunning(isRunning) {
+    if (isRunning && this.#stopped !== null) this.#ahead = this.#stopped - here();
+    this.#stopped = isRunning ? null : this.present;
   }
 
   /** The current time in the cluster. */

@@ -55,7 +55,7 @@ export class ClusterView {
     const { title } = scene.history.header;
     write(this.#title, title === "tf-raft" || scene.status?.kind === "fork" ? "" : title);
     this.#showRemark(scene);
-    this.cutGesture.allow(scene.present && Boolean(scene.status?.can_break));
+    this.cutGesture.allow(scene.present && !scene.isLocked && Boolean(scene.status?.can_break));
   }
 
   /**

@@ -51,13 +51,13 @@ export class CommandLineView {
     );
     form.addEventListener("submit", (event) => {
       event.preventDefault();
-      void this.#send(this.#input.value.trim());
+      void this.send(this.#input.value.trim());
     });
   }
 
-  /** Whether a command has no answer yet. */
-  get isWaiting() {
-    return this.#requests.some(({ answer }) => answer === null);
+  /** Forget the commands so far. */
+  clear() {
+    this.#requests = [];
   }
 
   /** @param {Scene} scene */
@@ -68,8 +68,8 @@ export class CommandLineView {
     arrange(this.#list, this.#requests, ({ key }) => key, created, update);
   }
 
-  /** @param {string} text */
-  async #send(text) {
+  /** Send a command line, and wait for its answer or error. @param {string} text */
+  async send(text) {
     if (!text || !this.#scene) return;
     const words = wordsOf(text);
     /** @type {Request} */

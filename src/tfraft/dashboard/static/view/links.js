@@ -26,8 +26,8 @@ export class LinkView {
   }
 
   /** @param {Scene} scene @param {Ring} ring */
-  show({ ids, world, network, selection, present, status }, ring) {
-    const chosen = present && status?.can_break && selection?.kind === "node" ? selection.id : null;
+  show({ ids, world, network, selection, present, isLocked, status }, ring) {
+    const chosen = present && !isLocked && status?.can_break && selection?.kind === "node" ? selection.id : null;
     const leaders = ids.filter((id) => world.nodes[id]?.role === "leader");
     const looks = JSON.stringify([leaders, network, ring, chosen]);
     if (looks === this.#shown) return;

@@ -17,6 +17,9 @@ const CORNERS = { leader: [-90, -30, 30, 90, 150, 210], candidate: [-90, 0, 90, 
 /** At full speed, a timer is displayed as full above this share. */
 const SEEN_BELOW = 0.75;
 
+/** The smallest radius at which a node shows its term. */
+const COMPACT_FROM = 22;
+
 /** Draws and updates one SVG group for each node. */
 export class NodeView {
   /** @param {SVGGElement} layer */
@@ -63,7 +66,7 @@ function created(id, { select }) {
     draw("circle", { class: "timer-track" }),
     draw("circle", { class: "timer", pathLength: 100, transform: "rotate(-90)" }),
     draw("path", { class: "body" }),
-    draw("text", { class: "id" }, id),
+    draw("text", { class: "id" }),
     draw("text", { class: "term" }),
     draw("text", { class: "role" }),
     draw("text", { class: "remark" }),
@@ -89,10 +92,14 @@ function update(group, id, node, scene, ring, electing) {
   change(timer, "stroke-dasharray", left === null ? "0 100" : `${(left * 100).toFixed(1)} 100`);
   change(timer, "data-low", left !== null && left < 0.3);
   change(body, "d", shape(node?.role ?? "", radius));
-  change(name, "y", ring.captions ? -2 : radius * 0.25);
-  change(name, "font-size", ring.captions ? 17 : Math.round(radius * 0.72));
-  change(term, "y", 15);
-  write(term, node && ring.captions ? `term ${node.term}` : "");
+  // On a phone there is no room for captions, but the node itself has room for its term and the leader's star.
+  const isCompact = !ring.captions && radius >= COMPACT_FROM;
+  change(group, "data-compact", isCompact);
+  write(name, isCompact && node?.role === "leader" ? `${id}★` : id);
+  change(name, "y", ring.captions ? -2 : isCompact ? 0 : radius * 0.25);
+  change(name, "font-size", ring.captions ? 17 : isCompact ? 13 : Math.round(radius * 0.72));
+  change(term, "y", isCompact ? 11 : 15);
+  write(term, node && (ring.captions || isCompact) ? `term ${node.term}` : "");
   // The text is outside the ring, because messages move inside.
   const isAbove = ring.places[id].y < ring.middle;
   change(role, "y", isAbove ? -radius - 16 : radius + 26);

@@ -29,6 +29,8 @@ const SLOW_LINK_MS = 200;
 export class Page {
   /** @type {Selection | null} */
   selection = null;
+  /** Whether a lesson operates the cluster and the playback, instead of the user. */
+  isLocked = false;
   /** @type {Scene | null} */
   #scene = null;
 
@@ -101,6 +103,7 @@ export class Page {
       network,
       status,
       present,
+      isLocked: this.isLocked,
       hasServer: age !== null,
       t: history.timeAt(player.at),
       selection,
@@ -131,5 +134,7 @@ export function prepareTabs() {
       history.replaceState(null, "", `#${name}`);
     });
   }
-  if (location.hash === "#operate") choose("operate");
+  const follow = () => choose(location.hash === "#operate" ? "operate" : "teach");
+  addEventListener("hashchange", follow);
+  follow();
 }

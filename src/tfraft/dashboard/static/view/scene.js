@@ -21,6 +21,7 @@
  * @property {Status | null} status  The latest status of a live cluster; null for a recording.
  * @property {boolean} hasServer  Whether the page belongs to a running cluster, even if it shows something else.
  * @property {boolean} present  Whether this is the current state of a live cluster.
+ * @property {boolean} isLocked  Whether the user cannot change the cluster now.
  * @property {Selection | null} selection
  * @property {(selection: Selection | null) => void} select
  */

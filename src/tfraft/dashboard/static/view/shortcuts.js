@@ -22,6 +22,7 @@ export function listenToKeys({ page, open }) {
     Escape: () => (page.selection = null),
   };
   document.addEventListener("keydown", (event) => {
+    if (page.isLocked) return;
     const target = /** @type {Element} */ (event.target);
     if (event.ctrlKey || event.metaKey || event.altKey || target.closest("input[type=text], select, dialog")) return;
     if (event.key === " " && target.closest("button, summary, input")) return;
@@ -33,7 +34,7 @@ export function listenToKeys({ page, open }) {
   document.addEventListener("dragover", (event) => event.preventDefault());
   document.addEventListener("drop", (event) => {
     event.preventDefault();
-    void event.dataTransfer?.files[0]?.text().then(open);
+    if (!page.isLocked) void event.dataTransfer?.files[0]?.text().then(open);
   });
 }
 

@@ -1,0 +1,132 @@
+/** Runs the experiments of one lesson, on a cluster of its own.
+ *
+ * Time stands still, except while an experiment waits for something. The picture shows important messages in slow
+ * motion, so it is behind the cluster. Experiments therefore wait for the picture: no text describes what the reader
+ * has not seen yet, however slow the machine is.
+ *
+ * @import {Scene} from "../../view/scene.js"
+ * @import {Cluster} from "./cluster.js"
+ */
+
+import { app } from "../../app.js";
+import { ask } from "../../server/api.js";
+import { clusterTime, replaceCluster, setTimeRunning } from "../tab.js";
+import { clusterOf } from "./cluster.js";
+
+/** Enough slow motion for one election. With more, repeated pre-votes would delay the next experiment. */
+const MAX_DELAY = { election: 3.5, write: 2.5 };
+
+/** Replace the cluster of the page by a new one. @param {number} [nodes] */
+export async function restart(nodes) {
+  setRunning(true);
+  await replaceCluster(nodes);
+  await app.followed;
+  await app.followAgain();
+}
+
+/** Stop time for the cluster and for the picture, or let it continue. @param {boolean} isRunning */
+export function setRunning(isRunning) {
+  setTimeRunning(isRunning);
+  app.events?.setRunning(isRunning);
+}
+
+export class Lab {
+  /** The cluster in the latest picture of the present. */
+  now = /** @type {Cluster} */ ({});
+  /** Whether the reader has left the lesson. Its experiment then does not continue. */
+  isClosed = false;
+  /** Called for each picture. @type {(scene: Scene) => void} */
+  #look = () => {};
+  /** The answer to the latest command. @type {Promise<void>} */
+  #answer = Promise.resolve();
+
+  /** @param {Scene} scene */
+  show(scene) {
+    if (scene.present) this.now = clusterOf(scene);
+    this.#look(scene);
+  }
+
+  /** Start with a new cluster. @param {number} nodes */
+  async begin(nodes) {
+    await restart(nodes);
+    await this.#ifOpen();
+    app.goLive();
+    await this.wait(0.2);
+    if (app.live) app.live.history.maxDelay = MAX_DELAY;
+    await this.settle();
+  }
+
+  /** Wait until the picture has reached this moment, and `condition` holds. @param {(now: Cluster) => boolean} condition */
+  async until(condition, seconds = 0) {
+    await this.#ifOpen();
+    setRunning(true);
+    const from = (await clusterTime()) - (app.live?.history.header.started_at ?? 0) + seconds;
+    // Without a running server there are no events that could show the time.
+    await this.seen(
+      ({ present }) => present && (this.now.t >= from || !this.now.running.length) && condition(this.now),
+    );
+  }
+
+  /** Wait for a picture in which `condition` holds. @param {(scene: Scene) => boolean} condition */
+  async seen(condition) {
+    await new Promise((done) => (this.#look = (scene) => void (condition(scene) && done(undefined))));
+    await this.#ifOpen();
+  }
+
+  /** Let this much time pass in the cluster. @param {number} seconds */
+  wait(seconds) {
+    return this.until(() => true, seconds);
+  }
+
+  /** Wait until the latest command is answered, and all servers that the leader reaches are up to date. */
+  async settle() {
+    await this.#ifOpen();
+    setRunning(true);
+    await this.#answer;
+    await this.until((now) => now.isSettled);
+  }
+
+  /** Send a command without waiting for its answer. @param {string} command */
+  async send(command) {
+    await this.#ifOpen();
+    this.#answer = app.page.client.send(command);
+  }
+
+  /** Send these commands one after the other, and wait for their effect. @param {...string} commands */
+  async execute(...commands) {
+    for (const command of commands) {
+      await this.send(command);
+      await this.settle();
+    }
+  }
+
+  /**
+   * Change the network. This takes no time, so a command that follows reaches the leader before it notices the change.
+   *
+   * @param {"partition" | "cut" | "slow" | "heal"} verb
+   * @param {object} [body]
+   */
+  async network(verb, body = {}) {
+    await this.#ifOpen();
+    await ask("POST", `v1/network:${verb}`, body);
+    await app.poller?.refresh();
+  }
+
+  /** Do the same to several servers. @param {"kill" | "stop" | "start" | "snapshot"} verb @param {...string} ids */
+  async act(verb, ...ids) {
+    for (const id of ids) await this.request("POST", `v1/nodes/${id}:${verb}`, {});
+  }
+
+  /** Send a request to the API. @param {import("../../server/actions.js").Request} request */
+  async request(...request) {
+    await this.#ifOpen();
+    setRunning(true);
+    await ask(...request);
+    await app.poller?.refresh();
+  }
+
+  /** @returns {Promise<void>} */
+  #ifOpen() {
+    return this.isClosed ? new Promise(() => {}) : Promise.resolve();
+  }
+}
