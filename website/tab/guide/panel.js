@@ -6,7 +6,7 @@
 
 import { app } from "../../app.js";
 import { linkIn } from "../../server/run_links.js";
-import { byId, change, make } from "../../view/dom.js";
+import { byId, change, make, write } from "../../view/dom.js";
 import { bugs } from "../runs.js";
 import { BASICS } from "./basics.js";
 import { EXTENSIONS } from "./extensions.js";
@@ -29,6 +29,7 @@ const withHtml = (html) => Object.assign(make("div", { class: "text" }), { inner
 /** A part of the page, like those in view/. */
 class Guide {
   #panel = make("section", { id: "guide", class: "card", "aria-label": "Learn Raft", hidden: true });
+  #heading = /** @type {Element} */ (document.querySelector(".top h1"));
   /** @type {LessonView | null} */
   #lesson = null;
   /** The name of the bug that is described; empty if none. */
@@ -121,6 +122,7 @@ class Guide {
     change(this.#panel, "hidden", !part);
     change(document.body, "data-guide", part.toLowerCase() || null);
     for (const link of siteLinks()) change(link, "aria-current", link.textContent === part && "page");
+    write(this.#heading, part === "Museum" ? "Simulated run" : "Live cluster");
     document.title = `${title || "A live Raft cluster"} · tf-raft`;
   }
 }

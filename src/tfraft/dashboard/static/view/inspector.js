@@ -153,7 +153,7 @@ function peers({ status, present }, leader) {
       ];
       return make("tr", {}, ...values.map((value) => make("td", {}, String(value))));
     });
-  const names = ["peer", "match", "next", "lag", "in inTransit", "heard", "round trip"];
+  const names = ["peer", "match", "next", "lag", "in flight", "heard", "round trip"];
   return make(
     "table",
     {},
