@@ -68,6 +68,7 @@ COMMANDS = """
     EVAL_RO '#!lua|return 1' 0
     EVAL_RO '#!lua flags=no-writes|return 1' 0
     EVAL '#!lua' 0
+    EVAL '#!lua flags=|return 1' 0
     EVAL '#!python|return 1' 0
     EVAL '#!lua flags=x|return 1' 0
     EVAL '#!lua x=1|return 1' 0

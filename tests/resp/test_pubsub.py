@@ -186,3 +186,11 @@ def test_unknown_messages_of_newer_servers_are_ignored() -> None:
     assert decode_replies(unknown, 2) == [[], []], "replies to other queries are ignored"
     assert add_counts([[], [1, 2], [3, 4]]) == [4, 6]
     assert merge_names([[b"b", b"a"], [], [b"a"]]) == [b"a", b"b"]
+
+
+@on_both_loops
+async def test_the_reply_to_a_transaction_precedes_what_it_publishes_to_its_own_client():
+    async with lab() as one:
+        client = await one.client()
+        await client.replies_to(requests("HELLO 3\nSUBSCRIBE a"))
+        assert b"+QUEUED\r\n*1\r\n:1\r\n>3" in await client.replies_to(requests("MULTI\nPUBLISH a b\nEXEC"))

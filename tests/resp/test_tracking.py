@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 import tfraft.resp.tracking
-from tests.resp.resp_lab import lab, request, requests
+from tests.resp.resp_lab import lab, on_both_loops, request, requests
 from tfraft import MemoryCluster
 from tfraft.resp.pubsub import push
 from tfraft.store import Store, replies
@@ -267,3 +267,20 @@ def test_the_cache_of_redis_py_sees_changes_made_through_another_node():
             await asyncio.to_thread(use, *ports[:2])
 
     run(main)
+
+
+@on_both_loops
+async def test_the_keys_that_were_read_first_are_invalidated_beyond_the_limit():
+    async with lab() as one:
+        client, operator = await tracking(one), await one.client()
+        await client.replies_to(requests("GET a\nGET b"))
+        await operator.ask(requests("CONFIG SET tracking-table-max-keys 1"), b"+OK\r\n")
+        await client.expect(invalid("a"))
+        assert b"tracking_total_keys:1\r\n" in await operator.replies_to(requests("INFO stats"))
+
+
+@on_both_loops
+async def test_trackinginfo_shows_the_choice_for_the_next_command():
+    async with lab() as one:
+        client = await tracking(one, "OPTIN")
+        assert b"caching-yes" in await client.replies_to(requests("CLIENT CACHING yes\nCLIENT TRACKINGINFO"))

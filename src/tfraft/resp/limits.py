@@ -59,6 +59,8 @@ class RespLimits:
     """Patterns of the keys whose items may be lost, but never delivered twice, if this server fails."""
     notify_keyspace_events: str = ""
     """The classes of keyspace notifications, until CONFIG SET stores others in the cluster."""
+    max_tracked_keys: int = 1_000_000
+    """Further keys that clients have cached are invalidated at the next check of the connections."""
     timeout_s: int = 0
     request_timeout_s: float = 60.0
     slow_command_us: int = THRESHOLD_US

@@ -155,6 +155,7 @@ class RespServer:
         state.statistics.sample(now_s)
         if state.tracked.clients:
             state.tracked.check(has_leader=self._gateway.status().leader_id is not None)
+            state.tracked.trim(state.limits.max_tracked_keys)
         if self._leader_watch is not None:
             self._leader_watch.check()
         if self._outage_watch is not None:

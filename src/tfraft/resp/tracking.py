@@ -16,6 +16,7 @@ A server that has lost the leader does not notice changes, so it then invalidate
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from itertools import islice
 from typing import Final, Protocol
 
 from tfraft.resp.gateway.gateway import Gateway
@@ -148,6 +149,16 @@ class TrackedKeys:
         if self._had_leader and not has_leader:
             self._invalidate_all()
         self._had_leader = has_leader
+
+    def trim(self, max_keys: int) -> None:
+        """Invalidate the keys that were read first, until only `max_keys` are tracked; 0 is no limit."""
+        for key in list(islice(self._readers, max(len(self._readers) - max_keys, 0) if max_keys else 0)):
+            if key in self._readers:  # Sending can disconnect the last client.
+                self._invalidate_readers(key, author=0)
+
+    def sizes(self) -> tuple[int, int, int]:
+        """The numbers of tracked keys, of their readers, and of prefixes."""
+        return len(self._readers), sum(map(len, self._readers.values())), len(self._prefixes)
 
     def _on_changes(self, records: ChangeRecords) -> None:
         """Send the messages for the changed keys: one for each key or, with BCAST, one for each prefix."""

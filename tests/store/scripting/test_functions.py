@@ -183,3 +183,7 @@ def test_only_a_valid_first_line_declares_that_a_script_does_not_write(text, exp
 def test_missing_keys_are_counted_in_any_database(leader):
     leader.run("SET", "a", 1)
     assert [leader.store.count_missing(number, [b"a", b"b"]) for number in (0, 5)] == [1, 2]
+
+
+def test_a_script_may_declare_an_empty_list_of_flags(leader):
+    assert leader.evaluate("#!lua flags=\nreturn 1") == b":1\r\n"

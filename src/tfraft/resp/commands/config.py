@@ -99,6 +99,7 @@ CHANGEABLE: Final[dict[str, Number | OutputLimit]] = {
     "client-query-buffer-limit": Number("max_request_bytes", 1024 * 1024, _LARGEST, in_bytes=True),
     "client-output-buffer-limit": OutputLimit(),
     "slowlog-log-slower-than": Number("slow_command_us", -1, _LARGEST),
+    "tracking-table-max-keys": Number("max_tracked_keys", 0, _LARGEST),
     "slowlog-max-len": Number("max_slow_commands", 0, _LARGEST),
 }
 
@@ -131,6 +132,7 @@ OWN: Final[dict[str, Callable[[ServerState], object]]] = {
     "slowlog-max-len": lambda server: server.limits.max_slow_commands,
     "tcp-keepalive": lambda server: server.limits.keepalive_s,
     "timeout": lambda server: server.limits.timeout_s,
+    "tracking-table-max-keys": lambda server: server.limits.max_tracked_keys,
 }
 """Settings that describe this server. The log of the cluster is shown as the append-only file of Redis, synced before
 each reply, unless the state is in memory."""
@@ -243,6 +245,7 @@ class Draft:
         """Apply the new settings."""
         self._server.limits, self._server.remembered = self._limits, self._remembered
         self._server.gateway.slow_log.configure(self._limits.slow_command_us, self._limits.max_slow_commands)
+        self._server.tracked.trim(self._limits.max_tracked_keys)
         if self._max_memory_bytes is not None and self._server.gateway.limit_memory is not None:
             self._server.gateway.limit_memory(self._max_memory_bytes)
 

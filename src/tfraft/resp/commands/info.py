@@ -200,7 +200,7 @@ def _persistence(server: ServerState) -> Fields:
 
 
 def _stats(server: ServerState) -> Fields:
-    statistics = server.statistics
+    statistics, (tracked_keys, readers, prefixes) = server.statistics, server.tracked.sizes()
     return {
         "total_connections_received": statistics.connections,
         "total_commands_processed": statistics.commands,
@@ -216,6 +216,9 @@ def _stats(server: ServerState) -> Fields:
         "pubsub_channels": len(server.subscribers.names(SubscriptionKind.CHANNEL)),
         "pubsub_patterns": len(server.subscribers.names(SubscriptionKind.PATTERN)),
         "pubsubshard_channels": len(server.subscribers.names(SubscriptionKind.SHARD_CHANNEL)),
+        "tracking_total_keys": tracked_keys,
+        "tracking_total_items": readers,
+        "tracking_total_prefixes": prefixes,
         "total_error_replies": statistics.errors.total(),
         "acl_access_denied_auth": statistics.errors["WRONGPASS"],
         "acl_access_denied_cmd": statistics.errors["NOPERM"],

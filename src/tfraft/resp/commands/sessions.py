@@ -14,7 +14,7 @@ from functools import partial
 from typing import Final
 
 from tfraft.core.requests import ClientRequest, RegisterClient
-from tfraft.resp.commands.declaration import ClusterReply, Declarations, Order
+from tfraft.resp.commands.declaration import ClusterReply, Declarations, Order, Result
 from tfraft.resp.commands.transactions import execute
 from tfraft.resp.state import ClientState
 from tfraft.resp.store_commands import args_for_store, check
@@ -72,7 +72,7 @@ def use(client: ClientState, args: list[bytes]) -> bytes:
     rank=Rank.WRITE,
     order=Order.WRITE,
 )
-def run(client: ClientState, args: list[bytes]) -> bytes | ClusterReply:
+def run(client: ClientState, args: list[bytes]) -> Result:
     """Execute a command once. If the number was used before, return the stored reply."""
     words = args[4:] if _NUMBER.fullmatch(args[3]) else args[3:]  # No command name is a number.
     sequence_num = _number(args[2])

@@ -146,8 +146,9 @@ def trackinginfo(client: ClientState, args: list[bytes]) -> bytes:
     """Return the options of tracking."""
     options, flags = client.tracking, [b"off"]
     if options is not None:
-        flags = [b"on", b"bcast" * options.is_broadcast, options.choice.lower(), b"noloop" * options.has_noloop]
-        flags.append(b"broken_redirect" * options.is_redirect_broken)
+        caching = b"caching-yes" if options.choice == OPT_IN else b"caching-no"
+        flags = [b"on", b"bcast" * options.is_broadcast, options.choice.lower(), caching * options.is_chosen]
+        flags += b"noloop" * options.has_noloop, b"broken_redirect" * options.is_redirect_broken
     shown = [flag for flag in flags if flag]
     fields = (
         (b"flags", b"~" + bulks(shown)[1:]),

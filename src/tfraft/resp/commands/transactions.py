@@ -7,7 +7,7 @@ all servers get the same result.
 from functools import partial
 
 from tfraft.core.requests import ClientQuery, ClientRequest
-from tfraft.resp.commands.declaration import ClusterReply, Declarations, Order
+from tfraft.resp.commands.declaration import ClusterReply, Declarations, DelayedReply, Order, Result
 from tfraft.resp.protocol.resp2 import NIL_ARRAY, end_of_reply
 from tfraft.resp.state import ClientState, QueuedTransaction, ServerState
 from tfraft.security.rank import Rank
@@ -58,7 +58,7 @@ def _has_writes(client: ClientState) -> bool:
     order=Order.WRITE,
     is_write=_has_writes,
 )
-def exec_(client: ClientState, args: list[bytes]) -> bytes | ClusterReply:
+def exec_(client: ClientState, args: list[bytes]) -> Result:
     """Execute the transaction, unless a watched key has changed."""
     if len(args) > 1:
         client.transaction = None
@@ -67,7 +67,7 @@ def exec_(client: ClientState, args: list[bytes]) -> bytes | ClusterReply:
     return execute(client, ClientRequest(b""))
 
 
-def execute(client: ClientState, request: ClientRequest) -> bytes | ClusterReply:
+def execute(client: ClientState, request: ClientRequest) -> Result:
     """Execute the transaction of `client`, in the session of `request` if it has one."""
     transaction, watch_failed = client.transaction, client.watch_failed
     watched = [(key, version_in(database, version)) for (database, key), version in client.watched.items()]
@@ -86,7 +86,9 @@ def execute(client: ClientState, request: ClientRequest) -> bytes | ClusterReply
     commands = [queued.encoded for queued in transaction.commands if queued.encoded]
     then = partial(_reply, client.server, transaction, NIL_ARRAY if client.in_resp2 else replies.NIL)
     if not commands and not watched and not request.client_id:
-        return then(replies.array([]))
+        answer = partial(then, replies.array([]))
+        # The reply needs its place first, or what the client publishes to itself would precede it.
+        return DelayedReply(lambda fill: fill(answer()), answer) if client.subscriptions.are_any else answer()
     encoded = codec.encode(words_of(watched, commands))
     if transaction.only_reads and not request.client_id and not mark:
         return ClusterReply(ClientQuery(encoded), then)

@@ -114,7 +114,7 @@ class Interpreter:
 
     def compile(self, name: bytes, text: bytes) -> CompiledScript:
         """Compile the script whose SHA-1 is `name`. Raises CommandFailed if it is not valid."""
-        flags, code = parse_shebang(text)
+        flags, code = parse_shebang(text, may_be_empty=False)
         runtime = self._kept_runtime()
         try:
             try:

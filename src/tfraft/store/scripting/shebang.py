@@ -26,8 +26,10 @@ class Flags:
 _NONE: Final = Flags(is_declared=False, may_write=True)
 
 
-def parse_shebang(text: bytes) -> tuple[Flags, bytes]:
-    """The flags of a script, and its code, without the text of the first line. Raises CommandFailed."""
+def parse_shebang(text: bytes, *, may_be_empty: bool = True) -> tuple[Flags, bytes]:
+    """The flags of a script, and its code, without the text of the first line. Raises CommandFailed.
+
+    In old logs, `flags=` without a flag is an error."""
     if not text.startswith(b"#!"):
         return _NONE, text
     first, line_end, code = text.partition(b"\n")
@@ -40,7 +42,8 @@ def parse_shebang(text: bytes) -> tuple[Flags, bytes]:
     for option in options:
         if not option.startswith(b"flags="):
             raise CommandFailed(b"ERR Unknown lua shebang option: " + option)
-        flags += option.removeprefix(b"flags=").split(b",")
+        if option != b"flags=" or not may_be_empty:
+            flags += option.removeprefix(b"flags=").split(b",")
     for flag in flags:
         if flag not in _KNOWN:
             raise CommandFailed(b"ERR Unexpected flag in script shebang: " + flag)
