@@ -34,6 +34,7 @@ from tfraft.testing.simulator.plan import (
     with_overlap,
     with_shortages,
     with_upgrades,
+    with_watch,
 )
 from tfraft.testing.simulator.replays import read_replay, write_replay
 from tfraft.testing.simulator.seeds import SeedResult, run_plan
@@ -82,6 +83,7 @@ Long = Annotated[bool, _option("--long-commands", None, "Also keep servers busy 
 Locks = Annotated[bool, _option("--locks", None, "Also let clients compete for a lock, and check fencing.")]
 Shortages = Annotated[bool, _option("--shortages", None, "Also let servers run out of memory or disk space.")]
 Overlapping = Annotated[bool, _option("--overlap", None, "Let round trips overlap, as between distant servers.")]
+Watching = Annotated[bool, _option("--watch", None, "Also let a client watch keys, and check their changes.")]
 Workers = Annotated[int | None, _option("--workers", "N", "Number of processes; by default one per core.")]
 DaskAt = Annotated[str | None, _option("--dask", "ADDRESS", "Run the seeds on the workers of this Dask scheduler.")]
 UntilFailure = Annotated[bool, _option("--until-failure", None, "Stop at the first seed that fails.")]
@@ -117,6 +119,7 @@ def command(
     locks: Locks = False,
     shortages: Shortages = False,
     overlap: Overlapping = False,
+    watch: Watching = False,
     as_json: AsJson = False,
 ) -> int:
     """This uses the real node, store, sessions and snapshots, with a simulated network, disks and clocks that fail at
@@ -134,6 +137,7 @@ def command(
         locks=locks,
         shortages=shortages,
         overlap=overlap,
+        watch=watch,
         workers=above_0("--workers", workers) if workers is not None else os.cpu_count() or 1,
         dask=dask,
         until_failure=until_failure,
@@ -203,6 +207,7 @@ class CampaignSettings:
     locks: bool
     shortages: bool
     overlap: bool
+    watch: bool
     workers: int
     dask: str | None
     until_failure: bool
@@ -224,6 +229,8 @@ class CampaignSettings:
             plan = with_shortages(plan)
         if self.overlap:
             plan = with_overlap(plan)
+        if self.watch:
+            plan = with_watch(plan)
         return plan if self.faults is None else limited(plan, self.faults)
 
     def run(self, seed: int) -> SeedResult:
@@ -400,6 +407,7 @@ def features(plan: Plan) -> list[str]:
         "locks": plan.lock_clients,
         "shortages": plan.shortage_every_s,
         "overlapping round trips": plan.overlaps,
+        "a watch": plan.has_watch,
     }
     others = (workload for workload in plan.workloads if workload is not Workload.REGISTER)
     return [*(name for name, is_held in held.items() if is_held), *others]

@@ -20,6 +20,7 @@ from tfraft.testing.museum import (
     replies,
     sessions,
     snapshots,
+    watches,
 )
 from tfraft.testing.museum.exhibit import Exhibit
 
@@ -38,6 +39,7 @@ CHAPTERS = (
     replies.chapter,
     sessions.chapter,
     objects.chapter,
+    watches.chapter,
     liveness.chapter,
     locks.chapter,
 )

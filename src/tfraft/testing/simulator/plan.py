@@ -137,6 +137,8 @@ class Plan:
     """The number of additional clients that use the Redis protocol."""
     queue_clients: int = 0
     """The number of additional clients that add and take jobs. None of the random plans has any."""
+    has_watch: bool = False
+    """Whether a client watches keys (see `with_watch`)."""
     backup_every_s: float | None = None
     """The average time between backups; None if there are none."""
     lock_clients: int = 0
@@ -237,6 +239,12 @@ def with_long_commands(plan: Plan) -> Plan:
 def with_shortages(plan: Plan) -> Plan:
     """`plan` with servers that reach their limits of memory or disk space."""
     return replace(plan, shortage_every_s=between(RandomStreams(plan.seed).stream("plan", "shortage"), 1.0, 6.0))
+
+
+def with_watch(plan: Plan) -> Plan:
+    """`plan` with a client that watches keys, and in half of the seeds with the shortest history of changes."""
+    history_bytes = pick(RandomStreams(plan.seed).stream("plan", "watch"), (1, plan.settings.watch_history_bytes))
+    return replace(plan, has_watch=True, settings=replace(plan.settings, watch_history_bytes=history_bytes))
 
 
 def with_overlap(plan: Plan) -> Plan:

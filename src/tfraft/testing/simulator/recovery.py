@@ -79,6 +79,8 @@ def recover(world: World) -> None:
     """Repair everything. Raises Violation unless the cluster converges, works, and answers all requests."""
     for client in world.clients:
         client.stop()
+    if world.watch_client is not None:
+        world.watch_client.stop()
     world.operator.stop()
     world.transfer_operator.stop()
     world.backups.stop()
@@ -135,6 +137,8 @@ def what_is_missing(world: World, prober: Prober) -> str:
         return f"{len(waiting)} requests have no answer, such as {waiting[0].request} at {waiting[0].host.server_id}"
     if leader.has_deadlines:  # The longest time limit is 2 s.
         return "a key has outlived its time limit"
+    if world.watch_client is not None and (unfinished := world.watch_client.what_is_missing()):
+        return unfinished
     if unfinished := world.upgrades.what_is_missing(leader):
         return unfinished
     members = [world.hosts[member] for member in leader.raft.configuration.members]

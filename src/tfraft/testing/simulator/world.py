@@ -36,6 +36,7 @@ from tfraft.testing.simulator.clients.redis_clients import PATIENCE_S, RedisClie
 from tfraft.testing.simulator.clients.redis_server import ClientPeer, SimulatedRedisServer
 from tfraft.testing.simulator.clients.request_sender import RequestSender
 from tfraft.testing.simulator.clients.session_clients import SessionClient
+from tfraft.testing.simulator.clients.watch_clients import WatchClient
 from tfraft.testing.simulator.clients.workloads import operation_generator
 from tfraft.testing.simulator.coverage import RareState, empty_coverage
 from tfraft.testing.simulator.disk import VirtualDisk
@@ -115,6 +116,7 @@ class World:
         self.lock_clients: list[LockClient] = []
         self.clients: list[SimulatedClient | RedisClient] = []
         self.jobs = Jobs()
+        self.watch_client: WatchClient | None = None
 
     def begin(self) -> None:
         """Create the cluster, and start clients, operators and fault injection."""
@@ -139,6 +141,8 @@ class World:
             client = self._new_redis_client(f"q{number}", QueueClient)
             client.jobs = self.jobs
             self.clients.append(client)
+        if self.plan.has_watch:
+            self.watch_client = WatchClient(self.sender("w1", 1.0), self.loop, self.streams, self.known_servers)
         self.fault_injector.begin()
         self.operator.begin()
         self.transfer_operator.begin()
