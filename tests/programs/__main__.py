@@ -1,8 +1,8 @@
 """Runs all programs, and writes the tables of results into docs/queues.md and docs/redis.md.
 
 Arguments select programs and failures: `make programs ARGS="celery rq frozen"`. Only complete tables are written.
-The programs are installed in build/programs, in the versions given here. Those in JavaScript need Node.js and npm.
-The logs of the job queues and their servers remain in build/programs/logs.
+The programs are installed in build/programs, in the versions given here. Those in JavaScript need Node.js and npm,
+and Patroni needs PostgreSQL. The logs of the job queues and their servers remain in build/programs/logs.
 """
 
 import asyncio
@@ -19,6 +19,7 @@ from random import Random
 from tests.programs.failures import FAILURES
 from tests.programs.jobs.small import SMALL
 from tests.programs.matrix import run_matrix, table_of
+from tests.programs.patroni import check_patroni, postgresql_programs
 from tests.programs.queues import QUEUES
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
 from tfraft.testing.chaos.disks import FileSystem, loop_device_obstacle
@@ -46,7 +47,7 @@ def environment(name: str) -> Path:
         venv.create(folder, clear=True, with_pip=True)
         pip = (folder / "bin" / "python", "-m", "pip", "install", "--quiet", "--disable-pip-version-check")
         subprocess.run([*pip, "--requirement", requirements], check=True)
-        if shutil.which("npm"):
+        if shutil.which("npm") and name != "patroni":
             (folder / "node").mkdir()
             npm = ("npm", "install", "--silent", "--no-audit", "--no-fund")
             subprocess.run([*npm, "--prefix", folder / "node", *NODE_PACKAGES], check=True)
@@ -111,13 +112,21 @@ async def check_small(chosen: set[str]) -> bool:
     return not any(errors.values())
 
 
+async def check_postgresql(chosen: set[str]) -> bool:
+    """Run Patroni, if PostgreSQL is installed. Returns False if it fails, or was chosen and cannot run."""
+    if postgresql_programs() is None:
+        print("Patroni is left out: it needs PostgreSQL (Debian: postgresql).", file=sys.stderr)
+        return not chosen
+    return await check_patroni(environment("patroni"), FOLDER / "logs" / "patroni")
+
+
 async def main(chosen: set[str]) -> bool:
     """Run the programs. Returns whether all have passed."""
     of_matrix, small = {one.name for one in (*QUEUES, *FAILURES)}, {*SMALL, *SMALL_IN_NODE}
-    if unknown := chosen - of_matrix - small:
-        print(f"Unknown: {' '.join(unknown)}. Choose from: {' '.join(sorted(of_matrix | small))}", file=sys.stderr)
+    if unknown := chosen - (known := of_matrix | small | {"patroni"}):
+        print(f"Unknown: {' '.join(unknown)}. Choose from: {' '.join(sorted(known))}", file=sys.stderr)
         return False
-    checks = (check_queues, of_matrix), (check_small, small)
+    checks = (check_queues, of_matrix), (check_small, small), (check_postgresql, {"patroni"})
     return all([await check(chosen & names) for check, names in checks if not chosen or chosen & names])
 
 
