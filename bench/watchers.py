@@ -27,7 +27,8 @@ async def write(address: str, number: int, depth: int) -> None:
     writer.close()
 
 
-async def cost_us(member: tfraft.Member, watchers: int, depth: int) -> float:
+async def cost_us(cluster: tfraft.TcpCluster, watchers: int, depth: int) -> float:
+    (member,), (pid,) = cluster.members, cluster.pids.values()
     async with AsyncExitStack() as stack:
         client = await stack.enter_async_context(await tfraft.aconnect(member.address))
         stack.push_async_callback(client.flushall)  # Ends the polls, which would burden the next round.
@@ -36,17 +37,15 @@ async def cost_us(member: tfraft.Member, watchers: int, depth: int) -> float:
             changes = await stack.enter_async_context(client.watch(f"flags:{number}:*"))
             stack.callback(asyncio.create_task(changes.get()).cancel)
         await client.get("key")
-        assert member.pid is not None
-        assert member.redis is not None
-        before = cpu_s(member.pid)
+        before = cpu_s(pid)
         await asyncio.gather(*(write(member.redis, number, depth) for number in range(CONNECTIONS)))
-        return (cpu_s(member.pid) - before) / WRITES[depth] * 1e6
+        return (cpu_s(pid) - before) / WRITES[depth] * 1e6
 
 
 async def main(rounds: int) -> None:
     async with tfraft.TcpCluster(1, state="memory", redis_port=0) as cluster:
         for depth in WRITES:
-            costs = [[await cost_us(cluster.members[0], count, depth) for count in WATCHERS] for _ in range(rounds)]
+            costs = [[await cost_us(cluster, count, depth) for count in WATCHERS] for _ in range(rounds)]
             print(f"pipelines of {depth}: {statistics.median(cost[0] for cost in costs):.1f} µs per SET", end="")
             for column, count in enumerate(WATCHERS[1:], 1):
                 ratio = statistics.median(cost[column] / cost[0] for cost in costs)
