@@ -9,7 +9,7 @@ from pathlib import Path
 import tfraft
 
 CONNECTIONS = 20
-WRITES = {1: 20_000, 16: 100_000}
+WRITES = {1: 10_000, 16: 50_000}
 """The number of writes in a round, by the depth of the pipelines."""
 WATCHERS = (0, 1, 1_000)
 

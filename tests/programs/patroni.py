@@ -1,4 +1,4 @@
-"""Patroni with two PostgreSQL servers on `examples/patroni/dcs.py`: bootstrap, switchover and failover."""
+"""Patroni with two PostgreSQL servers on the module in `examples/postgresql`: bootstrap, switchover and failover."""
 
 import asyncio
 import json
@@ -33,7 +33,7 @@ def postgresql_programs() -> Path | None:
 def install_module(environment: Path) -> None:
     """Add the example to Patroni, and let it import tf-raft and its dependencies from here."""
     (packages,) = environment.glob("lib/python*/site-packages")
-    shutil.copy(ROOT / "examples" / "patroni" / "dcs.py", packages / "patroni" / "dcs" / "tfraft.py")
+    shutil.copy(ROOT / "examples" / "postgresql" / "patroni_dcs.py", packages / "patroni" / "dcs" / "tfraft.py")
     (packages / "tfraft.pth").write_text("\n".join([str(ROOT / "src"), *site.getsitepackages()]))
 
 

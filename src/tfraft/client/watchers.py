@@ -16,8 +16,9 @@ from tfraft.client.watch_position import WatchPosition
 from tfraft.core.requests import Consistency
 from tfraft.errors import Overloaded, TfRaftError, Unavailable
 
-POLL_WAIT_S: Final = 5.0
-"""How long a server keeps a poll without changes. An idle watch costs one read in this time."""
+POLL_WAIT_S: Final = 15.0
+"""How long a server keeps a poll without changes. An idle watch costs one read in this time. The connection notices a
+failed server much earlier."""
 _PAUSE_S: Final = 0.2
 """The pause after a poll has failed."""
 

@@ -12,6 +12,10 @@ The leader and each member have a key that expires unless it is renewed. The ver
 `SET IFEQ` compares. A watch wakes the replicas as soon as the leader's key changes or expires.
 """
 
+# Patroni need not be installed where the examples are type-checked.
+# mypy: allow-subclassing-any, disable-error-code="import-not-found"
+# pyright: reportMissingImports=false
+
 import json
 import threading
 from collections.abc import Callable
@@ -56,7 +60,7 @@ class TfRaft(dcs.AbstractDCS):
 
     def watch(self, leader_version: Any, timeout: float) -> bool:
         try:
-            return super().watch(leader_version, timeout)
+            return bool(super().watch(leader_version, timeout))
         finally:
             self.event.clear()
 
@@ -136,7 +140,7 @@ class TfRaft(dcs.AbstractDCS):
         return self._try("DEL", self.initialize_path)
 
     def delete_cluster(self) -> bool:
-        keys = [key for key in self._client.scan_iter() if key.startswith(self.client_path(""))]
+        keys = [key for key in map(str, self._client.scan_iter()) if key.startswith(self.client_path(""))]
         return not keys or self._try("DEL", *keys)
 
     def set_config_value(self, value: str, version: str | None = None) -> bool:
