@@ -1,4 +1,4 @@
-"""Watches at real servers: users, restored backups, and many watches on one connection."""
+"""The change feed at real servers: users, restored backups, many watches on one connection, and settings."""
 
 import asyncio
 
@@ -73,3 +73,15 @@ def test_thousands_of_waiting_watches_do_not_hold_up_their_client(site):
 
     site.serve("n1", "--bootstrap")
     assert run(main()) == [number % 50 for number in range(2_000)]
+
+
+def test_setting_turns_on_keyspace_notifications(site):
+    redis = pytest.importorskip("redis")
+    site.serve("n1", "--bootstrap", "--resp-listen", site.address("redis"), "--notify-keyspace-events", "Ex")
+    with tfraft.connect(site.address("n1"), timeout_s=DEADLINE_S) as client:
+        client.dbsize()
+        with redis.Redis.from_url(f"redis://{site.address('redis')}") as other, other.pubsub() as messages:
+            messages.subscribe("__keyevent@0__:expired")
+            assert messages.get_message(timeout=DEADLINE_S)["type"] == "subscribe"
+            client.set("session", 1, px=1)
+            assert messages.get_message(timeout=DEADLINE_S)["data"] == b"session"

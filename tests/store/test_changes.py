@@ -3,7 +3,7 @@
 import pytest
 
 from tests.support.script_lab import Leader, encoded
-from tfraft.store import Store
+from tfraft.store import Store, replies
 from tfraft.store.transactions import together
 
 
@@ -110,3 +110,23 @@ def test_classes_of_notifications_are_part_of_the_state(store, run):
     assert restored.digest() == store.digest()
     run("TF.NOTIFY K")
     assert restored.digest() != store.digest()
+
+
+@pytest.mark.parametrize(
+    ("version", "key", "time_ms", "events"),
+    [
+        (4, b"l", b"20", "restore s"),
+        (4, b"l", b"5", "del s"),
+        (3, b"h", b"20", "restore s"),
+        (3, b"l", b"0", "restore s"),
+        (3, b"l", b"20", "restore s, expire s"),
+    ],
+)
+def test_restore_replaces_a_key_unless_its_deadline_has_passed(store, run, changed, version, key, time_ms, events):
+    store.version = version
+    store.advance(10)
+    run("RPUSH l 1")
+    payload = replies.parse(store.apply(encoded("DUMP", key)))
+    assert (
+        events_of(store, lambda: store.apply(encoded("RESTORE", "s", time_ms, payload, "REPLACE", "ABSTTL"))) == events
+    )
