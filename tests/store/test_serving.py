@@ -220,6 +220,7 @@ def test_an_unconfirmed_item_goes_to_a_waiter_of_another_server(store, run, bloc
     run("RPUSH l a")
     wait_in_vain(store)
     assert (served(B1), list(store.waiting_tickets)) == ([b"l", b"a"], [])
+    assert len(store.served_tickets) == 1
 
 
 def test_a_server_has_time_to_confirm_after_an_outage(store, run, block, ask):

@@ -13,7 +13,7 @@ from tests.support.recorder import DEADLINE_S, eventually
 from tests.support.relay import Relay
 from tfraft import Consistency, aconnect
 from tfraft.adapters.network.tcp import sessions
-from tfraft.clusters.remote import connect
+from tfraft.clusters.remote import connect, connection
 from tfraft.core.configuration import Configuration
 from tfraft.core.requests import AddServer, RemoveServer, TransferLeadership
 from tfraft.errors import Unavailable
@@ -63,6 +63,25 @@ def test_read_leaves_a_frozen_follower():
             next(proxy for name, proxy in proxies.items() if name != leader).flowing.clear()
             anywhere = client.reading(Consistency.FOLLOWER)
             assert await asyncio.gather(*(anywhere.get("n") for _ in range(3))) == [b"0"] * 3
+
+    run(main())
+
+
+def test_client_notices_when_a_load_balancer_leads_to_another_server(monkeypatch):
+    monkeypatch.setattr(connection, "FIRST_PAUSE_S", FOREVER_S / 2)
+
+    async def main():
+        async with Hosted("n1", "n2", "n3") as hosted:
+            leader = await hosted.leader()
+            async with (
+                Relay(hosted.address(leader)) as balancer,
+                await aconnect(balancer.address, timeout_s=FOREVER_S) as client,
+            ):
+                await client.set("n", 0)
+                balancer.target = next(hosted.address(name) for name in hosted.nodes if name != leader)
+                client.cluster._peer(leader).disconnect()
+                await eventually(lambda: not balancer.open)
+                assert await client.incr("n") == 1
 
     run(main())
 

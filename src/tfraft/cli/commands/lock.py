@@ -97,6 +97,7 @@ def command(
 async def _run_holding(lease: AsyncLease, program: Sequence[str], grace_s: float) -> int:
     """Run the program while the lease lasts. Returns the exit code, when no process of its group is left."""
     guard = _Guard(lease, grace_s)
+    child: Popen[bytes]
     loop = asyncio.get_running_loop()
     for number in _PASSED_ON:  # Before the start, so that none is missed. They are called later, by the loop.
         if signal.getsignal(number) is not signal.SIG_IGN:

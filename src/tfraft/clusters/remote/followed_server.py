@@ -63,6 +63,11 @@ class FollowedServer(TcpRequester):
         if watchdog is not None:
             await asyncio.wait([watchdog])
 
+    def _on_room(self) -> None:
+        """If a request has opened a new link, ask who answers: behind a load balancer, it may be another server."""
+        if self.identification is None and any(request is not None for _, _, _, request in self._open.values()):
+            self._on_slow(self)
+
     async def _watch(self) -> None:
         checked_at = self._loop.time() - PATIENCE_S
         while True:

@@ -59,7 +59,7 @@ class LockContender:
     def check(self, response: bytes) -> bool:
         """Whether the write was executed. Raises Violation if it has followed that of a later holder."""
         try:
-            (before,) = values_in(response) or ()
+            (before,) = values_in(response) or [None]
         except LeaseLost:
             return False
         token, _, name = (before or b"0").partition(b" ")
