@@ -407,8 +407,12 @@ def _all_snapshots() -> Iterator[CourseScene]:
         world.catch_up("s1", "s2")
         world.act("send_from", "s1", "s3", "0", str(committed + 1))
         world.deliver_last("s1", "s3")
-        for one in range(index, 0, -1):
-            world.act("send_snapshot", "s1", "s3", str(one))
+        for _ in range(2):  # The second time, s3 has later entries, and the last one is not committed.
+            for one in range(index, 0, -1):
+                world.act("send_snapshot", "s1", "s3", str(one))
+                world.deliver_last("s1", "s3")
+            world.write("s1")
+            world.act("send_from", "s1", "s3", "9", str(index + 1))
             world.deliver_last("s1", "s3")
 
     for terms in ("1", "111111", "133", "1222", "122222", "12333", "1224", "122444"):
