@@ -22,5 +22,8 @@ _REASONS = (
     (_PERSISTENCE, "disk", "More is saved, or at another time. After each save, a restart keeps all promises."),
     (_PERSISTENCE, "log", "A leader appends another entry of its term, or a follower deletes a conflict earlier."),
     (("on_append_entries",), "result", "A follower refuses what fits, but accepts when the leader tries again."),
+    (("on_request_vote",), "result", "A voter refuses the copy of a request that it has granted before."),
+    (("on_request_vote_reply",), "current_term", "A server that is no candidate ignores a reply, as if it were lost."),
+    (("on_request_vote_reply",), "role", "The same, or a candidate gives up after a refusal. The best one gets none."),
 )
 REASONS = {(function, field): reason for functions, field, reason in _REASONS for function in functions}

@@ -144,7 +144,7 @@ def explanation(failure: FailedRun, path: Path, width: int = _WIDTH) -> list[str
     lines = wrapped("Your code: ", facts, width) + wrapped("Rule:      ", mistake.rule.text + section, width)
     if mistake.line is not None:
         lines.append(f"Line {mistake.line}:".ljust(11) + _line_of(path, mistake.line))
-    elif mistake.function:
+    elif mistake.function and mistake.rule.guarantee is not None:
         where = f"{mistake.helper}(), called by " if mistake.helper else ""
         lines += wrapped("Look at:   ", f"{where}{mistake.function}(). Something seems to be missing there.", width)
     story = _shortened(failure.story, MAX_LINES - len(lines) - 1)

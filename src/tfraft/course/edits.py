@@ -97,6 +97,11 @@ def _edits_of_block(node: ast.AST, name: str) -> Iterator[CodeEdit]:
         match statement:
             case ast.Pass() | ast.Expr(value=ast.Constant()):
                 continue
+            case ast.Expr(value=ast.Compare(left=ast.Attribute(value=owner, attr=field), comparators=[value])):
+                assignment = ast.Assign([ast.Attribute(owner, field, ast.Store())], value)
+                yield CodeEdit(line, 0, node, name, [*before, _placed(assignment, statement), *after])
+            case ast.Expr(value=ast.Attribute() as method):
+                yield CodeEdit(line, 0, statement, "value", _placed(ast.Call(method, [], []), method))
         is_simple = not hasattr(statement, "body")
         yield CodeEdit(line, 0 if is_simple else 4, node, name, [*before, _placed(ast.Pass(), statement), *after])
         if isinstance(statement, ast.Break | ast.Continue):

@@ -118,7 +118,7 @@ class Election(CheckedWorld):
         votes: Collection[str] = server.votes_granted or ()
         if server.role != FOLLOWER and before.role != LEADER and not isinstance(votes, dict):
             voters = self.voters(server)
-            counted = [one for one in votes if one in server.servers]
+            counted = [one for one in votes if isinstance(one, str)]
             if len(counted) > len(voters) or not {*counted} <= {*voters}:
                 facts = (
                     f"{server.server_id} counts the votes of {listed(sorted(counted))} in term {server.current_term}"

@@ -364,14 +364,16 @@ def _a_new_leader(world: Replication) -> None:
 
 
 def _all_requests() -> Iterator[CourseScene]:
-    """For many logs of s3, each request that fits, after all that do not. The leader has committed its whole log."""
+    """For many logs of s3, each request that fits, and all that do not. The leader has committed its whole log."""
     leader = (1, 2, 2, 4)
 
     def play(fitting: int, first: int, most: int, world: Replication) -> None:
         world.elect("s1", "s2")
         world.write("s1")
         world.catch_up("s1", "s2")
-        for one in (*(range(fitting + 2, 7) if first == most == 1 else ()), first):
+        # Those that do not fit come before and after s3 has committed an entry.
+        unfitting = range(fitting + 2, 7) if first == most == 1 else ()
+        for one in (*unfitting, first, *unfitting):
             world.act("send_from", "s1", "s3", str(most), str(one))
             world.deliver_last("s1", "s3")
 
