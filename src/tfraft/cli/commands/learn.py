@@ -352,11 +352,12 @@ def _what_runs(own: Mapping[str, Path], files: Mapping[str, Path]) -> list[str]:
         lines.append(f"missing    {' '.join(missing)} (the solution is used)")
     if missing := [f"{name}.py" for name in ("persistence", "snapshots", "membership") if name not in files]:
         lines.append(f"missing    {' '.join(missing)} (the cluster does without)")
-    if later := own.get("persistence"):
+    if (later := own.get("persistence")) and (earlier := [own[name] for name in ("election", "log") if name in own]):
+        lines.append(f"continued  {' '.join(map(str, earlier))} in {later}, whose copy of the functions has the saves")
         lines += [
-            f"changed    {own[name]} is newer than {later}, whose copy of its functions runs"
-            for name in continued_by("persistence", own)
-            if name in own and own[name].stat().st_mtime > later.stat().st_mtime
+            f"changed    {path} is newer: repeat the change in {later}"
+            for path in earlier
+            if path.stat().st_mtime > later.stat().st_mtime
         ]
     if NODE.name in own:
         lines.append(f"also       {own[NODE.name]} is a cluster of its own: tf-raft learn run node")
