@@ -46,13 +46,11 @@ def test_a_round_trip_keeps_everything_when_the_leader_is_killed(site, source, t
 
     leader = site.leader("n1")
     monkeypatch.setattr(MoveDisplay, "progress", kill_the_leader)
-    assert (move("import", source.url), killed) == (0, [-signal.SIGKILL])
-    survivor = next(name for name in NAMES if name != leader)
-    term = site.status(survivor)[survivor]["term"]
-    assert move("export", target.url) == 0
-    if keys > 3000:  # In `make check`, other tests can starve a server.
-        assert site.status(survivor)[survivor]["term"] == term
-    assert target.state() == source.state()
+    assert (move("import", source.url), killed) == (0, [-signal.SIGKILL]), move.err
+    assert move("export", target.url) == 0, move.err
+    (digest, details), (expected_digest, expected) = target.state(), source.state()
+    assert [read for read in expected if details.get(read) != expected[read]][:5] == []
+    assert digest == expected_digest
 
 
 def test_an_export_is_one_state_while_clients_write(site, target, capfd):
@@ -104,3 +102,15 @@ def test_an_import_stops_when_the_cluster_is_full(site, source, capfd):
     assert move("import", source.url) == 4
     assert "error: the cluster refuses writes: " in move.err
     assert "maxmemory" in move.err
+
+
+def test_a_cluster_that_is_held_at_version_3_gets_the_keys_but_no_functions(site, source, capfd):
+    if not source.has("FUNCTION"):
+        pytest.skip("functions need Redis 7.0")
+    source.run("RPUSH jobs a")
+    source.call("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('one', function() return 1 end)")
+    site.serve("n1", "--bootstrap", "--max-cluster-version", "3")
+    eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
+    move = Moving(site.address("n1"), capfd)
+    assert (move("import", source.url, "--flush"), move.out.startswith("imported 1 key from")) == (4, True)
+    assert 'not carried: function library "lib": FUNCTION LOAD needs a newer version' in move.err

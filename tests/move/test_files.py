@@ -121,6 +121,10 @@ def test_an_export_replaces_a_file_only_if_told_so(move, cluster):
     assert Path("data").read_bytes() == b"*3\r\n$4\r\nMSET\r\n$1\r\na\r\n$1\r\n1\r\n"
 
 
+def test_a_name_with_a_time_is_a_file_and_one_with_a_port_is_not(move):
+    assert (move("export", "2026-12-25T22:30:00"), move("export", "localhost:6379")) == (0, 2)
+
+
 def test_an_export_to_standard_output_prints_nothing_else_there(move, cluster):
     cluster.set("a", 1)
     assert move("export", "-") == 0

@@ -29,7 +29,7 @@ class RealRedis:
     def __init__(self, port, directory, socket_path):
         self.port, self.directory = port, directory
         self.url = f"redis://127.0.0.1:{port}"
-        self.connection = redis.UnixDomainSocketConnection(path=socket_path, protocol=2)
+        self.connection = redis.UnixDomainSocketConnection(path=socket_path, protocol=2, socket_timeout=300)
 
     def call(self, *words):
         return self.call_all([words])[0]

@@ -26,7 +26,7 @@ from tfraft.version import __version__
 logger = logging.getLogger(__name__)
 
 _COMPLETE: Final = "_TF_RAFT_COMPLETE"
-_LOGIN_IN_URL: Final = re.compile(r"(?<=[?&]password=).+|(?<=://).+(?=@)")
+_LOGIN_IN_URL: Final = re.compile(r"([?&]password=).+|(://).+(@)")
 
 app = typer.Typer(
     cls=CommandGroup,
@@ -83,7 +83,8 @@ def _failed(text: str, code: ExitCode) -> ExitCode:
 def _without_passwords(text: str, args: Sequence[str]) -> str:
     """A message that may quote the arguments, without the passwords of URLs among them."""
     for found in filter(None, map(_LOGIN_IN_URL.search, args)):
-        text = text.replace(found[0], "***").replace(repr(found[0])[1:-1], "***")
+        hidden = found.expand(r"\1\2***\3")
+        text = text.replace(found[0], hidden).replace(repr(found[0])[1:-1], hidden)
     return text
 
 

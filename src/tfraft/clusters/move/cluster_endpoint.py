@@ -12,7 +12,7 @@ from tfraft.client.conversion import result_in, value_of
 from tfraft.clusters.move.endpoint import Endpoint, KeyCount, Replies
 from tfraft.clusters.move.parts import Words
 from tfraft.clusters.remote.cluster import RemoteCluster
-from tfraft.errors import CommandError, MoveFailed, OutcomeUnknown, Overloaded, Refused, TfRaftError, Unavailable
+from tfraft.errors import CommandError, MoveFailed, OutcomeUnknown, Refused, TfRaftError, Unavailable
 from tfraft.store import codec
 from tfraft.store.registry import SHORT_BYTES, check_limits
 from tfraft.store.selection import in_database
@@ -42,10 +42,10 @@ class ClusterEndpoint(Endpoint):
 
         def replies() -> list[Any]:
             result = self.loop.run(lambda: asyncio.wait_for(task, None))
-            if isinstance(result, Overloaded):
-                raise MoveFailed(f"the cluster refuses writes: {result}")
-            if isinstance(result, Refused):  # For example, because of its version.
+            if isinstance(result, Refused) and "cluster version" in str(result):  # Other batches may be accepted.
                 return [CommandError(str(result))] * len(commands)
+            if isinstance(result, Refused):
+                raise MoveFailed(f"the cluster refuses {'writes' if writes else 'reads'}: {result}")
             if isinstance(result, OutcomeUnknown):
                 raise Unavailable(f"the cluster does not answer: {result}")
             if isinstance(result, TfRaftError):

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -57,7 +58,7 @@ def import_data(source: str, settings: MoveSettings, observer: MoveObserver) -> 
             moved = _import_redis(server, cluster, settings, observer)
             # Each save resets the count.
             has_changed = _change_count(server) not in (before, "0")
-            return Moved(moved.place, moved.keys, moved.libraries, is_verified=True, source_has_changed=has_changed)
+            return replace(moved, source_has_changed=has_changed)
     name = "standard input" if source == "-" else source
     with local_files.opened(source) as file, _cluster(settings) as cluster:
         _check_target(cluster, settings)

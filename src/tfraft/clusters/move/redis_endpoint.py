@@ -18,7 +18,9 @@ from tfraft.errors import CommandError, MoveFailed, SettingError, Unavailable
 
 _SCHEMES: Final = {"redis": "redis", "rediss": "rediss", "valkey": "redis", "valkeys": "rediss", "unix": "unix"}
 _FORM: Final = "redis://[[USER]:PASSWORD@]HOST[:PORT], or rediss://… for TLS"
-_LIKE_AN_ADDRESS: Final = re.compile(r"://|^(?:redis|valkey)s?[:/]/|^rediss?:|:.*@|^[^/]*:[0-9]+(?:/[0-9]*)?$", re.I)
+_LIKE_AN_ADDRESS: Final = re.compile(
+    r"://|^(?:redis|valkey)s?[:/]/|^rediss?:|:.*@|^[\w.-]+:[0-9]{4,5}(?:/[0-9]*)?$", re.I
+)
 _CODES: Final[dict[type, str]] = {
     exceptions.OutOfMemoryError: "OOM ",
     exceptions.ReadOnlyError: "READONLY ",
