@@ -2,7 +2,7 @@
 
 import pytest
 
-from tfraft.store import Store, codec
+from tfraft.store import Store, codec, replies
 from tfraft.store.numbers import format_double
 
 STREAM = "XADD x 1 a 1; XADD x 2 a 2; XADD x 3 a 3; XGROUP CREATE x g 0; "
@@ -62,6 +62,20 @@ def last_reply(store, lines):
 def test_the_cluster_version_decides_which_redis_a_command_follows(store, version, lines, old, new):
     store.version = version
     assert (old if version == 3 else new) in last_reply(store, lines)
+
+
+@pytest.mark.parametrize(
+    ("wait", "write", "reply"),
+    [
+        ("BLMPOP 0 2 a b LEFT", "RPUSH b 1", [b"b", [b"1"]]),
+        ("XREAD BLOCK 0 STREAMS a b 5 0", "XADD b 1 f v", [b"b", [[b"1-0", [b"f", b"v"]]]]),
+        ("BLMOVE b c LEFT LEFT 0", "RPUSH b 1", b"1"),
+    ],
+)
+def test_in_version_3_a_waiter_does_not_look_at_its_other_keys_again(store, wait, write, reply):
+    store.version = 3
+    last_reply(store, f"TF.BLOCK {wait} ticket 1 >=1; SET a text; {write}")
+    assert replies.parse(store.reply_for(b"ticket", b"1")) == reply
 
 
 def test_a_consumer_that_finds_nothing_is_not_idle_but_inactive_also_after_a_snapshot(store):

@@ -61,6 +61,7 @@ def test_a_script_returns_what_it_returns_in_redis(store, script, reply):
         ("return redis.acl_check_cmd('NONE')", b"Invalid command passed to redis.acl_check_cmd()"),
         ("return redis.acl_check_cmd({})", b"Lua redis lib command arguments must be strings or integers"),
         ("return redis.call('SELECT', 99)", b"DB index is out of range"),
+        ("return redis.call('GET', {})", b"arguments must be strings or integers"),
         ("return redis.call('SUBSCRIBE', 'a')", b"not allowed from script"),
         ("return redis.call('PING', 'a', 'b')", b"Wrong number of args"),
         ("return (", b"Error compiling script"),
