@@ -88,7 +88,7 @@ browse: $(DEV_READY) ## build the site, and serve it on this machine
 	@exec $(BIN)/python -m website.build build/site --serve $(ARGS)
 
 lessons: $(DEV_READY) ## take all lessons of the site in a browser
-	@$(BIN)/python -m pytest tests/dashboard/test_tab_lessons.py -m campaign $(ARGS)
+	@$(BIN)/python -m pytest tests/dashboard -m campaign $(ARGS)
 
 simulate: $(DEV_READY) ## run the long simulator campaign
 	@$(BIN)/python -m pytest tests/testing/simulator -m campaign -n $(WORKERS) --timeout=0 $(ARGS)

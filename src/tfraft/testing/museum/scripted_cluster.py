@@ -12,7 +12,8 @@ from random import Random
 from typing import Final
 
 from tfraft.core.configuration import ServerId
-from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, Consistency, NodeRequest
+from tfraft.core.entry import EntryKind
+from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, Consistency, NodeRequest
 from tfraft.core.state import RaftState, Role
 from tfraft.record import record
 from tfraft.testing.simulator.clients.operations import ClientOperation, read_of, write_of
@@ -25,6 +26,7 @@ from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.world import World
+from tfraft.trace.entries import described
 
 TIMEOUT_S: Final = 1.0
 """The minimum election timeout."""
@@ -259,7 +261,7 @@ class ScriptedCluster:
     def request(self, server: ServerId, request: NodeRequest) -> ScriptedRequest:
         """Send a request to a server. The answer arrives while time passes."""
         request_sent = ScriptedRequest()
-        self._record(f"{server} receives a request: {request}")
+        self._record(f"{server} receives a request: {_request_text(request)}")
         self._sender().send(server, request, lambda answer: setattr(request_sent, "answer", answer))
         return request_sent
 
@@ -297,3 +299,11 @@ class ScriptedCluster:
 
         sender.send(server, operation.request(), on_answer)
         return request_sent
+
+
+def _request_text(request: NodeRequest) -> str:
+    """A request for the story, with the words of a command instead of its bytes."""
+    if not isinstance(request, ClientRequest):
+        return str(request)
+    words = described(EntryKind.COMMAND, request.command)
+    return f"{words} (client_id={request.client_id}, sequence_num={request.sequence_num})"
