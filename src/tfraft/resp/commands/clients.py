@@ -99,7 +99,7 @@ def _line(client: ClientState, args: Sequence[bytes] = ()) -> str:
         "rbs": 0,  # There is no reply buffer apart from the unsent replies.
         "rbp": 0,
         "obl": 0,
-        "oll": client.replies.pending if unsent_bytes else 0,
+        "oll": max(client.replies.pending - bool(args), 0),  # Not the reply that is being made.
         "omem": unsent_bytes,
         "tot-mem": size_of(args) + queued_bytes + unsent_bytes,
         "events": "r",

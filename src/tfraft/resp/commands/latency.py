@@ -4,6 +4,7 @@ from itertools import accumulate
 from typing import Final
 
 from tfraft.node.counters import BOUNDS_S, Histogram
+from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.declaration import Declarations
 from tfraft.resp.state import ClientState
 from tfraft.resp.statistics import Statistics
@@ -50,6 +51,12 @@ def _histogram(times: Histogram, calls: int) -> bytes:
     ]
     by_bound = b"%%%d\r\n%b" % (len(buckets), b"".join(buckets))
     return replies.named({b"calls": replies.integer(calls), b"histogram_usec": by_bound})
+
+
+@command("LATENCY DOCTOR", arity=2, flags="admin noscript loading stale", rank=Rank.READ)
+def doctor(client: ClientState, args: list[bytes]) -> bytes:
+    """Return where to look for the causes of delays."""
+    return verbatim("Run `tf-raft doctor`: it reports slow commands, disks and links. SLOWLOG GET has the commands.\n")
 
 
 @command("LATENCY HISTORY event", arity=3, flags="admin noscript loading stale", rank=Rank.READ)
