@@ -115,7 +115,7 @@ def test_an_object_can_be_used_with_any_client_and_in_any_event_loop(nodes):
     node, address = nodes.start(), nodes.site.address("n1")
 
     async def deposit():
-        async with await aconnect(address) as client, Bank.connect(address) as bank:
+        async with await aconnect(address) as client, Bank.connect(nodes.members(1)) as bank:
             await Bank.using(client).deposit("ada", 1)
             await asyncio.gather(bank.deposit("ada", 1), Bank.using(node).deposit("ada", 1))
 

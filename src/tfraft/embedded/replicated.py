@@ -12,6 +12,7 @@ from tfraft.embedded.clients import GivenClient, LazyClients
 from tfraft.embedded.node import EmbeddedNode
 from tfraft.objects.calls import Caller, CommandChannel
 from tfraft.objects.definition import ReplicatedBase, type_of
+from tfraft.user_text import items_in
 
 R = TypeVar("R", bound=ReplicatedBase)
 
@@ -31,9 +32,10 @@ class Replicated(ReplicatedBase):
         return ObjectContext(cls, node.clients, node)
 
     @classmethod
-    def connect(cls, addresses: str, **options: Any) -> "ObjectContext[Self]":
-        """Like `node`, but only as a client of a cluster. The arguments are those of `tfraft.connect`."""
-        return ObjectContext(cls, LazyClients(addresses, options))
+    def connect(cls, addresses: Mapping[str, str] | str, **options: Any) -> "ObjectContext[Self]":
+        """Like `node`, but only as a client. It takes the arguments of `tfraft.connect`, or members."""
+        each = items_in(addresses) if isinstance(addresses, str) else addresses.values()
+        return ObjectContext(cls, LazyClients(",".join(one.rpartition("=")[2] for one in each), options))
 
     @classmethod
     def using(cls, source: Client | AsyncClient | EmbeddedNode) -> Self:
@@ -50,9 +52,8 @@ class Replicated(ReplicatedBase):
         return _instance(cls, PrivateStore(cls))
 
     def once(self, key: str | bytes | int | UUID) -> Self:
-        """The same object, whose command takes effect only if none has with this key in the last 24 hours.
-
-        Otherwise it returns the result of that one, even to another process. A command that raises uses up no key."""
+        """The same object, with an idempotency key for its commands. For 24 hours, a repeated call returns
+        the first result and changes nothing, even in another process. A command that raises does not use up its key."""
         if not isinstance(self._backing, Caller):
             raise TypeError("once() is for callers: inside a method, everything is part of the same call")
         if key in ("", b"") or not isinstance(key, str | bytes | int | UUID):
