@@ -102,7 +102,8 @@ def _edits_of_block(node: ast.AST, name: str) -> Iterator[CodeEdit]:
                 yield CodeEdit(line, 0, node, name, [*before, _placed(assignment, statement), *after])
             case ast.Expr(value=ast.Attribute() as method):
                 yield CodeEdit(line, 0, statement, "value", _placed(ast.Call(method, [], []), method))
-        is_simple = not hasattr(statement, "body")
+        # If it helps to remove a whole `if`, or all that is in it, the condition is the more likely cause.
+        is_simple = not hasattr(statement, "body") and len(block) > 1
         yield CodeEdit(line, 0 if is_simple else 4, node, name, [*before, _placed(ast.Pass(), statement), *after])
         if isinstance(statement, ast.Break | ast.Continue):
             other = ast.Continue() if isinstance(statement, ast.Break) else ast.Break()

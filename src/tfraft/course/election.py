@@ -216,7 +216,9 @@ def _a_rival_of_the_leader(world: Election) -> None:
     """The request of s3 is slow, and reaches the others when s1 leads in the same term."""
     world.timeout("s3")
     world.elect("s1", "s2")
-    world.replicate("s1", "s2")
+    world.catch_up("s1", "s2")
+    world.deliver("s3", "s2")
+    world.deliver_all()
 
 
 def _a_voter_times_out(world: Election) -> None:

@@ -371,9 +371,9 @@ def _all_requests() -> Iterator[CourseScene]:
         world.elect("s1", "s2")
         world.write("s1")
         world.catch_up("s1", "s2")
-        # Those that do not fit come before and after s3 has committed an entry.
-        unfitting = range(fitting + 2, 7) if first == most == 1 else ()
-        for one in (*unfitting, first, *unfitting):
+        # Those that do not fit come once before any other, and once after a heartbeat has committed an entry.
+        unfitting = range(fitting + 2, 7)
+        for one in {(1, 1): (*unfitting, first), (2, 0): (first, *unfitting)}.get((first, most), (first,)):
             world.act("send_from", "s1", "s3", str(most), str(one))
             world.deliver_last("s1", "s3")
 

@@ -339,6 +339,16 @@ def _the_leader_is_removed(world: Membership) -> None:
     _change(world, "-s1")
 
 
+def _a_later_leader_is_removed(world: Membership) -> None:
+    """The removal is committed together with the next entry."""
+    _a_server_is_added(world)
+    world.write("s4")
+    world.catch_up("s4", "s1", "s2", "s3")
+    world.change("s4", "-s4")
+    world.write("s4")
+    world.catch_up("s4", "s1", "s2", "s3")
+
+
 def _two_servers_remain(world: Membership) -> None:
     """The leader that is removed has an earlier entry to commit first, and a later one."""
     _lead(world)
@@ -444,6 +454,7 @@ SCENES: Final = (
     CourseScene("a new leader is asked for a change", _a_new_leader, _FIVE),
     CourseScene("the first leader is asked for a change", _the_first_leader, _FOUR),
     CourseScene("the leader is removed", _the_leader_is_removed, _FOUR),
+    CourseScene("a later leader is removed", _a_later_leader_is_removed, _FOUR),
     CourseScene("the leader is removed while clients write", _two_servers_remain),
     CourseScene("a leader that is being removed has an entry", _the_removed_leader_writes, _FOUR),
     CourseScene("the change of an earlier leader comes back", _a_change_comes_back, _FIVE),
