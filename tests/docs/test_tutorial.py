@@ -19,7 +19,7 @@ def test_there_are_twelve_lessons() -> None:
 @every_lesson
 def test_a_lesson_has_its_section_its_parts_and_a_trace_to_open(lesson: Path) -> None:
     text = lesson.read_text(encoding="utf-8")
-    assert re.match(rf"# {int(lesson.name[:2])}\. .+\n\n\*Dissertation, (§|chapter ).+\*\n", text)
+    assert re.match(rf"# {int(lesson.name[:2])}\. .+\n\n\*Dissertation §.+ · .*paper.*\*\n", text)
     assert re.findall(r"^## (.*)$", text, re.MULTILINE) == list(PARTS)
     assert any(typed.line.startswith("tf-raft replay ") for typed in typed_in(lesson))
 
