@@ -8,7 +8,7 @@ from tests.course.solutions import changed, checked, correct_files, explained, w
 from tests.docs.blocks import the_block
 from tfraft.course import persistence
 from tfraft.course.check import check
-from tfraft.course.runs import run_scene
+from tfraft.course.runs import random_run, run_actions, run_scene
 from tfraft.course.steps import STEPS
 from tfraft.course.student import Guarantee, Student
 
@@ -21,6 +21,13 @@ ALL_MISTAKES = [(step, name) for step in STEPS for name in MISTAKES[step]]
 def test_correct_solution_passes(step, style):
     report = check(STEPS[step], correct_files(step)[style], 20)
     assert (report.failure, report.grade) == (None, 100)
+
+
+def test_leader_that_ignores_a_late_refusal_gets_another_election():
+    """In this run, a candidate wins before the refusal with a higher term arrives."""
+    world = STEPS["election"].world
+    student = Student(correct_files("election")["dataclasses"], world.functions)
+    assert run_actions(world, student, *random_run(world, 133)).mistake is None
 
 
 @pytest.mark.campaign

@@ -175,6 +175,7 @@ def _fields_in(function: ast.FunctionDef, fields_of_me: set[str]) -> list[list[a
         ]
         families.append([ast.Attribute(_name(owner), name, ast.Load()) for owner, name in fields if owner])
     variables = {node.id for node in ast.walk(function) if isinstance(node, ast.Name) and "index" in node.id}
+    variables |= {argument.arg for argument in function.args.args if "index" in argument.arg}
     families[0] += map(_name, sorted(variables))
     return families
 

@@ -48,13 +48,13 @@ class Recovery:
             raise Broken(Mistake(MAKES_PROGRESS, harm, harm=harm))
 
     def _elect(self, server: Server) -> str:
-        if server.role == LEADER:
-            self._round(server)  # It may learn that its term is over.
         for _ in range(_ELECTIONS):
             if server.role != LEADER:
                 self._last_attempt = len(self._world.suspicions)
                 self._world.do("timeout", server.server_id)
                 self._deliver()
+            if server.role == LEADER and any(other.current_term > server.current_term for other in self._servers):
+                self._round(server)  # It learns that its term is over.
         if server.role == LEADER or not self._world.may_campaign(server):
             return ""
         timeouts = f"{_ELECTIONS} timeouts of {server.server_id}"
