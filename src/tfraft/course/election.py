@@ -115,7 +115,7 @@ class Election(CheckedWorld):
 
     def check_call(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
         """Also checks the votes that a candidate has collected. A new leader then begins its work."""
-        votes: Collection[str] = server.votes_granted or ()
+        votes: Collection[object] = server.votes_granted or ()
         if server.role != FOLLOWER and before.role != LEADER and not isinstance(votes, dict):
             voters = self.voters(server)
             counted = [one for one in votes if isinstance(one, str)]
