@@ -151,8 +151,8 @@ def measure(pipes: list[Connection], seconds: float) -> Iterator[list[str]]:
         for first in range(opened, accounts, BATCH):
             ask(leader_of(pipes), "open", first, min(first + BATCH, accounts))
         opened, rounds = accounts, []
-        until(lambda: is_idle(pipes), "the snapshots and fingerprints after opening the accounts are done")
         for _ in range(ROUNDS):
+            until(lambda: is_idle(pipes), "snapshots and fingerprints, which would outlast several rounds, are done")
             leader = leader_of(pipes)
             cpu_s = -cpu_time_s(pipes)
             times_s = ask(leader, "run", callers, seconds, accounts) or [seconds]  # All fail during an election.
