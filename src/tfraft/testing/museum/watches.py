@@ -61,7 +61,7 @@ def history_outlives_a_snapshot(self: ChangeFeed, revision: int, changes: int) -
     a watch skips them without notice. It must get a reset instead."""
 
 
-@exhibit(watching, "_last_changes", "§6.1", CLASSIC, a_watch_moves_to_a_server_that_was_away)
+@exhibit(watching, "_last_changes", "§6.3", CLASSIC, a_watch_moves_to_a_server_that_was_away)
 def changes_sorted_by_key(group: Iterator[ChangeRecord], pattern: KeyPattern) -> list[ChangeRecord]:
     """The changes of a transaction are sent in the order of their keys. Their revisions then go back, and a client
     that continues from the cursor of one of them gets others twice, or never."""
