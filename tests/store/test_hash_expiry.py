@@ -376,3 +376,8 @@ def test_the_next_deadline_is_that_of_the_remaining_fields(store, run):
     first_ms = store.next_deadline_ms()
     run("HDEL h a")
     assert store.next_deadline_ms() == first_ms + 1000
+
+
+def test_a_field_with_a_past_deadline_creates_no_hash(run):
+    run("HSETEX new PXAT 1 FIELDS 1 a 1")
+    assert run("EXISTS new") == b":0\r\n"
