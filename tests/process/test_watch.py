@@ -41,7 +41,7 @@ def test_user_who_may_read_can_watch_until_it_is_removed(site, monkeypatch):
         eventually(is_refused, "the removal of the user")
         with connect("will") as again:
             again.set("k", "secret")
-        with pytest.raises(tfraft.Refused, match="removed"):
+        with pytest.raises(tfraft.Refused, match=r"removed|wrong user"):  # The second if it has had to reconnect.
             changes.get(DEADLINE_S)
 
 
