@@ -107,7 +107,7 @@ def best_confinement() -> Confinement:
 
 
 def leave_root() -> None:
-    """In a sandbox that root has started, become the user nobody: the limit on processes does not apply to root."""
+    """If root has started the sandbox, switch to the user `nobody`: the process limit does not apply to root."""
     if _LEAVES_ROOT in os.environ:
         os.chmod(".", 0o777)
         os.setgroups([])
