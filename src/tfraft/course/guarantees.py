@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from tfraft.course.progress import Recovery, listed
+from tfraft.course.progress import ProgressCheck, listed
 from tfraft.course.server import (
     LEADER,
     AppendEntries,
@@ -187,7 +187,7 @@ class CheckedWorld(CourseWorld):
         return (index <= leader.last_index) + sum(match >= index for match in self.acknowledged(leader).values())
 
     def _recover(self, group: str, most: str = "1000") -> None:
-        Recovery(self, group, most).check()
+        ProgressCheck(self, group, most).check()
 
     # --- Calls ---
 

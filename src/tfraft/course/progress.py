@@ -20,7 +20,7 @@ MAKES_PROGRESS: Final = Rule(
 _ELECTIONS: Final = 5
 
 
-class Recovery:
+class ProgressCheck:
     """One check of progress with a group of servers, in which `most` entries fit into a message."""
 
     def __init__(self, world: CourseWorld, group: str, most: str) -> None:

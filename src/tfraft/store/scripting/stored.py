@@ -21,7 +21,7 @@ _SHA_BYTES: Final = 40
 
 
 @record
-class Call:
+class ScriptInvocation:
     """A call of a script. If it `only_reads`, as with EVAL_RO, nothing changes, and the script is not stored."""
 
     sha: bytes
@@ -36,7 +36,7 @@ class Call:
         return flags.may_write and not self.only_reads
 
 
-def parse_call(shared: Shared, args: list[bytes]) -> Call:
+def parse_call(shared: Shared, args: list[bytes]) -> ScriptInvocation:
     """The call in the arguments of EVAL, EVALSHA, EVAL_RO or EVALSHA_RO. Raises CommandFailed."""
     name = args[0].upper()
     by_sha = name.startswith(b"EVALSHA")
@@ -47,7 +47,7 @@ def parse_call(shared: Shared, args: list[bytes]) -> Call:
     count = checked_key_count(to_integer(args[2]), args)
     if script is None:
         raise CommandFailed(_NO_SCRIPT)
-    return Call(sha, script, count, name.endswith(b"_RO"))
+    return ScriptInvocation(sha, script, count, name.endswith(b"_RO"))
 
 
 def checked_key_count(count: int, args: list[bytes]) -> int:
