@@ -13,7 +13,7 @@ from tfraft.store.arguments import to_integer, wrong_subcommand
 from tfraft.store.failures import CommandFailed
 from tfraft.store.libraries import APPEND, FLUSH, REPLACE, Libraries, Library
 from tfraft.store.scripting.shebang import Flags
-from tfraft.store.scripting.stored import Call, checked_key_count
+from tfraft.store.scripting.stored import ScriptInvocation, checked_key_count
 from tfraft.store.shared import Script
 
 _NAME: Final = re.compile(rb"\w+")
@@ -81,12 +81,14 @@ def _name_in(code: bytes) -> bytes:
     return name
 
 
-def parse_function_call(libraries: Libraries, args: list[bytes]) -> tuple[Call, Library, Flags]:
+def parse_function_call(libraries: Libraries, args: list[bytes]) -> tuple[ScriptInvocation, Library, Flags]:
     """The call in the arguments of FCALL or FCALL_RO, with the name in place of a SHA-1. Raises CommandFailed."""
     found = libraries.by_function.get(args[1].lower())
     if found is None:
         raise CommandFailed(b"ERR Function not found")
     library, function = found
     key_count = checked_key_count(to_integer(args[2], b"ERR Bad number of keys provided"), args)
-    call = Call(function.name, Script(library.code, is_loaded=True), key_count, args[0].upper() == b"FCALL_RO")
+    call = ScriptInvocation(
+        function.name, Script(library.code, is_loaded=True), key_count, args[0].upper() == b"FCALL_RO"
+    )
     return call, library, Flags.of(function.flags)

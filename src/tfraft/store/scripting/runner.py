@@ -16,7 +16,7 @@ from tfraft.store.scripting.effects import Effects
 from tfraft.store.scripting.functions import parse_function_call, parse_installation
 from tfraft.store.scripting.runtime import LuaFunction, OutOfMemory, Runtime, reply_of
 from tfraft.store.scripting.shebang import Flags, parse_shebang
-from tfraft.store.scripting.stored import Call, parse_call, sha_of
+from tfraft.store.scripting.stored import ScriptInvocation, parse_call, sha_of
 
 _KEPT_SHARE: Final = 8
 """Compiled scripts are forgotten when they take more than one eighth of the memory."""
@@ -112,7 +112,7 @@ class ScriptRunner(ScriptCalls):
         call = parse_call(self._database.shared, args)
         return self._start(call, *self._compile(call.sha, call.script.text), args[3:])
 
-    def _start(self, call: Call, flags: Flags, function: LuaFunction, arguments: list[bytes]) -> bytes:
+    def _start(self, call: ScriptInvocation, flags: Flags, function: LuaFunction, arguments: list[bytes]) -> bytes:
         database = self._database
         self.begin(database, call.may_write(flags))
         if flags.allows_oom:
