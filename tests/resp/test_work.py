@@ -10,6 +10,7 @@ from tests.support.recorder import eventually, run
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
 from tfraft.core.config import IN_PROCESS
+from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
 from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.resp.limits import RespLimits
@@ -70,7 +71,7 @@ async def count_calls() -> dict[str, int]:
         gateway = NodeGateway(node, network.connect, 20.0, asyncio.get_running_loop())
         redis = RespServer("127.0.0.1", 0, gateway, RespLimits(), durable=False)
         await redis.start()
-        await eventually(lambda: node.raft.state.has_committed_in_term)
+        await eventually(lambda: node.raft.state.role is Role.LEADER and node.raft.state.has_committed_in_term)
         client = Client(*await asyncio.open_connection("127.0.0.1", redis.port))
         counts = {command: await calls_of(client, command) for command in COMMANDS}
         await client.close()
