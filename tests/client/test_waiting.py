@@ -10,6 +10,7 @@ from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S, eventually
 from tfraft import CommandError, Unavailable, aconnect
 from tfraft.adapters.network.tcp import sessions
+from tfraft.client import routing
 from tfraft.client.encoded_command import encode
 from tfraft.node import waits
 from tfraft.node.settings import NodeSettings
@@ -116,11 +117,24 @@ def test_cancelling_at_any_moment_loses_no_item():
     run(main())
 
 
-def test_closing_the_client_ends_the_wait():
+@pytest.mark.parametrize("is_woken_first", [False, True])
+def test_closing_the_client_ends_the_wait(monkeypatch, is_woken_first):
+    """Closing leaves the waiters, which wakes the call. It must not join them again."""
+    monkeypatch.setattr(routing, "LAST_WRITES_S", DEADLINE_S)
+
     async def main():
         async with cluster() as (hosted, client):
             task = asyncio.create_task(client.blpop("jobs"))
             await waiters(hosted, 1)
+            apply_all = routing.ClusterClient.apply_all
+
+            async def answered_last(*arguments):
+                results = await apply_all(*arguments)
+                await asyncio.wait([task])
+                return results
+
+            if is_woken_first:
+                monkeypatch.setattr(routing.ClusterClient, "apply_all", answered_last)
             await client.close()
             with pytest.raises(Unavailable, match="closed"):
                 await task

@@ -96,9 +96,10 @@ class WaitingCall:
         self._cluster.on_close.add(self._give_back)
         try:
             reply = await self._take_turn()
-            if self._is_given_back:
-                raise Unavailable("the client is closed")
+            self._check_not_closed()
         except BaseException as error:
+            if isinstance(error, OutcomeUnknown):
+                self._check_not_closed()  # Whatever the command has taken is given back.
             self._give_back()
             if isinstance(error, OutcomeUnknown) and not isinstance(error, ExecutionFailed):
                 error.again = None  # It could return an item that has been given back.
@@ -112,6 +113,7 @@ class WaitingCall:
     async def _take_turn(self) -> bytes:
         timeout_s = self._call.left_s
         while True:
+            self._check_not_closed()  # Giving back ends the wait, too. The command must not join the waiters again.
             reply = await self._cluster.apply(
                 encode([b"TF.BLOCK", *self._words, self._ticket, b"1", b"<=1"]), timeout_s
             )
@@ -123,6 +125,10 @@ class WaitingCall:
             while result_in(await held_query(self._cluster, self._call, [b"TF.AWAIT", self._ticket], self._left_s)):
                 if self._left_s <= 0:
                     return await self._cluster.apply(encode([b"TF.UNBLOCK", self._ticket]), timeout_s)
+
+    def _check_not_closed(self) -> None:
+        if self._is_given_back:
+            raise Unavailable("the client is closed")
 
     def _give_back(self) -> None:
         if not self._is_given_back:
