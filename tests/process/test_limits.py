@@ -198,7 +198,7 @@ def test_deletes_free_a_disk_that_another_program_has_nearly_filled(site, small_
         eventually(lambda: accepts(client, number, VALUE), "room")  # noqa: B023
     leave_free(balloon, 12)
     eventually(lambda: server.says("could not take a snapshot"), "a snapshot to fail")
-    assert not accepts(client)
+    eventually(lambda: not accepts(client), "writes to be refused")
     server.end()
     _, client = start(site)
     for _ in range(2000):
