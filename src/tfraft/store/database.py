@@ -172,7 +172,7 @@ class Database:
         if before is None:
             self._count_new_key(place, key)
         elif not isinstance(before, bytes):
-            self._free_value(place, key, before)
+            self._free_value(key, before)
             if isinstance(before, StreamValue):
                 self._end_waits(key, before)
         bucket.values[key] = value
@@ -281,7 +281,7 @@ class Database:
         if value is None:
             return False
         if not isinstance(value, bytes):
-            self._free_value(crc32(key) & _MASK, key, value)
+            self._free_value(key, value)
         return True
 
     def take(self, key: bytes, event: bytes = b"") -> Value | None:
@@ -502,9 +502,9 @@ class Database:
     def _with_keys(self) -> Iterator[Bucket]:
         return map(self._buckets.__getitem__, self.places())
 
-    def _free_value(self, place: int, key: bytes, value: HashValue | SetValue | ChunkedValue) -> None:
+    def _free_value(self, key: bytes, value: HashValue | SetValue | ChunkedValue) -> None:
         """Free the memory of a value that was replaced or removed. A million members at once would take 50 ms."""
-        if len(value) > FREED_AT_ONCE and self._frozen[place].values.get(key) is not value:
+        if len(value) > FREED_AT_ONCE and self._frozen[crc32(key) & _MASK].values.get(key) is not value:
             self.free(value.dissolve() if isinstance(value, ChunkedValue) else free_members(value))
 
     def _count_new_key(self, place: int, key: bytes) -> None:

@@ -10,6 +10,7 @@ from tfraft.errors import CommandError
 from tfraft.store import replies
 from tfraft.store.command import Command, Declarations
 from tfraft.store.database import Database
+from tfraft.store.failures import CommandFailed
 from tfraft.store.types.values import MAX_KEY_BYTES, MAX_VALUE_BYTES
 from tfraft.version import CLUSTER_VERSION
 
@@ -40,7 +41,7 @@ def register(declarations: Declarations) -> None:
         first, _, second = name.partition(b" ")
         assert second or first not in _TWO_WORDS, f"name the handler of {command.usage} after its first two words"
         table = _TWO_WORDS.setdefault(first, {}) if second else _ONE_WORD
-        table[second or first] = command
+        table[second or first] = table[(second or first).lower()] = command
 
 
 def find(args: list[bytes]) -> Command | None:
@@ -61,7 +62,7 @@ def resolve(args: list[bytes], version: int = _ANY_VERSION) -> Command | bytes:
     """The command to execute for `args`, or an error reply if the command or its number of arguments is invalid.
 
     Commands that are newer than the cluster `version` get the same reply as from a server that does not have them."""
-    command = _ONE_WORD.get(args[0]) or find(args)  # Saves the second call for names in upper case.
+    command = _ONE_WORD.get(args[0]) or find(args)  # Saves the second call unless the name has mixed case.
     if command is None or command.since > version:
         return _not_found(args, version)
     count = len(args) - 1
@@ -72,7 +73,10 @@ def resolve(args: list[bytes], version: int = _ANY_VERSION) -> Command | bytes:
 def run(database: Database, args: list[bytes]) -> bytes:
     """Execute the command `args` and return its reply, which is an error if the command is invalid."""
     command = resolve(args, database.shared.version)
-    return command if isinstance(command, bytes) else command.run(database, args)
+    try:  # Like `command.run`, without the call.
+        return command if isinstance(command, bytes) else command.handler(database, args)
+    except CommandFailed as failure:
+        return failure.reply
 
 
 def _not_found(args: list[bytes], version: int) -> bytes:

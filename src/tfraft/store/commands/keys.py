@@ -24,7 +24,7 @@ SAME_OBJECT: Final = b"ERR source and destination objects are the same"
 @command("DEL key [key …]", since=1, arity=-2, flags="write", keys=ALL_KEYS, access="RM delete", example="greeting")
 def del_(database: Database, args: list[bytes]) -> bytes:
     """Remove keys of any type. Returns the number of removed keys."""
-    return replies.integer(sum(database.remove(key) for key in islice(args, 1, None)))
+    return replies.integer(sum(map(database.remove, args[1:])))
 
 
 @command(

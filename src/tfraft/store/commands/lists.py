@@ -29,6 +29,7 @@ command = Declarations("list")
 _SIDES: Final = {b"LEFT": True, b"RIGHT": False}
 _AFTER: Final = {b"BEFORE": 0, b"AFTER": 1}
 _FREED_AT_ONCE: Final = 5_000
+_LIST_OR_NONE: Final = (ListValue, type(None))
 
 
 def _list_at(database: Database, key: bytes) -> ListValue:
@@ -45,7 +46,7 @@ def _list_for_change(database: Database, key: bytes) -> ListValue:
 
 def _put_back(database: Database, key: bytes, value: ListValue, event: bytes) -> None:
     """Store a list after changes in place; remove the key if the list is empty."""
-    if value:
+    if value.items:
         database.put_back(key, value, event)
     else:
         database.remove_emptied(key, event)
@@ -229,16 +230,17 @@ def rpoplpush(database: Database, args: list[bytes]) -> bytes:
 
 def _move(database: Database, source: bytes, destination: bytes, from_left: bool, to_left: bool) -> bytes:
     """Move an item between the ends of two lists, which may be the same. Returns it, or nil if there is none."""
-    if not _list_at(database, source):
+    if database.get(source) is None:
         return replies.NIL  # As in Redis, even if the destination has another type.
-    _list_at(database, destination)  # Checks the type before anything changes.
+    if not isinstance(database.get(destination), _LIST_OR_NONE):
+        raise WrongType
     value = _list_for_change(database, source)
     item = value.items.pop_left() if from_left else value.items.pop()
     if source != destination:
         _put_back(database, source, value, b"")
     _push(database, destination, [item], to_left)
     database.note(source, b"lpop" if from_left else b"rpop")  # Redis reports the push first.
-    if not value:
+    if not value.items:
         database.note(source, b"del")
     return replies.bulk(item)
 
@@ -372,11 +374,12 @@ def lrem(database: Database, args: list[bytes]) -> bytes:
     count = _to_count_from_either_end(database, number)
     present = _list_at(database, key)
     most, removed = abs(count) or MAX_INTEGER, 0
-    if next(present.items.indexes_of(item), None) is not None:
+    if item in present.items:
         value = _list_for_change(database, key)
-        removed = value.items.remove(item, abs(count) or len(value), from_end=count < 0)
+        removed = value.items.remove(item, most, from_end=count < 0)
         _put_back(database, key, value, b"lrem")
-    database.shared.deliveries.forget_members((database.number, key), {item: most - removed})
+    if database.shared.deliveries.holders:
+        database.shared.deliveries.forget_members((database.number, key), {item: most - removed})
     return replies.integer(removed)
 
 

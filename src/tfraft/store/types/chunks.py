@@ -23,9 +23,7 @@ class _Chunk(list[T]):
 
     __slots__ = ("owner",)
 
-    def __init__(self, items: Iterable[T], owner: object) -> None:
-        super().__init__(items)
-        self.owner = owner
+    owner: object
 
 
 class Chunks(Generic[T]):
@@ -39,7 +37,8 @@ class Chunks(Generic[T]):
         self._size = 0
         self._ends: list[int] | None = None
         """The number of items up to the end of each chunk; None if it has to be computed again."""
-        self.extend(items)
+        if items:
+            self.extend(items)
 
     def __len__(self) -> int:
         return self._size
@@ -86,7 +85,7 @@ class Chunks(Generic[T]):
         """Add `item` at the end."""
         chunks = self._chunks
         if not chunks or len(chunks[-1]) >= MAX_ITEMS:
-            chunks.append(_Chunk((), self._owner))
+            chunks.append(self._new_chunk(()))
         self._own(len(chunks) - 1).append(item)
         self._size += 1
         self._ends = None
@@ -95,7 +94,7 @@ class Chunks(Generic[T]):
         """Add `item` at the beginning."""
         chunks = self._chunks
         if not chunks or len(chunks[0]) >= MAX_ITEMS:
-            chunks.insert(0, _Chunk((), self._owner))
+            chunks.insert(0, self._new_chunk(()))
         chunk = chunks[0]
         if chunk.owner is not self._owner:
             chunk = self._own(0)
@@ -110,7 +109,7 @@ class Chunks(Generic[T]):
             last = self._own(len(self._chunks) - 1)
             last.extend(islice(rest, room))
             self._size += len(last) + room - MAX_ITEMS
-        while chunk := _Chunk(islice(rest, MAX_ITEMS), self._owner):
+        while chunk := self._new_chunk(islice(rest, MAX_ITEMS)):
             self._chunks.append(chunk)
             self._size += len(chunk)
         self._ends = None
@@ -175,13 +174,17 @@ class Chunks(Generic[T]):
         left = most
         count = len(self._chunks)
         for number in range(count - 1, -1, -1) if from_end else range(count):
-            if left and item in self._chunks[number]:
+            found = self._chunks[number].count(item) if left else 0
+            if found == 1:  # As for the ID of a job. Several times as fast.
+                self._own(number).remove(item)
+                left -= 1
+            elif found:
                 chunk = self._own(number)
                 places = [place for place, each in enumerate(chunk) if each == item]
                 removed = set(places[-left:] if from_end else places[:left])
                 chunk[:] = [each for place, each in enumerate(chunk) if place not in removed]
                 left -= len(removed)
-        self._chunks = [chunk for chunk in self._chunks if chunk]
+        self._chunks = [*filter(None, self._chunks)]
         self._size -= most - left
         self._ends = None
         return most - left
@@ -277,11 +280,16 @@ class Chunks(Generic[T]):
         first = map(chunks[number].__getitem__, range(place - 1, -1, -1))
         return chain(first, chain.from_iterable(reversed(chunks[earlier]) for earlier in range(number - 1, -1, -1)))
 
+    def _new_chunk(self, items: Iterable[T]) -> _Chunk[T]:
+        chunk = _Chunk(items)  # With an `__init__` in Python, this would take three times as long.
+        chunk.owner = self._owner
+        return chunk
+
     def _own(self, number: int) -> _Chunk[T]:
         """The chunk, copied first if it belongs to another sequence, too."""
         chunk = self._chunks[number]
         if chunk.owner is not self._owner:
-            chunk = self._chunks[number] = _Chunk(chunk, self._owner)
+            chunk = self._chunks[number] = self._new_chunk(chunk)
         return chunk
 
     def _added_to(self, number: int) -> None:
@@ -291,7 +299,7 @@ class Chunks(Generic[T]):
         chunk = self._chunks[number]
         if len(chunk) > MAX_ITEMS:
             half = len(chunk) // 2
-            self._chunks.insert(number + 1, _Chunk(chunk[half:], self._owner))
+            self._chunks.insert(number + 1, self._new_chunk(chunk[half:]))
             del chunk[half:]
 
     def _pop_at(self, number: int, place: int) -> T:
