@@ -147,7 +147,7 @@ class _Request:
     def _record(self, number: bytes, result: Result) -> bytes:
         if not self._is_query:
             effects = result.effects.as_command(result.sha, result.reply)
-            size_bytes = sum(_WORD_BYTES + len(word) for word in effects) - _FRAME_BYTES
+            size_bytes = _WORD_BYTES * len(effects) + sum(map(len, effects)) - _FRAME_BYTES
             if size_bytes > max(self._room_bytes, 0):
                 raise ScriptStopped(f"its writes and its reply do not fit into an entry of {MAX_ENTRY_BYTES:,} bytes")
             self._room_bytes -= size_bytes

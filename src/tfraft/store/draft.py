@@ -32,17 +32,16 @@ class _Buckets(dict[int, Bucket]):
         self._real = real
 
     def __missing__(self, place: int) -> Bucket:
-        return self._real[place]
+        bucket = self[place] = self._real[place]
+        return bucket
 
 
 class DraftDatabase(Database):
-    """A database of a draft. The first one counts the `held_bytes` of all."""
+    """A database of a draft. It counts `Shared.held_bytes`.
 
-    __slots__ = ("held_bytes",)
+    Its methods name their base class, since `super()` would add a tenth to the time of a write."""
 
-    def __init__(self, shared: Shared) -> None:
-        super().__init__(shared)
-        self.held_bytes = 0
+    __slots__ = ()
 
     @classmethod
     def over(cls, real: Database, time_ms: int) -> "DraftDatabase":
@@ -59,45 +58,47 @@ class DraftDatabase(Database):
         else:  # They are needed only to find what expires.
             draft._deadlines, draft._field_deadlines = Deadlines(), None
         draft.free = lambda steps: None  # The steps would destroy values that the real database still has.
-        draft.held_bytes = 0
         return draft
 
     def for_change(self, key: bytes, names: Collection[bytes] | None = None) -> Value | None:
-        value = self.get(key)
-        if isinstance(value, dict) and len(value) >= OVERLAID_FROM and self._is_real(key, value):
-            self._own(crc32(key) % BUCKETS).values[key] = overlay_of(value)
-        value = super().for_change(key)
+        place = crc32(key) % BUCKETS
+        value = self._buckets[place].values.get(key)
+        if value is not None and value is self._frozen[place].values.get(key):
+            if isinstance(value, dict) and len(value) >= OVERLAID_FROM:
+                self._own(place).values[key] = overlay_of(value)
+            value = Database.for_change(self, key)
         if names is not None and isinstance(value, dict):
             value.will_change(names)
         return value
 
     def put(self, key: bytes, value: Value, deadline_ms: int | None = None, event: bytes = b"set") -> None:
-        self._count(key, self.get(key), value)
-        super().put(key, value, deadline_ms, event)
+        self._count(key, value)
+        Database.put(self, key, value, deadline_ms, event)
 
     def put_back(self, key: bytes, value: Value, event: bytes = b"") -> None:
-        self._count(key, self.get(key), value)
-        super().put_back(key, value, event)
+        self._count(key, value)
+        Database.put_back(self, key, value, event)
 
     def take(self, key: bytes, event: bytes = b"") -> Value | None:
-        value = super().take(key, event)
-        if value is not None:
-            self._count(key, value, None)
-        return value
+        self._count(key, None)
+        return Database.take(self, key, event)
 
-    def _count(self, key: bytes, before: Value | None, value: Value | None) -> None:
+    def _record(self, key: bytes, value: Value | None, event: bytes) -> None:
+        """The feed would discard the record."""
+
+    def _count(self, key: bytes, value: Value | None) -> None:
         """Count the memory for replacing the value of `key`. That of a real value is not freed."""
-        if before is not value:
-            freed_bytes = 0 if self._is_real(key, before) else _size_of(before)
-            cast(DraftDatabase, self.shared.first).held_bytes += _size_of(value) - freed_bytes
+        place = crc32(key) % BUCKETS
+        before = self._buckets[place].values.get(key)
+        if before is value:
+            return
+        if value is not None:
+            self.shared.held_bytes += _size_of(value)
+        if before is not None and before is not self._frozen[place].values.get(key):
+            self.shared.held_bytes -= _size_of(before)
 
-    def _is_real(self, key: bytes, value: Value | None) -> bool:
-        return self._frozen[crc32(key) % BUCKETS].values.get(key) is value
 
-
-def _size_of(value: Value | None) -> int:
-    if value is None:
-        return 0
+def _size_of(value: Value) -> int:
     return MEMBER_BYTES + len(value) * (1 if isinstance(value, bytes) else MEMBER_BYTES)
 
 
@@ -113,8 +114,3 @@ def draft_of(real: Shared, time_ms: int) -> Shared:
     draft.scripts, draft.libraries, draft.taken = real.scripts.copy(), real.libraries.draft(), real.taken.copy()
     draft.waiters, draft.deliveries = real.waiters.draft(), real.deliveries.copy()
     return draft
-
-
-def held_bytes(draft: Shared) -> int:
-    """The approximate memory for the whole values that were stored in a draft."""
-    return cast(DraftDatabase, draft.first).held_bytes

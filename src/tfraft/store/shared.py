@@ -44,6 +44,7 @@ class Shared:
         "deliveries",
         "feed",
         "first",
+        "held_bytes",
         "is_extended",
         "libraries",
         "notified_events",
@@ -73,6 +74,8 @@ class Shared:
         """What commands keep on this server only, by type, such as the Lua interpreter. Not part of the state."""
         self.run_script: Callable[[Database, bytes], bytes | None] = lambda database, number: None
         """On a draft, runs a script of the current request and returns its reply (see `scripting/effects.py`)."""
+        self.held_bytes = 0
+        """On a draft, the approximate memory for the whole values that were stored in it."""
         self.version = CLUSTER_VERSION
         """The cluster version. Newer commands are unknown, and a handler whose behaviour has changed checks it. It is 2
         at least, because logs of version 1 look the same."""

@@ -31,6 +31,8 @@ _OF_CONNECTIONS: Final = frozenset(
 
 _INTEGER: Final = ord(":")
 _STRING: Final = ord("$")
+_EXACT: Final = 1 << 53
+"""Smaller whole numbers are written in full in every cluster version."""
 _SHORT_BYTES: Final = 512
 """Replies up to this size always fit into the memory that is reserved for them, and all together, too."""
 
@@ -122,8 +124,8 @@ class ScriptCalls:
         words = _words(arguments, self._database)
         if isinstance(words, bytes):
             return words
-        usual = self._direct.get(words[0])
-        if usual is not None and usual.takes(len(words) - 1):  # Saves several calls for nearly all commands.
+        usual = self._direct.get(words[0])  # Saves several calls for nearly all commands.
+        if usual is not None and (len(words) == usual.min_args + 1 or usual.takes(len(words) - 1)):
             return self._run(usual, words)
         found = self._find(words)
         if isinstance(found, bytes):
@@ -223,10 +225,14 @@ def _usual_calls(version: int) -> dict[bytes, Command]:
 def _words(arguments: list[Any], database: Database) -> list[bytes] | bytes:
     """The arguments as bytes, or the error reply."""
     for place, argument in enumerate(arguments):
-        if type(argument) is not bytes:
-            if type(argument) not in (int, float):
-                return _WRONG_TYPE
+        if type(argument) is bytes:
+            continue
+        if type(argument) is int and -_EXACT < argument < _EXACT:
+            arguments[place] = b"%d" % argument
+        elif type(argument) in (int, float):
             # NaN has a sign in C, and is usually negative. Since Redis 7.2, zero has none.
             number = float(argument) if redis70.applies(database) else argument + 0.0
             arguments[place] = b"-nan" if number != number else redis70.double_format(database)(number)
+        else:
+            return _WRONG_TYPE
     return arguments or _NO_ARGUMENTS

@@ -46,20 +46,27 @@ class Effects:
     def write(self, database: Database, run: Run, words: list[bytes]) -> bytes:
         """Execute and record a command that `run` handles. Returns its reply."""
         self._read_keys.clear()
-        return self._record(database, run, words)
+        command = codec.encode(in_database(database.number, words) if database.number else words)
+        self._commands.append(command)
+        self.size_bytes += len(command)
+        # Its random choices must not depend on the script's other ones, which only the leader makes.
+        first = database.shared.first
+        draws, first.draws = first.draws, 0
+        try:
+            reply = run(database, words)
+        except CommandFailed as failure:
+            reply = failure.reply
+        first.draws = draws
+        self._checksum = zlib.crc32(reply, self._checksum)
+        return reply
 
     def read(self, database: Database, keys: list[bytes]) -> None:
         """Record that these keys were read, for client tracking (see `commands/feed.py`)."""
         if not self._read_keys.issuperset(keys):
-            self._read_keys.update(keys)
-            self._record(database.shared.first, registry.run, [b"TF.READ", *keys])
-
-    def _record(self, database: Database, run: Run, words: list[bytes]) -> bytes:
-        self._commands.append(codec.encode(in_database(database.number, words)))
-        self.size_bytes += len(self._commands[-1])
-        reply = _write(database, run, words)
-        self._checksum = zlib.crc32(reply, self._checksum)
-        return reply
+            reported, self._read_keys = self._read_keys, set()  # `write` would forget them.
+            self.write(database.shared.first, registry.run, [b"TF.READ", *keys])
+            reported.update(keys)
+            self._read_keys = reported
 
     def publish(self, words: list[bytes]) -> None:
         """Record a message."""
@@ -83,18 +90,12 @@ def apply_effects(database: Database, args: list[bytes]) -> bytes:
         writes = [*map(codec.decode, commands)]
     except (CommandError, zlib.error):
         raise CommandFailed(b"ERR the effects of a script must be commands") from None
-    checksum = 0
+    first = database.shared.first
+    checksum, draws = 0, first.draws
     for words in writes:
-        checksum = zlib.crc32(_write(database.shared.first, registry.run, words), checksum)
+        first.draws = 0
+        checksum = zlib.crc32(registry.run(first, words), checksum)
+    first.draws = draws
     if b"%d" % checksum != expected:
         raise RuntimeError(f"the writes of script {sha[:40]!r} had other results on the leader")
-    return reply
-
-
-def _write(database: Database, run: Run, words: list[bytes]) -> bytes:
-    """Execute a write. Its random choices do not depend on the script's other ones, which only the leader makes."""
-    first = database.shared.first
-    draws, first.draws = first.draws, 0
-    reply = run(database, words)
-    first.draws = draws
     return reply

@@ -20,14 +20,14 @@ _start_of: Final = itemgetter(slice(5))
 _is_plain: Final = re.compile(rb"[\x91-\x9f]\xc4..[^VCFU]", re.DOTALL | re.IGNORECASE).match
 """Matches the start of most encoded commands, by the second letter of their names, but never EVAL…, SCRIPT, FCALL…,
 FUNCTION or TF.…"""
-_NAMES: Final = (b"eval", b"fcall", b"\6script", b"\10function")
-"""The length of a word precedes it."""
 
 
 def _may_have_script(command: bytes) -> bool:
-    """Whether an encoded command contains the name of a command for scripts. Much faster than decoding it."""
-    text = command.lower()
-    return any(text.find(name) >= 0 for name in _NAMES)
+    """Whether an encoded command contains the name of a command for scripts. Much faster than decoding it.
+
+    The length of a word precedes it."""
+    find = command.lower().find
+    return find(b"eval") >= 0 or find(b"fcall") >= 0 or find(b"\6script") >= 0 or find(b"\10function") >= 0
 
 
 def contains_script(command: bytes) -> bool:

@@ -8,7 +8,7 @@ from tfraft.record import record
 from tfraft.store import registry, replies
 from tfraft.store.command import Command
 from tfraft.store.database import Database
-from tfraft.store.draft import MEMBER_BYTES, held_bytes
+from tfraft.store.draft import MEMBER_BYTES
 from tfraft.store.failures import CommandFailed
 from tfraft.store.libraries import Library, encode_library
 from tfraft.store.scripting.calls import FORBIDDEN, ONLY_READS, WRONG_COUNT, Own, ScriptCalls
@@ -119,7 +119,8 @@ class ScriptRunner(ScriptCalls):
             self._shortage = b""
         elif self._shortage and flags.is_declared and flags.may_write:
             raise CommandFailed(self._shortage)
-        if not call.only_reads and not call.script.is_loaded:
+        is_latest = next(reversed(database.shared.scripts), None) == call.sha
+        if not (call.only_reads or call.script.is_loaded or is_latest):
             self._keep(*(() if call.sha in database.shared.scripts else (call.script.text, b"USED")))
         reply = reply_of(call.sha, self.runtime.run(function, call.key_count, arguments))
         if reply.startswith(b",") or b"\n," in reply:  # replies.lua gives doubles the 17 digits of Redis 7.0.
@@ -200,26 +201,27 @@ class ScriptRunner(ScriptCalls):
     def _check_effects(self) -> None:
         if self._effects.size_bytes > self.limits.effect_bytes:
             raise ScriptStopped(f"it writes more than {self.limits.effect_bytes:,} bytes (script_effect_bytes)")
-        if self._added_bytes + held_bytes(self._database.shared) > self.limits.memory_bytes:
+        if self._added_bytes + self._database.shared.held_bytes > self.limits.memory_bytes:
             raise OutOfMemory
 
     # --- Commands ---
 
     def _run(self, command: Command, words: list[bytes]) -> bytes:
-        if self._must_stop():
+        """This runs for each command of each script, so it avoids calls where it can."""
+        if (self.failure is not None or self.clock() > self._deadline) and self._must_stop():
             raise ScriptStopped
         database = self._database
         self.on_command(database, command, words)
-        if not (command.writes and command.is_write(words)):
+        if not command.writes or (command.is_read is not None and command.is_read(words)):
             if database.shared.feed.group_with_reads == database.shared.feed.group:
                 self._effects.read(database, [key for key, _ in command.keys_with_access(words)])
             return command.run(database, words)
-        if command.adds_data(words):
+        if "denyoom" in command.flags and command.adds_data(words):
             if self._shortage:
                 return replies.error(self._shortage)
             self._added_bytes += MEMBER_BYTES * (len(words) - 2)
         self._shortage = b""  # As in Redis, a script that has written is not refused halfway.
-        reply = self._effects.write(database, command.run, words)
+        reply = self._effects.write(database, command.handler, words)
         self._check_effects()
         return reply
 

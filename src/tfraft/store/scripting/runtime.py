@@ -2,7 +2,7 @@
 
 The libraries are the files in the directory `lua`. Scripts in old logs were stopped after a number of instructions,
 including those of the libraries, so these files must never change (see `compat/scripts.py`). The exceptions are
-draft.lua, which has all changes since, and functions.lua: only new scripts get them.
+draft.lua, which has all changes since, functions.lua and shortcuts.lua: only new scripts get them.
 """
 
 import struct
@@ -30,7 +30,7 @@ _DIRECT_ARGUMENTS: Final = 1000
 
 _BASE: Final = ("support", "patterns", "replies", "sandbox")
 _LIBRARIES: Final = ("bit", "struct", "cmsgpack", "cjson")
-_NEWER: Final = ("draft", "functions")
+_NEWER: Final = ("draft", "functions", "shortcuts")
 _SOURCES: Final = {name: get_data(__package__, f"lua/{name}.lua") for name in (*_BASE, *_LIBRARIES, "redis", *_NEWER)}
 """The files in the directory `lua`. They are read when the process starts: an upgrade may replace them while it runs,
 and scripts would then have other results than on the other servers."""
