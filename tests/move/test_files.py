@@ -45,6 +45,12 @@ def test_files_are_read_as_people_save_them(move, cluster, name):
     assert contents(cluster) == EXPECTED
 
 
+def test_the_output_says_that_the_data_of_a_file_were_not_verified(move):
+    Path("data").write_bytes(RESP)
+    assert move("import", "data") == 0
+    assert "each reply was checked, but the data were not verified" in move.out
+
+
 def test_a_pipe_can_be_imported(move, cluster):
     reading, writing = os.pipe()
     os.write(writing, RESP)

@@ -184,6 +184,8 @@ def _sentences(moved: Moved, display: MoveDisplay, seconds: float, *, is_import:
         what += f" and {_counted(moved.libraries, 'function library', 'function libraries')}"
     done = f"imported {what} from {moved.place}" if is_import else f"exported {what} to {moved.place}"
     sentences = [f"{done} in {seconds:.1f} s{', and verified them' * (moved.is_verified and not display.differences)}"]
+    if moved.commands is not None:
+        sentences.append("each reply was checked, but the data were not verified: a file has no state to compare with")
     if display.missing:
         sentences.append(
             f"{display.missing:,} could not be carried, and {'is' if display.missing == 1 else 'are'} listed above"

@@ -51,8 +51,8 @@ def command(
     as_json: AsJson = False,
 ) -> int:
     """Carries all databases, types, expiry times and function libraries of Redis 6.2 to 8 or Valkey, and then compares
-    the cluster with the source. Stop the writers of the source first. After an interruption, repeat the command with
-    --flush or --replace."""
+    the cluster with the source; of a file of commands, only the replies are checked. Stop the writers of the source
+    first. After an interruption, repeat the command with --flush or --replace."""
     settings = MoveSettings(
         addresses_in(connect),
         credentials,
