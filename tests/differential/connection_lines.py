@@ -60,6 +60,17 @@ SAME: Final = {
         MULTI
         PUBLISH a b
         EXEC
+        MULTI
+        SUBSCRIBE a
+        PSUBSCRIBE b*
+        SET k 1
+        UNSUBSCRIBE a
+        PUNSUBSCRIBE
+        SUNSUBSCRIBE
+        EXEC
+        MULTI
+        SHUTDOWN
+        EXEC
         SUBSCRIBE a
         SUBSCRIBE a
         PSUBSCRIBE b*

@@ -44,7 +44,7 @@ class Notified:
         self.replicas, subscribers = Replicas(redis.now_ms()), Subscribers()
         subscribers.add(SubscriptionKind.PATTERN, b"*", self.ours)
         self.replicas.second.feed.keep(10_000, 0, 0)
-        KeyspaceNotifier(self.replicas.second, subscribers, CLASSES)
+        KeyspaceNotifier(SimpleNamespace(store=self.replicas.second), subscribers, CLASSES)
 
     def run(self, commands, how="alone"):
         """Run commands on both, and compare the notifications."""

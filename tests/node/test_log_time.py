@@ -12,6 +12,7 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientReques
 from tfraft.node.applying import ReadBatch
 from tfraft.node.log_time import PAUSE_S
 from tfraft.node.shortage import Shortage
+from tfraft.store import Store, codec, replies
 from tfraft.store.envelope import CommandEnvelope
 
 COUNT = ClientQuery(b"count")
@@ -264,3 +265,19 @@ def test_a_follower_read_ignores_deadlines_that_have_passed_since_the_last_entry
     [asked] = [message for _, message in lab.take_sent() if isinstance(message, ReadIndex)]
     lab.receive(ReadIndexReply(2, "b", asked.number, read_index=2))
     assert lab.answers == [Answer(AnswerStatus.OK, b"1")]
+
+
+def test_while_time_is_held_an_expired_key_is_invisible_but_not_removed():
+    store = Store()
+    lab = Lab(machine=store, wall_clock_s=lambda lab: NOW_S + lab.loop.now).lead()
+    lab.ask(ClientRequest(codec.encode(b"SET k 1 PX 500".split())))
+    lab.commit(2)
+    lab.node.hold_log_time(True)
+    advance_leader(lab, 1.0)
+    lab.ask(ClientQuery(codec.encode([b"GET", b"k"])))
+    lab.receive(AppendEntriesReply(1, "b", True, match_index=2, read_round=1))
+    assert (lab.answers[-1].response, len(commands(lab)), len(store.first_database)) == (replies.NIL, 1, 1)
+    lab.node.hold_log_time(False)
+    advance_leader(lab, 0.1)
+    lab.commit(3)
+    assert len(store.first_database) == 0

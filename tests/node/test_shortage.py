@@ -11,10 +11,11 @@ from tfraft.store.transactions import replies_in, together
 
 MEMORY, DISK = Shortage("memory", OUT_OF_MEMORY), Shortage("disk", "the disk is full")
 DELETE, WRITE = codec.encode([b"DEL", b"a"]), codec.encode([b"SET", b"a", b"1"])
+MARK = codec.encode([b"TF.CLIENT", b"name"])
 
 
 @pytest.mark.parametrize("shortage", [MEMORY, DISK])
-@pytest.mark.parametrize("command", [WRITE, together([WRITE, WRITE])])
+@pytest.mark.parametrize("command", [WRITE, together([WRITE, WRITE]), together([MARK, WRITE])])
 def test_request_that_only_adds_data_is_refused_with_the_error_of_the_shortage(shortage, command):
     answers = []
     assert shortage.admit(ClientRequest(command), answers.append, 3) is None

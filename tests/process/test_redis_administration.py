@@ -77,5 +77,7 @@ def test_config_set_changes_the_memory_limit(clients):
     leader.config_set("maxmemory", "1mb")
     with pytest.raises(OutOfMemoryError):
         leader.set("large", 1)
+    with pytest.raises(OutOfMemoryError):
+        leader.pipeline().set("large", 1).execute()
     leader.config_set("maxmemory", 0)
     assert leader.set("large", 1)

@@ -12,6 +12,7 @@ import uvloop
 from tests.support.recorder import eventually, run
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, ClientRequest, PubSub, RegisterClient
+from tfraft.node.freeing import LazyFreeing
 from tfraft.node.slow_log import SlowLog
 from tfraft.node.status import NodeStatus, PeerStatus
 from tfraft.ports import OnAnswer
@@ -60,6 +61,7 @@ class StoreGateway:
         self.store.feed.keep(100_000, 0, 0)
         self.sessions = Sessions(self.store)
         self.slow_log = SlowLog(lambda: 1_700_000_000.5)
+        self.freeing = LazyFreeing(print)
         self.absent: set[str] = set()
         self.index = 0
         self.time_ms = 1_000
@@ -106,6 +108,10 @@ class StoreGateway:
 
     max_memory_bytes = 0
     limit_memory = snapshots = None
+    is_out_of_memory = False
+
+    def hold_log_time(self, is_held):
+        """Do nothing, as only writes advance the time here."""
 
     def transfer_leadership(self, on_answer):
         on_answer(self.refusals.pop(0) if self.refusals else Answer(AnswerStatus.OK))

@@ -135,6 +135,48 @@ def test_noloop_does_not_hide_what_a_waiting_client_takes():
     run(main())
 
 
+@pytest.mark.parametrize("waits", [False, True])
+def test_noloop_hides_the_own_changes_of_a_blocking_command(waits):
+    async def main():
+        async with scene() as one:
+            client = await one.client("CLIENT TRACKING ON NOLOOP\nLLEN active")
+            if not waits:
+                await one.cluster.execute([b"RPUSH", b"q", b"job"])
+            client.send(requests("BLMOVE q active LEFT LEFT 0"))
+            if waits:
+                other = await one.client()
+                while b"blocked_clients:1" not in await other.replies_to(requests("INFO clients")):
+                    await caught_up(one.cluster)
+                await one.cluster.execute([b"RPUSH", b"q", b"job"])
+            await client.expect(bulk(b"job"))
+            assert await one.messages(client) == b""
+            assert await one.messages(client, "DEL active") == invalid("active")
+
+    run(main())
+
+
+def test_noloop_hides_a_write_in_a_session_which_can_be_repeated_without_tracking():
+    async def main():
+        async with scene() as one:
+            client = await one.client("CLIENT TRACKING ON NOLOOP\nGET k\nSESSION OPEN")
+            writes = requests("SESSION RUN 1 INCR k\nMULTI\nINCR k\nSESSION RUN 2 EXEC")
+            expected = b":1\r\n+OK\r\n+QUEUED\r\n*1\r\n:2\r\n"
+            assert await client.replies_to(writes) + await one.messages(client) == expected
+            assert await client.replies_to(requests("CLIENT TRACKING OFF") + writes) == b"+OK\r\n" + expected
+
+    run(main())
+
+
+def test_script_in_a_session_tracks_the_keys_that_it_reads():
+    async def main():
+        async with scene() as one:
+            client = await one.client("CLIENT TRACKING ON\nSESSION OPEN")
+            assert await client.replies_to(request("SESSION", "RUN", "1", "EVAL", READ_K, "0")) == b"_\r\n"
+            assert await one.messages(client, "SET k 1") == invalid("k")
+
+    run(main())
+
+
 def test_changes_of_consumer_groups_invalidate_a_stream():
     async def main():
         async with scene() as one:
@@ -214,5 +256,40 @@ def test_restarted_server_keeps_the_classes_and_repeats_no_notifications():
             await one.cluster.heal()
             await caught_up(one.cluster)
             assert await one.messages(subscriber, "SET new 1") == event(b"set", b"new")
+
+    run(main())
+
+
+@pytest.mark.parametrize(
+    "read",
+    [
+        requests("GET none\nGET k"),
+        requests("GETDEL none\nSET other 1"),
+        requests("MGET k none"),
+        requests("HGETALL none\nSTRLEN k"),
+        requests("MULTI\nGET none\nGET k\nEXEC"),
+        request("EVAL", "redis.call('GET', 'none') redis.call('GET', 'k')", "0"),
+    ],
+)
+def test_read_of_a_missing_key_is_published_at_other_servers(read):
+    async def main():
+        async with scene() as one:
+            client = await one.client("CONFIG SET notify-keyspace-events Em\nSET k 1")
+            subscriber = await one.client("PSUBSCRIBE __keyevent*", others(one.cluster)[1])
+            await caught_up(one.cluster)
+            await client.replies_to(read)
+            await subscriber.expect(event(b"keymiss", b"none"))
+            await client.replies_to(requests("GET last"))
+            await subscriber.expect(event(b"keymiss", b"last"))
+
+    run(main())
+
+
+def test_stream_node_max_entries_applies_to_the_whole_cluster():
+    async def main():
+        async with scene() as one:
+            await one.client("CONFIG SET stream-node-max-entries 2\n" + "XADD s * a 1\n" * 5)
+            client = await one.client(server_id=others(one.cluster)[1])
+            assert await client.replies_to(requests("XTRIM s MAXLEN ~ 2")) == b":2\r\n"
 
     run(main())

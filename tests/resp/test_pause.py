@@ -97,3 +97,13 @@ async def test_a_pause_of_writes_does_not_delay_a_script_that_declares_no_writes
         client, script = await one.client(), request("EVAL", "#!lua flags=no-writes\nreturn 1", "0")
         sent = requests(f"CLIENT PAUSE {LONG} WRITE") + script + requests("MULTI") + script + requests("EXEC")
         await client.ask(sent, b"+OK\r\n:1\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n")
+
+
+@on_both_loops
+async def test_a_second_pause_waits_for_the_end_of_a_pause_of_all_commands():
+    async with lab() as one:
+        client = await one.client()
+        await client.ask(requests(f"CLIENT PAUSE {LONG}\nCLIENT PAUSE {LONG} WRITE"), b"+OK\r\n")
+        await until_paused(one, 1)
+        await (await one.client()).ask(requests("CLIENT UNPAUSE"), b"+OK\r\n")
+        await client.ask(requests("PING"), b"+OK\r\n+PONG\r\n")

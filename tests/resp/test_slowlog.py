@@ -1,6 +1,9 @@
 """SLOWLOG and its settings."""
 
+from itertools import count
+
 from tests.resp.resp_lab import lab, on_both_loops, request
+from tfraft.node.slow_log import MAX_SPIKES, SlowLog
 from tfraft.store import codec, replies
 
 
@@ -60,3 +63,34 @@ async def test_connection_commands_are_logged_without_passwords_and_settings():
             await reply_to(one, line)
         logged = [entry.words for entry in one.gateway.slow_log.commands if b"the-end" not in entry.words]
         assert logged == [[b"AUTH", b"(redacted)", b"(redacted)"], [b"PING"]]
+
+
+@on_both_loops
+async def test_debug_sleep_is_logged_with_its_client():
+    async with lab() as one:
+        client = await one.client()
+        await client.replies_to(request("CLIENT", "SETNAME", "ada") + request("DEBUG", "SLEEP", "0.02"))
+        address = b"127.0.0.1:%d" % client.writer.get_extra_info("sockname")[1]
+        entries = [entry[2:] for entry in await reply_to(one, "SLOWLOG GET")]
+        assert [20_000, [b"DEBUG", b"SLEEP", b"0.02"], address, b"ada"] in entries
+
+
+@on_both_loops
+async def test_latency_monitor_has_its_own_threshold():
+    async with lab() as one:
+        add(one, "before")
+        await reply_to(one, "CONFIG SET latency-monitor-threshold 250 slowlog-log-slower-than -1")
+        assert await reply_to(one, "LATENCY LATEST") == []
+        add(one, "a")
+        assert await reply_to(one, "LATENCY LATEST") == [[b"command", 1_700_000_000, 250, 250]]
+        assert await reply_to(one, "LATENCY HISTORY command") == [[1_700_000_000, 250]]
+        assert [await reply_to(one, "LATENCY RESET " + event) for event in ("fork", "command", "")] == [0, 1, 0]
+        assert b"a" not in [entry[3][-1] for entry in await reply_to(one, "SLOWLOG GET")]
+
+
+def test_latency_history_is_limited_and_the_longest_spike_outlasts_it():
+    log = SlowLog(count().__next__)
+    log.configure(-1, 0, spike_ms=1)
+    for duration_s in [2.0, *[1.0] * MAX_SPIKES]:
+        log.add_words("PING", [b"PING"], duration_s)
+    assert (list(log.spikes.values()), log.longest_ms) == ([1000] * MAX_SPIKES, 2000)

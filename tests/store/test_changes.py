@@ -102,13 +102,13 @@ def test_effects_of_a_script_have_its_reads_if_its_client_asks_for_them(options,
     assert events_of(leader.store, lambda: leader.apply(batch)) == "client c, " + reads
 
 
-def test_classes_of_notifications_are_part_of_the_state(store, run):
-    run("TF.NOTIFY Ex")
+def test_settings_of_the_cluster_are_part_of_the_state(store, run):
+    run("TF.CONFIG notify-keyspace-events Ex other 1")
     restored = Store()
     restored.restore(store.snapshot())
-    assert restored.notified_events == b"Ex"
+    assert restored.settings == {b"notify-keyspace-events": b"Ex", b"other": b"1"}
     assert restored.digest() == store.digest()
-    run("TF.NOTIFY K")
+    run("TF.CONFIG notify-keyspace-events K")
     assert restored.digest() != store.digest()
 
 

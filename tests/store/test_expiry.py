@@ -5,6 +5,7 @@ from collections.abc import Callable
 import pytest
 
 from tfraft.store import Store, codec
+from tfraft.store.database import EXPIRED_AT_ONCE
 from tfraft.store.envelope import Registration, encode_plain
 from tfraft.store.session import Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
@@ -226,3 +227,12 @@ def test_sessions_are_opened_after_all_steps_before_them() -> None:
     registration = Registration(NOW_MS + 10, 100, 10).encode()
     steps = [sessions.register(7, registration) for _ in range(2)]
     assert steps == [None, Outcome(OutcomeKind.DONE, b"7")]
+
+
+def test_a_query_ahead_of_log_time_removes_nothing_and_gives_up_if_many_keys_have_expired(store, run):
+    run("SET first 1 PX 10")
+    for number in range(2 * EXPIRED_AT_ONCE):
+        run(f"SET {number} 1 PX 20")
+    before, query = store.digest(), codec.encode([b"EXISTS", b"first", b"k"])
+    assert [store.query_ahead(query, NOW_MS + later_ms) for later_ms in (10, 20)] == [b":1\r\n", None]
+    assert store.digest() == before

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.support.script_lab import Leader, encoded
 from tfraft.store import Store, replies
 from tfraft.store.codec import encode
 
@@ -99,3 +100,13 @@ def test_a_sort_by_other_keys_needs_the_current_time_for_their_deadlines(store: 
     store.advance(1000)
     run("PSETEX w_1 10 5")
     assert store.needs_time(encode([b"SORT_RO", b"l", b"BY", b"w_*"]), 2000)
+
+
+@pytest.mark.parametrize("name", ["SORT", "SORT_RO"])
+@pytest.mark.parametrize(("version", "found"), [(3, [b"3", b"1", b"20"]), (4, [b"1", b"20", b"3"])])
+def test_script_gets_a_set_in_order_without_weights(name, version, found):
+    leader = Leader()
+    leader.store.version = version
+    leader.apply(encoded("SADD", "set", 3, 1, 20))
+    reply = leader.apply(encoded("EVAL", f"return redis.call('{name}', 'set', 'BY', 'nosort')", 0))
+    assert replies.parse(reply) == found

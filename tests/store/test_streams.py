@@ -137,6 +137,16 @@ def test_approximate_trimming_deletes_a_hundred_entries_at_a_time(ask):
     assert [ask("XTRIM many MAXLEN ~ 120"), ask("XTRIM many MINID ~ 320")] == [200, 100]
 
 
+@pytest.mark.parametrize(
+    ("entries", "trimming", "deleted"), [(10, "55 LIMIT 35", 30), (1, "1", 100), (1, "1 LIMIT 0", 149), (0, "1", 100)]
+)
+def test_stream_node_max_entries_is_the_step_of_approximate_trimming(ask, entries, trimming, deleted):
+    ask(f"TF.CONFIG stream-node-max-entries {entries}")
+    for number in range(150):
+        ask(f"XADD many {number + 1} a 1")
+    assert ask(f"XTRIM many MAXLEN ~ {trimming}") == deleted
+
+
 @table(
     [
         ("XRANGE x 2 2", ["2-1", "2-2"]),

@@ -20,6 +20,7 @@ from tfraft.record import record
 from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.session import RAISED, Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
+from tfraft.store.store import Store
 
 logger = logging.getLogger(__name__)
 
@@ -106,6 +107,8 @@ class Applier:
         self._request = request
         self._timeout_ms = round(settings.session_timeout_s * 1000)
         self._max_sessions = settings.max_sessions
+        self.is_time_held = False
+        """Whether reads of expired keys should be answered without an entry."""
 
     def entry_of(self, request: ClientRequest) -> bytes:
         """The entry data for `request`. They contain the time, because replicas must not use their own clocks."""
@@ -181,6 +184,8 @@ class Applier:
         for query, on_answer in reads:
             try:
                 response = query_at(query, now_ms)
+                if response is None and self.is_time_held and isinstance(self._sessions.machine, Store):
+                    response = self._sessions.machine.query_ahead(query, now_ms)
             except MemoryError:
                 raise
             except Exception as error:

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Iterator
-from typing import Final, Protocol, runtime_checkable
+from typing import Final
 
 from tfraft.core.base import Snapshot
 from tfraft.core.effects import Committed, Effects
@@ -20,14 +20,6 @@ from tfraft.store.sessions import Sessions
 
 LARGE_BYTES: Final = 4 * 1024 * 1024
 """If trimming the log frees at least this much memory, it is returned to the operating system."""
-
-
-@runtime_checkable
-class FreesInSteps(Protocol):
-    """A state machine that can discard a large state at once, and free its memory later."""
-
-    def free_in_steps(self, free: Callable[[Iterator[None]], None]) -> None:
-        """From now on, pass an iterator to `free` whose steps free the memory of a discarded state."""
 
 
 def _size_of(log: Log) -> int:
@@ -61,8 +53,6 @@ class Compaction:
         self._installing: Iterator[None] | None = None
         self.taker = SnapshotTaker(store, machine, raft, settings, call_soon, self._on_taken, self._on_refused, fail)
         self._receiver = SnapshotReceiver(store, raft, loop, schedule_turn, self._on_not_received, fail)
-        if isinstance(machine.machine, FreesInSteps):
-            machine.machine.free_in_steps(self._free_next)
 
     def received(self, effects: Effects) -> None:
         """Write the received pieces of a snapshot, and install a complete one before any other entry is applied."""
@@ -96,12 +86,6 @@ class Compaction:
         self._installing = None
         self.taker.cancel()
         self._receiver.cancel()
-
-    def _free_next(self, steps: Iterator[None]) -> None:
-        """Run one step, and schedule the next, so that turns can run in between."""
-        for _ in steps:
-            self._call_soon(self._free_next, steps)
-            return
 
     def _install(self, snapshot: Snapshot) -> None:
         """Load the snapshot into the state machine. This cancels the installation of an earlier one."""

@@ -55,6 +55,7 @@ from tfraft.node.counters import Counters
 from tfraft.node.deadline_timer import DeadlineTimer
 from tfraft.node.drafts import DraftStage
 from tfraft.node.event_reporter import EventReporter
+from tfraft.node.freeing import LazyFreeing
 from tfraft.node.limits import ROOM_QUESTION, Limits
 from tfraft.node.log_time import LogTime
 from tfraft.node.opening import ListeningServer, close, open_state
@@ -146,7 +147,9 @@ class RaftNode:
         self._repair = RepairMonitor(self.raft.state, state, self._events, loop, settings.repair_patience_s, self._fail)
         self._snapshots = snapshots
         self._compaction: Compaction | None = None
+        self.freeing = LazyFreeing(loop.call_soon)
         if snapshots is not None:
+            self.freeing.serve(machine.machine)
             self._compaction = Compaction(
                 *(snapshots, state, machine, self.raft, settings, self._events),
                 *(loop, self._schedule_turn, self._fail),
@@ -310,6 +313,11 @@ class RaftNode:
                 self.drafts.hold(request, on_answer, self.scripts.prepare if needs_draft else None)
                 return
         self.raft.propose(self._applier.entry_of(request), on_answer)
+
+    def hold_log_time(self, is_held: bool) -> None:
+        """Begin or end a time in which this server adds no entries just to let keys expire, as for CLIENT PAUSE."""
+        self._applier.is_time_held = self._log_time.is_held = is_held
+        self._log_time.watch(leads=self._leads and self._running)
 
     def _release_held(self) -> None:
         held, self._held = self._held, []

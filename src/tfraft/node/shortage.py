@@ -30,7 +30,8 @@ class Shortage:
         The parts of a TF.EACH belong to different clients. Those that add data are replaced by commands that fail."""
         parts = apart(request.command)
         are_refused = [adds_data(part, version) for part in parts]
-        if all(are_refused):
+        # A lone command with its TF.CLIENT is refused as a whole, or its session would store the refusal.
+        if all(are_refused) or (are_refused == [False, True] and b"TF.CLIENT" in parts[0][:12]):
             on_answer(Answer(AnswerStatus.OVERLOADED, reason=self.reason))
             return None
         if not any(are_refused):

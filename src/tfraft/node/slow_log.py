@@ -17,6 +17,7 @@ from tfraft.store.transactions import EACH, EXEC
 
 THRESHOLD_US: Final = 10_000
 MAX_COMMANDS: Final = 128
+MAX_SPIKES: Final = 160
 """The default settings, as in Redis."""
 MAX_WORDS: Final = 32
 MAX_WORD_BYTES: Final = 128
@@ -38,20 +39,30 @@ class SlowCommand:
     duration_s: float
     name: str
     words: list[bytes]
+    client: tuple[str, bytes] = ("", b"")
+    """The address and the name of the client, if they are known."""
 
 
 class SlowLog:
-    """`commands` has the newest first. Callers measure the time, and call `add` if it has reached `threshold_s`."""
+    """`commands` has the newest first. Callers measure the time, and call `add` if it has reached `threshold_s`.
+
+    `spikes` is the history of the latency monitor: the longest command of each second, in milliseconds, if it has
+    reached the monitor's own threshold. `longest_ms` also covers those that the history has dropped."""
 
     def __init__(self, wall_clock: Callable[[], float]) -> None:
         self.commands: deque[SlowCommand] = deque(maxlen=MAX_COMMANDS)
-        self.threshold_s = THRESHOLD_US / 1e6
+        self.spikes: dict[int, int] = {}
+        self.longest_ms = 0
+        self.threshold_s = self._slow_s = THRESHOLD_US / 1e6
+        self._spike_s = inf
         self._wall_clock = wall_clock
         self._count = 0
 
-    def configure(self, threshold_us: int, max_length: int) -> None:
-        """Change the settings. With a negative threshold, nothing is logged."""
-        self.threshold_s = threshold_us / 1e6 if threshold_us >= 0 else inf
+    def configure(self, threshold_us: int, max_length: int, spike_ms: int = 0) -> None:
+        """Change the settings. With a negative threshold, nothing is logged, and with a `spike_ms` of 0, no spikes."""
+        self._slow_s = threshold_us / 1e6 if threshold_us >= 0 else inf
+        self._spike_s = spike_ms / 1000 or inf
+        self.threshold_s = min(self._slow_s, self._spike_s)
         self.commands = deque(list(self.commands)[:max_length], maxlen=max_length)
 
     def add(self, command: bytes, duration_s: float) -> None:
@@ -63,10 +74,22 @@ class SlowLog:
         if name:
             self.add_words(name, words, duration_s)
 
-    def add_words(self, name: str, words: list[bytes], duration_s: float) -> None:
+    def add_words(
+        self, name: str, words: list[bytes], duration_s: float, client: tuple[str, bytes] = ("", b"")
+    ) -> None:
         """Log any command as it is."""
-        self.commands.appendleft(SlowCommand(self._count, self._wall_clock(), duration_s, name, _shorten(words)))
-        self._count += 1
+        now_s = self._wall_clock()
+        if duration_s >= self._spike_s:
+            self._add_spike(int(now_s), int(duration_s * 1000))
+        if duration_s >= self._slow_s:
+            self.commands.appendleft(SlowCommand(self._count, now_s, duration_s, name, _shorten(words), client))
+            self._count += 1
+
+    def _add_spike(self, second: int, duration_ms: int) -> None:
+        self.longest_ms = max(self.longest_ms if self.spikes else 0, duration_ms)
+        self.spikes[second] = max(self.spikes.get(second, 0), duration_ms)
+        if len(self.spikes) > MAX_SPIKES:
+            del self.spikes[next(iter(self.spikes))]
 
     def add_entry(self, data: bytes, duration_s: float) -> None:
         """Log the command in the data of a log entry."""

@@ -112,7 +112,7 @@ def required_rank(command: AnyCommand, args: list[bytes]) -> Rank:
 
 def _is_paused(client: ClientState, pause: ClientPause, command: AnyCommand, args: list[bytes]) -> bool:
     """Whether `pause` holds the command back."""
-    if "during_pause" in command.flags:
+    if "during_pause" in command.flags and command.name != "CLIENT|PAUSE":
         return False
     if isinstance(command, ConnectionCommand) and command.is_write is not None:
         return command.is_write(client) or not pause.only_writes

@@ -16,6 +16,7 @@ from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.ticket_reports import TicketReports
 from tfraft.store import codec
 from tfraft.store.command import Command
+from tfraft.store.commands.feed import AFTER_NAME
 from tfraft.store.commands.waiting import LEAVE
 from tfraft.store.glob import compile_glob
 from tfraft.store.wait_queues import SERVER_BYTES
@@ -58,10 +59,13 @@ class BlockedClients:
         if gateway.store.waiting_tickets:
             self._check_later()
 
-    def start(self, client: WaitingClient, command: Command, args: list[bytes]) -> None:
-        """Execute a command that may wait, after all earlier requests of the client."""
+    def start(self, client: WaitingClient, command: Command, args: list[bytes], name: bytes = b"") -> None:
+        """Execute a command that may wait, after all earlier requests of the client.
+
+        `name` is that of a client with NOLOOP in the change feed. It starts with the token, too."""
         self._last_number += 1
-        ticket = b"%b%d@%b" % (self.server_token, self._last_number, self._server_id.encode())
+        start = name + AFTER_NAME if name else self.server_token
+        ticket = b"%b%d@%b" % (start, self._last_number, self._server_id.encode())
         once = any(glob.matches(key) for glob in self._at_most_once for key, _ in command.keys_with_access(args))
         blocking = client.blocking = self.commands[ticket] = BlockingCommand(self, client, command, args, ticket, once)
         blocking.send()

@@ -7,15 +7,15 @@ from tfraft.core.requests import ClientQuery, ClientRequest
 from tfraft.resp.admission import AnyCommand, Refused, admit, may_change_data
 from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCommand, Order
 from tfraft.resp.commands.registry import find
-from tfraft.resp.lookups import keys_looked_up
+from tfraft.resp.lookups import LIKE_GET, keys_looked_up, keys_missed
 from tfraft.resp.pipelined_writes import execute_run
 from tfraft.resp.reading_scripts import send_as_read
-from tfraft.resp.reply_queue import ReplySlot
-from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction
+from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction, ServerState
 from tfraft.resp.store_commands import args_for_store
 from tfraft.resp.tracking import CACHING, OPT_IN, Tracking, keys_read_by
-from tfraft.store import codec
+from tfraft.store import codec, replies
 from tfraft.store.command import Command
+from tfraft.store.growth import OUT_OF_MEMORY, adds_data
 from tfraft.store.registry import COMMANDS, MAX_COMMAND_BYTES
 from tfraft.store.registry import find as find_in_store
 
@@ -46,7 +46,9 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
         if client.replies.open_reads:
             return False
         client.record_command(command.name, args)
-        client.server.blocked_clients.start(client, command, args)
+        has_noloop = client.tracking is not None and client.tracking.has_noloop
+        name = client.server.tracked.name_of(client) if has_noloop else b""
+        client.server.blocked_clients.start(client, command, args, name)
         return True
     if client.replies.open_watches and client.replies.open_reads:
         return False
@@ -58,7 +60,10 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     if writes and client.unprocessed and client.tracking is None and execute_run(client, args):
         return True
     client.record_command(command.name, args)
-    slot = client.slot() if writes or command is _GET else _counting_slot(client, command, args)
+    if (writes or command is _GET) and not client.server.notifier.has_misses:
+        slot = client.slot()
+    else:
+        slot = client.slot(partial(_record_lookups, client.server, client.database, command, args))
     if command.in_resp2 or client.database:
         args = args_for_store(command, args, client.in_resp2, client.database)
     encoded = codec.encode(args)
@@ -70,12 +75,18 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     return True
 
 
-def _counting_slot(client: ClientState, command: Command, args: list[bytes]) -> ReplySlot:
-    """A slot for the reply to a read, which counts its hits and misses."""
-    server = client.server
-    return client.slot(
-        partial(server.statistics.lookups.on_reply, server.gateway.store, client.database, command, args)
-    )
+def _record_lookups(server: ServerState, database: int, command: Command, args: list[bytes], reply: bytes) -> bytes:
+    """Record the hits and misses of a command, and return its reply."""
+    keys = keys_looked_up(command, args)
+    if command.name == "MGET" and len(reply) < replies.LARGE_BYTES and not server.notifier.has_misses:
+        server.statistics.lookups.add(command.name, len(keys), min(reply.count(b"\n_\r"), len(keys)))
+        return reply
+    missing = keys_missed(server.gateway.store, database, command, keys, reply)
+    if command.name in LIKE_GET:  # The slot counts these.
+        server.notifier.publish_misses(database, missing)
+    else:
+        server.record_lookups(command.name, database, len(keys), missing)
+    return reply
 
 
 def _track(client: ClientState, tracking: Tracking, command: Command, args: list[bytes]) -> bool | None:
@@ -118,9 +129,11 @@ def _answer(client: ClientState, command: ConnectionCommand, args: list[bytes]) 
     began, slow_log = perf_counter(), client.server.gateway.slow_log
     result = command.run(client, args)
     if (took_s := perf_counter() - began) >= slow_log.threshold_s and "unmonitored" not in command.flags:
-        slow_log.add_words(command.name.replace("|", " "), command.redact(args), took_s)
+        slow_log.add_words(command.name.replace("|", " "), command.redact(args), took_s, client.address_and_name)
     if isinstance(result, bytes):
-        if result is not NOTHING:
+        if "pushes" in command.flags:
+            client.replies.push(result)
+        elif result is not NOTHING:
             client.slot().fill(result)
     elif isinstance(result, ClusterReply):
         _ask_cluster(client, command.order, result)
@@ -157,6 +170,9 @@ def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes
     else:
         queued = QueuedCommand(codec.encode(args_for_store(command, args, client.in_resp2, transaction.database)))
         writes = command.is_write(args)
+        if writes and _lacks_memory(client, queued.encoded):
+            _refuse(client, args, replies.error(b"OOM " + OUT_OF_MEMORY.encode()))
+            return
         transaction.only_reads = transaction.only_reads and not writes
         if client.tracking is not None:
             transaction.has_script = transaction.has_script or "runs_lua" in command.flags
@@ -174,6 +190,12 @@ def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes
     transaction.commands.append(queued)
     _record(client, command, args)
     client.slot().fill(QUEUED)
+
+
+def _lacks_memory(client: ClientState, command: bytes) -> bool:
+    """Whether the leader would refuse a command now. A transaction in a session may have been executed already."""
+    gateway = client.server.gateway
+    return gateway.is_out_of_memory and not client.session_id and adds_data(command, gateway.cluster_version)
 
 
 def _record(client: ClientState, command: AnyCommand, args: list[bytes]) -> None:

@@ -66,3 +66,5 @@ class RespLimits:
     slow_command_us: int = THRESHOLD_US
     """Commands that take this long enter the slow log; none if it is negative."""
     max_slow_commands: int = MAX_COMMANDS
+    spike_ms: int = 0
+    """Commands that take this long are spikes for LATENCY; none if it is 0."""

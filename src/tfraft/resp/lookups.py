@@ -25,6 +25,15 @@ def keys_looked_up(command: Command, args: list[bytes]) -> list[bytes]:
     return [key for key, _ in command.keys_with_access(args)] if command.keys.are_counted else command.keys_in(args)
 
 
+def keys_missed(store: Store, database: int, command: Command, keys: list[bytes], reply: bytes) -> list[bytes]:
+    """Those of the `keys` of a call that did not exist, given its reply."""
+    if command.name in LIKE_GET:
+        return keys if reply == replies.NIL else []
+    if len(keys) == 1 and _shows_the_key(reply):
+        return []
+    return store.missing_keys(database, keys)
+
+
 class Lookups:
     """The hits and misses since the statistics were reset. `calls` are the numbers of commands by name."""
 
@@ -45,15 +54,3 @@ class Lookups:
         """Note that the command `name` has read `count` keys."""
         self._others += 0 if name in LIKE_GET else count
         self.misses += missing
-
-    def on_reply(self, store: Store, database: int, command: Command, args: list[bytes], reply: bytes) -> bytes:
-        """Count the keys of a read, and return its reply."""
-        keys = keys_looked_up(command, args)
-        if command.name == "MGET" and len(reply) < replies.LARGE_BYTES:
-            missing = min(reply.count(b"\n_\r"), len(keys))
-        elif len(keys) == 1 and _shows_the_key(reply):
-            missing = 0
-        else:
-            missing = store.count_missing(database, keys)
-        self.add(command.name, len(keys), missing)
-        return reply

@@ -2,15 +2,20 @@
 
 A client may reach another server with each connection, or after a failure. So CONFIG SET stores the classes of events
 in the replicated state, where they replace the setting of each server.
+
+Misses are not in the log. The server that counts one (see `lookups`) publishes it to all servers, like PUBLISH.
 """
 
 import re
+from collections.abc import Iterator
 from typing import Final
 
+from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.pubsub import Subscribers, SubscriptionKind
+from tfraft.store import codec
 from tfraft.store.changes import ChangeRecords
-from tfraft.store.store import Store
 
+NOTIFIED_EVENTS: Final = "notify-keyspace-events"
 INVALID_CLASS: Final = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
 _ALL: Final = "g$lshzxetd"
 """The classes that `A` stands for. Nothing is evicted (e), and there are no modules (d)."""
@@ -41,18 +46,20 @@ def normal_classes(text: str) -> str | None:
 
 
 class KeyspaceNotifier:
-    """Publishes the events of `store` to `subscribers`. `setting` applies until CONFIG SET has stored other classes."""
+    """Publishes the events of a server to `subscribers`. `setting` applies until CONFIG SET stores other classes."""
 
-    def __init__(self, store: Store, subscribers: Subscribers, setting: str) -> None:
-        self._store, self._subscribers, self._setting = store, subscribers, setting
+    def __init__(self, gateway: Gateway, subscribers: Subscribers, setting: str) -> None:
+        self._gateway, self._store, self._subscribers, self._setting = gateway, gateway.store, subscribers, setting
+        self.has_misses = False
+        """Whether reads of missing keys are published."""
         self.classes = ""
         """The current value of notify-keyspace-events."""
         self._events: frozenset[bytes] = frozenset()
-        store.feed.on_configured = self._configure
+        self._store.feed.on_configured = self._configure
         self._configure()
 
     def _configure(self) -> None:
-        feed, stored = self._store.feed, self._store.notified_events
+        feed, stored = self._store.feed, self._store.settings.get(NOTIFIED_EVENTS.encode())
         self.classes = normal_classes(self._setting if stored is None else stored.decode(errors="replace")) or ""
         letters = self.classes.replace("A", _ALL) if "K" in self.classes or "E" in self.classes else ""
         if self._events:
@@ -61,6 +68,21 @@ class KeyspaceNotifier:
         if self._events:
             feed.listeners.append(self._publish)
         feed.notes_new_keys = b"new" in self._events
+        self.has_misses = "m" in letters
+
+    def publish_misses(self, database: int, keys: list[bytes]) -> None:
+        """Publish that these keys were read and did not exist."""
+        kind = SubscriptionKind.CHANNEL
+        for key in keys if self.has_misses else ():
+            for channel, message in self._messages(database, key, b"keymiss"):
+                self._subscribers.publish(kind, channel, message)
+                self._gateway.query_peers(codec.encode([b"PUBLISH", kind.value, channel, message]), lambda _: None)
+
+    def _messages(self, database: int, key: bytes, event: bytes) -> Iterator[tuple[bytes, bytes]]:
+        if "K" in self.classes:
+            yield b"__keyspace@%d__:%b" % (database, key), event
+        if "E" in self.classes:
+            yield b"__keyevent@%d__:%b" % (database, event), key
 
     def _publish(self, records: ChangeRecords) -> None:
         subscribers, kind = self._subscribers, SubscriptionKind.CHANNEL
@@ -68,10 +90,7 @@ class KeyspaceNotifier:
             subscribers.names(kind) or subscribers.names(SubscriptionKind.PATTERN)
         ):
             return
-        by_key, by_event = "K" in self.classes, "E" in self.classes
         for _, _, database, key, _, event in records:
             if event in self._events:
-                if by_key:
-                    subscribers.publish(kind, b"__keyspace@%d__:%b" % (database, key), event)
-                if by_event:
-                    subscribers.publish(kind, b"__keyevent@%d__:%b" % (database, event), key)
+                for channel, message in self._messages(database, key, event):
+                    subscribers.publish(kind, channel, message)

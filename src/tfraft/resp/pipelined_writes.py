@@ -49,7 +49,7 @@ def execute_run(client: ClientState, first: list[bytes]) -> bool:
     shape = first[0], len(first)
     if shape not in _ORDINARY or client.reply_mode is not ReplyMode.ON or client.server.subscribers.has_monitors:
         return False
-    if sum(map(len, first)) > SHORT_BYTES:
+    if sum(map(len, first)) > SHORT_BYTES or client.server.notifier.has_misses:
         return False
     names, commands = _following_writes(client)
     if not names:

@@ -25,6 +25,6 @@ def record_script_command(server: ServerState, database: Database, command: Comm
     name = command.name.removeprefix("TF.")  # The form of the command for RESP2.
     server.statistics.calls[name] += 1
     if keys := keys_looked_up(command, words):
-        server.statistics.lookups.add(name, len(keys), [*map(database.get, keys)].count(None))
+        server.record_lookups(name, database.number, len(keys), [key for key in keys if database.get(key) is None])
     if server.subscribers.has_monitors:
         server.show_to_monitors(database.number, "lua", [words[0].removeprefix(b"TF."), *words[1:]])

@@ -6,12 +6,12 @@ import secrets
 import time
 from collections import deque
 from collections.abc import Callable
-from dataclasses import field
+from dataclasses import field, replace
 from enum import Enum
 from typing import Final
 
 from tfraft.adapters.network.access.log_limit import LogLimit
-from tfraft.core.requests import ClientCall, ClientQuery, ClientRequest, Consistency
+from tfraft.core.requests import Answer, ClientCall, ClientQuery, ClientRequest, Consistency
 from tfraft.record import record
 from tfraft.resp.authentication import DEFAULT_USER, Authentication
 from tfraft.resp.blocked_clients import BlockedClients
@@ -26,9 +26,13 @@ from tfraft.resp.reply_queue import ConvertingSlot, ReplyQueue, ReplySlot, Then
 from tfraft.resp.statistics import Statistics
 from tfraft.resp.tracking import TrackedKeys, Tracking
 from tfraft.security.users import Users
+from tfraft.store.transactions import replies_in, together
 from tfraft.store.wait_queues import SERVER_BYTES
 
 logger = logging.getLogger(__name__)
+
+_TWO_REPLIES: Final = b"\x92"
+"""The first byte of the reply to a TF.EACH of two commands, and of no reply in RESP."""
 
 
 @record
@@ -107,7 +111,7 @@ class ServerState:
         token = self.run_id[:SERVER_BYTES].encode()
         self.blocked_clients = BlockedClients(gateway, loop, token, limits.at_most_once_keys)
         self.tracked = TrackedKeys(gateway, token, self.clients)
-        self.notifier = KeyspaceNotifier(gateway.store, self.subscribers, limits.notify_keyspace_events)
+        self.notifier = KeyspaceNotifier(gateway, self.subscribers, limits.notify_keyspace_events)
         self.started_at_s, self.started_at_wall_s = loop.time(), time.time()
         self._log_limit = LogLimit()
 
@@ -119,12 +123,14 @@ class ServerState:
             before.timer.cancel()
         blocked_ids = set() if before is None else before.blocked_ids
         self.pause = ClientPause(ends_at_s, only_writes, self.loop.call_at(ends_at_s, self.resume_clients), blocked_ids)
+        self.gateway.hold_log_time(True)
 
     def resume_clients(self) -> None:
         """End the pause, if there is one; waiting commands are executed soon."""
         if self.pause is not None:
             self.pause.timer.cancel()
             self.pause = None
+            self.gateway.hold_log_time(False)
             for client in self.clients.values():
                 client.replies.on_change()
 
@@ -138,6 +144,12 @@ class ServerState:
         line = monitor_line(self.wall_clock_us(), database, address, args)
         for monitor in self.subscribers.clients(SubscriptionKind.MONITOR, ALL_COMMANDS):
             monitor.replies.push(line)
+
+    def record_lookups(self, command: str, database: int, count: int, missing: list[bytes]) -> None:
+        """Record that `command` has read `count` keys, of which the `missing` ones did not exist."""
+        self.statistics.lookups.add(command, count, len(missing))
+        if missing:
+            self.notifier.publish_misses(database, missing)
 
     def next_id(self) -> int:
         """A new connection id, never used before by this server."""
@@ -316,6 +328,11 @@ class ClientState:
         return self.identity.connection_id
 
     @property
+    def address_and_name(self) -> tuple[str, bytes]:
+        """What the slow log shows about this client."""
+        return self.identity.address, self.name
+
+    @property
     def user_name(self) -> str:
         """The name of the user, empty before the login. Without users it is always `default`."""
         if self.authentication is None:
@@ -415,7 +432,17 @@ class ClientState:
     def send_write(self, request: ClientCall, slot: ReplySlot, mark: bytes = b"") -> None:
         """Send a write whose reply goes to `slot`. No read may be open. `mark` is from `TrackedKeys.mark`."""
         self.replies.open_writes += 1
-        if mark and isinstance(request, ClientRequest) and not request.client_id:
-            self.server.gateway.write([mark, request.command], slot.on_write)
+        gateway = self.server.gateway
+        if not isinstance(request, ClientRequest):
+            gateway.request(request, slot.on_write)
+        elif request.client_id:
+            marked = replace(request, command=together([mark, request.command])) if mark else request
+            gateway.request(marked, lambda answer: slot.on_write(_without_mark(answer)))
         else:
-            self.server.gateway.request(request, slot.on_write)
+            gateway.write([mark, request.command] if mark else [request.command], slot.on_write)
+
+
+def _without_mark(answer: Answer) -> Answer:
+    """The answer to a command in a session. Its first attempt may have had a mark, even if this one has none."""
+    has_mark = answer.response.startswith(_TWO_REPLIES)
+    return replace(answer, response=replies_in(answer.response)[1]) if has_mark else answer

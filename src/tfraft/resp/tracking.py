@@ -128,8 +128,12 @@ class TrackedKeys:
         has_noloop = client.tracking is not None and client.tracking.has_noloop
         if not (reads or (writes and has_noloop)) or self._gateway.cluster_version < FEED_VERSION:
             return b""
-        name = b"%b%d" % (self._token, client.connection_id)
+        name = self.name_of(client)
         return codec.encode([b"TF.CLIENT", name, b"READS"] if reads else [b"TF.CLIENT", name])
+
+    def name_of(self, client: TrackingClient) -> bytes:
+        """The name of a client in the change feed."""
+        return b"%b%d" % (self._token, client.connection_id)
 
     def add(self, client: TrackingClient, keys: Iterable[bytes]) -> None:
         """Send `client` a message when one of these keys changes."""

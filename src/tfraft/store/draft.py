@@ -113,4 +113,5 @@ def draft_of(real: Shared, time_ms: int) -> Shared:
     draft.databases, draft.version, draft.is_extended = databases, real.version, real.is_extended
     draft.scripts, draft.libraries, draft.taken = real.scripts.copy(), real.libraries.draft(), real.taken.copy()
     draft.waiters, draft.deliveries = real.waiters.draft(), real.deliveries.copy()
+    draft.settings = real.settings
     return draft

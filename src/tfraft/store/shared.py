@@ -47,9 +47,9 @@ class Shared:
         "held_bytes",
         "is_extended",
         "libraries",
-        "notified_events",
         "run_script",
         "scripts",
+        "settings",
         "taken",
         "version",
         "waiters",
@@ -66,8 +66,8 @@ class Shared:
         self.libraries = Libraries()
         self.taken: dict[bytes, Taken] = {}
         """What TF.WAIT has taken for clients, by ticket, until it is confirmed. The earliest deadline comes first."""
-        self.notified_events: bytes | None = None
-        """The value of notify-keyspace-events, once CONFIG SET has set it."""
+        self.settings: dict[bytes, bytes] = {}
+        """What CONFIG SET has stored for all servers, by name. It is replaced, never modified."""
         self.waiters = Waiters()
         self.deliveries = Deliveries()
         self.caches: dict[type, Any] = {}

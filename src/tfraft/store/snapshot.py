@@ -56,7 +56,7 @@ _TAKEN: Final = 102
 _WAITER: Final = 103
 _DELIVERY: Final = 104
 LIBRARY: Final = 110
-_NOTIFIED_EVENTS: Final = 120
+_SETTING: Final = 120
 
 _encode: Final = msgspec.msgpack.Encoder().encode
 _decode_taken: Final = msgspec.msgpack.Decoder(tuple[int, list[bytes], bytes]).decode
@@ -76,7 +76,7 @@ class FrozenState:
         self._taken = list(shared.taken.items())
         self._waiters = list(shared.waiters.by_ticket.items())
         self._deliveries = list(shared.deliveries.by_ticket.items())
-        self._notified_events = shared.notified_events
+        self._settings = shared.settings
         self._shared = shared
 
     @property
@@ -107,8 +107,8 @@ class FrozenState:
             yield len(name) + len(script.text), (name, Ext(code, script.text), None)
         for name, library in self._libraries:
             yield len(name) + len(library.code), (name, Ext(LIBRARY, encode_library(library)), None)
-        if self._notified_events is not None:
-            yield len(self._notified_events), (b"", Ext(_NOTIFIED_EVENTS, self._notified_events), None)
+        for name, value in self._settings.items():
+            yield len(name) + len(value), (name, Ext(_SETTING, value), None)
         for ticket, taken in self._taken:
             data = _encode((taken.database, taken.words, taken.reply))
             yield len(ticket) + len(data), (ticket, Ext(_TAKEN, data), taken.deadline_ms)
@@ -184,8 +184,8 @@ def _add_extension(database: Database, key: bytes, content: Ext, deadline_ms: in
     if content.code in (_SCRIPT, _LOADED_SCRIPT):
         database.shared.scripts[key] = Script(bytes(content.data), content.code == _LOADED_SCRIPT)
         return
-    if content.code == _NOTIFIED_EVENTS:
-        database.shared.notified_events = bytes(content.data)
+    if content.code == _SETTING:
+        database.shared.settings[key] = bytes(content.data)
         return
     kind = CHUNKED_TYPES.get(content.code)
     value = database.get(key)

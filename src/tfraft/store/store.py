@@ -8,7 +8,7 @@ nothing.
 import hashlib
 import re
 from collections import deque
-from collections.abc import Callable, Collection, Generator, Iterable, Iterator, KeysView
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator, KeysView, Mapping
 from copy import copy
 from itertools import chain, islice
 from operator import itemgetter
@@ -160,6 +160,16 @@ class Store:
         except PackageMissing as error:
             return _refusal(error)
 
+    def query_ahead(self, query: bytes, now_ms: int) -> bytes | None:
+        """The reply to `query` as of `now_ms`, which is after log time, without removing any keys.
+
+        None if so many have expired that it would take long."""
+        draft = copy(self)
+        draft._shared = draft_of(self._shared, now_ms)
+        reply = None if draft.advance_some(now_ms) else draft.query(query)
+        draft.drop_draft()
+        return reply
+
     def draft(self, time_ms: int) -> Self:
         """A store with the same state at log time `time_ms`, or the current one if that is later. Changes to it do not
         affect this one. It is valid until this one changes, and its time must not advance (see `draft`)."""
@@ -182,10 +192,10 @@ class Store:
         script = self._shared.scripts.get(sha)
         return None if script is None else script.text
 
-    def count_missing(self, number: int, keys: list[bytes]) -> int:
-        """How many of these keys do not exist in the database with this number."""
+    def missing_keys(self, number: int, keys: list[bytes]) -> list[bytes]:
+        """Those of the keys that do not exist in the database with this number."""
         database = self._shared.databases.get(number)
-        return len(keys) if database is None else [*map(database.get, keys)].count(None)
+        return [key for key in keys if database is None or database.get(key) is None]
 
     def script_counts(self) -> tuple[int, int, int]:
         """The numbers of stored scripts, libraries and functions."""
@@ -216,9 +226,9 @@ class Store:
         return self._shared.feed
 
     @property
-    def notified_events(self) -> bytes | None:
-        """The value of notify-keyspace-events, once CONFIG SET has set it."""
-        return self._shared.notified_events
+    def settings(self) -> Mapping[bytes, bytes]:
+        """What CONFIG SET has stored for all servers, by name."""
+        return self._shared.settings
 
     @property
     def first_database(self) -> Database:
@@ -407,8 +417,8 @@ class Store:
             digest.update(_ENCODER.encode(pair))
         for library in shared.libraries.by_name.values():
             digest.update(_ENCODER.encode(library))
-        if shared.notified_events is not None:
-            digest.update(_ENCODER.encode(shared.notified_events))
+        for setting in sorted(shared.settings.items()):
+            digest.update(_ENCODER.encode(setting))
         return digest.hexdigest()
 
 

@@ -93,6 +93,16 @@ HELP_OF_READMODE = "-ERR READMODE takes linearizable, lease, follower, or stale 
             f"{BAD_SETTING} 'maxclients') - argument must be between 1 and 4294967295 inclusive",
         ),
         ("CONFIG SET timeout 0 timeout 1", f"{BAD_SETTING} 'timeout') - duplicate parameter"),
+        ("CONFIG SET appendonly no appendfsync everysec maxmemory-clients 10% lua-time-limit 10", "+OK"),
+        ("CONFIG SET save 900", f"{BAD_SETTING} 'save') - Invalid save parameters"),
+        (
+            "CONFIG SET maxmemory-clients 200%",
+            f"{BAD_SETTING} 'maxmemory-clients') - percentage argument must be less or equal to 100",
+        ),
+        (
+            "CONFIG SET stream-node-max-entries -1",
+            f"{BAD_SETTING} 'stream-node-max-entries') - argument must be between 0 and {2**63 - 1} inclusive",
+        ),
         ("CONFIG SET databases 3", f"{BAD_SETTING} 'databases') - can't set immutable config"),
         (
             "CONFIG SET client-output-buffer-limit x",
@@ -354,3 +364,11 @@ def test_client_list_is_created_in_several_iterations_of_the_event_loop():
         call, *args = scheduled.pop()
         call(*args)
     assert replies == [verbatim("".join(lines))]
+
+
+@pytest.mark.parametrize(("name", "value"), [("appendonly", "yes"), ("save", "900 1")])
+@pytest.mark.parametrize(("durable", "reply"), [(True, b"+OK"), (False, b"-ERR CONFIG SET failed")])
+@on_both_loops
+async def test_only_a_server_with_a_disk_accepts_a_request_for_persistence(durable, reply, name, value):
+    async with lab(durable=durable) as one:
+        await (await one.client()).ask(request("CONFIG", "SET", name, value), reply)

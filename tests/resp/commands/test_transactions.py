@@ -3,7 +3,9 @@
 import pytest
 
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
+from tests.support.recorder import eventually
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest
+from tfraft.resp.pubsub import SubscriptionKind
 
 ABORTED = b"-EXECABORT Transaction discarded because of previous errors.\r\n"
 
@@ -133,3 +135,39 @@ async def test_exec_returns_an_error_if_the_outcome_is_unknown() -> None:
         await client.ask(requests("MULTI\nSET a 1\nPING"), b"+OK\r\n+QUEUED\r\n+QUEUED\r\n")
         one.gateway.refusals = [Answer(AnswerStatus.TIMEOUT)]
         await client.ask(request("EXEC"), b"-UNKNOWN outcome: the write may or may not have been executed\r\n")
+
+
+OUT_OF_MEMORY = b"-OOM command not allowed when used memory > 'maxmemory'.\r\n"
+
+
+@on_both_loops
+async def test_at_the_memory_limit_a_command_that_adds_data_is_refused_when_it_is_queued():
+    async with lab() as one:
+        client, one.gateway.is_out_of_memory = await one.client(), True
+        await client.ask(requests("MULTI\nDEL a\nGET a\nSET a 1"), b"+OK\r\n+QUEUED\r\n+QUEUED\r\n" + OUT_OF_MEMORY)
+        one.gateway.is_out_of_memory = False
+        await client.ask(requests("SET b 1\nEXEC"), b"+QUEUED\r\n" + ABORTED)
+        assert one.gateway.asked == []
+
+
+@on_both_loops
+async def test_subscriptions_change_in_the_order_of_the_requests_while_a_transaction_is_on_its_way():
+    async with lab() as one:
+        client, one.gateway.holds = await one.client(), True
+        await client.ask(requests("MULTI\nSET k 1\nSUBSCRIBE a\nEXEC\nUNSUBSCRIBE"), b"+OK\r\n" + 2 * b"+QUEUED\r\n")
+        one.gateway.release()
+        await client.expect(b"*2\r\n+OK\r\n*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n")
+        await client.expect(b"*3\r\n$11\r\nunsubscribe\r\n$1\r\na\r\n:0\r\n")
+
+
+@on_both_loops
+async def test_transaction_of_a_client_that_has_gone_leaves_no_subscription():
+    async with lab() as one:
+        client, one.gateway.holds = await one.client(), True
+        await client.ask(requests("MULTI\nSET k 1\nSUBSCRIBE a\nEXEC"), b"+OK\r\n" + 2 * b"+QUEUED\r\n")
+        await one.asked(1)
+        (state,) = one.server.state.clients.values()
+        state.abort()
+        await eventually(lambda: not one.server.state.clients)
+        one.gateway.release()
+        assert not one.server.subscribers.names(SubscriptionKind.CHANNEL)

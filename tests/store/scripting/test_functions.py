@@ -182,7 +182,7 @@ def test_only_a_valid_first_line_declares_that_a_script_does_not_write(text, exp
 
 def test_missing_keys_are_counted_in_any_database(leader):
     leader.run("SET", "a", 1)
-    assert [leader.store.count_missing(number, [b"a", b"b"]) for number in (0, 5)] == [1, 2]
+    assert [leader.store.missing_keys(number, [b"a", b"b"]) for number in (0, 5)] == [[b"b"], [b"a", b"b"]]
 
 
 def test_a_script_may_declare_an_empty_list_of_flags(leader):

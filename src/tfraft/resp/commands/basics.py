@@ -1,6 +1,6 @@
 """Simple commands that only concern the connection: PING, ECHO, SELECT, QUIT, RESET, TIME."""
 
-from tfraft.resp.commands.declaration import Declarations
+from tfraft.resp.commands.declaration import Declarations, Order
 from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand
 from tfraft.security.rank import Rank
 from tfraft.store import replies
@@ -74,6 +74,7 @@ def quit_(client: ClientState, args: list[bytes]) -> bytes:
     arity=1,
     flags="noscript loading stale fast no_auth allow_busy while_subscribed not_queued unmonitored",
     rank=Rank.UNAUTHENTICATED,
+    order=Order.LAST,
 )
 def reset(client: ClientState, args: list[bytes]) -> bytes:
     """Reset the connection to its initial state."""

@@ -1,5 +1,5 @@
 """CONFIG: shows and changes the settings of this server, under their Redis names. Changes are lost when it stops,
-except for notify-keyspace-events, which is stored in the cluster.
+except for notify-keyspace-events and stream-node-max-entries, which are stored in the cluster.
 
 Some can be changed and have an effect, and some are fixed. Others only concern the implementation of Redis: tools set
 them and expect to read the new value, so it is stored, without effect.
@@ -16,12 +16,13 @@ from tfraft.core.requests import Answer, ClientQuery, Consistency
 from tfraft.record import record
 from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
 from tfraft.resp.limits import MAX_BULK_BYTES, RespLimits
-from tfraft.resp.notifications import INVALID_CLASS, normal_classes
+from tfraft.resp.notifications import INVALID_CLASS, NOTIFIED_EVENTS, normal_classes
 from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
 from tfraft.store.commands.feed import FEED_VERSION
+from tfraft.store.commands.streams import STEP, STEP_SETTING
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.glob import compile_glob
 from tfraft.store.selection import DATABASES
@@ -37,6 +38,8 @@ _MEMORY = re.compile(r"([0-9]{1,18})(b|k|kb|m|mb|g|gb|)", re.IGNORECASE)
 _UNITS: Final = {"": 1, "b": 1, "k": 10**3, "kb": 2**10, "m": 10**6, "mb": 2**20, "g": 10**9, "gb": 2**30}
 _LARGEST: Final = 2**63 - 1
 _EVICTING: Final = re.compile(r"(allkeys|volatile)-(lru|lfu|random)|volatile-ttl", re.IGNORECASE)
+_LESS_DURABLE: Final = (("appendonly", "no"), ("appendfsync", "everysec"), ("appendfsync", "no"))
+_SAVE_POINTS: Final = re.compile(r"([0-9]+ [0-9]+( [0-9]+ [0-9]+)*)?")
 
 
 def memory_bytes(text: str) -> int | None:
@@ -93,6 +96,7 @@ class OutputLimit:
 
 
 CHANGEABLE: Final[dict[str, Number | OutputLimit]] = {
+    "latency-monitor-threshold": Number("spike_ms", 0, _LARGEST),
     "maxclients": Number("max_clients", 1, 2**32 - 1),
     "tcp-keepalive": Number("keepalive_s", 0, 32_767),
     "timeout": Number("timeout_s", 0, 2**31 - 1),
@@ -118,6 +122,7 @@ OWN: Final[dict[str, Callable[[ServerState], object]]] = {
     "cluster-enabled": lambda server: "no",
     "daemonize": lambda server: "no",
     "databases": lambda server: DATABASES,
+    "latency-monitor-threshold": lambda server: server.limits.spike_ms,
     "maxclients": lambda server: server.limits.max_clients,
     "maxmemory": lambda server: server.gateway.max_memory_bytes,
     "maxmemory-policy": lambda server: "noeviction",
@@ -127,9 +132,10 @@ OWN: Final[dict[str, Callable[[ServerState], object]]] = {
     "replicaof": lambda server: "",
     "slaveof": lambda server: "",
     "requirepass": lambda server: "",
-    "save": lambda server: "",
+    "save": lambda server: server.remembered.get("save", ""),
     "slowlog-log-slower-than": lambda server: server.limits.slow_command_us,
     "slowlog-max-len": lambda server: server.limits.max_slow_commands,
+    "stream-node-max-entries": lambda server: int(server.gateway.store.settings.get(STEP_SETTING, STEP)),
     "tcp-keepalive": lambda server: server.limits.keepalive_s,
     "timeout": lambda server: server.limits.timeout_s,
     "tracking-table-max-keys": lambda server: server.limits.max_tracked_keys,
@@ -149,7 +155,6 @@ REMEMBERED: Final = {
     "hash-max-listpack-value": "64",
     "hll-sparse-max-bytes": "3000",
     "hz": "10",
-    "latency-monitor-threshold": "0",
     "latency-tracking": "yes",
     "lazyfree-lazy-eviction": "no",
     "lazyfree-lazy-expire": "no",
@@ -161,7 +166,6 @@ REMEMBERED: Final = {
     "list-compress-depth": "0",
     "list-max-listpack-size": "-2",
     "loglevel": "notice",
-    "lua-time-limit": "5000",
     "maxmemory-clients": "0",
     "maxmemory-samples": "5",
     "no-appendfsync-on-rewrite": "no",
@@ -176,7 +180,6 @@ REMEMBERED: Final = {
     "set-max-listpack-value": "64",
     "stop-writes-on-bgsave-error": "yes",
     "stream-node-max-bytes": "4096",
-    "stream-node-max-entries": "100",
     "zset-max-listpack-entries": "128",
     "zset-max-listpack-value": "64",
 }
@@ -184,7 +187,7 @@ REMEMBERED: Final = {
 
 ALIASES: Final = {
     name.replace("listpack", "ziplist"): name for name in REMEMBERED if "listpack" in name and name[:4] != "set-"
-}
+} | {"lua-time-limit": "busy-reply-threshold"}
 """Alternative names of settings."""
 
 
@@ -207,8 +210,8 @@ class Draft:
         self._limits = server.limits
         self._remembered = dict(server.remembered)
         self._max_memory_bytes: int | None = None
-        self.notified_events: str | None = None
-        """The value of notify-keyspace-events to store in the cluster, if any."""
+        self.for_cluster: list[bytes] = []
+        """The names and values to store in the cluster."""
 
     def change(self, name: str, text: str) -> str | None:
         """Change a setting in the draft. Returns an error message if that is not possible."""
@@ -219,39 +222,60 @@ class Draft:
             self._limits = changed
         elif name in REMEMBERED:
             self._remembered[name] = text
-            return _fault_in(REMEMBERED[name], text)
+            return _fault_in(name, text)
         elif name == "maxmemory" and self._server.gateway.limit_memory is not None:
             self._max_memory_bytes = memory_bytes(text)
             return "argument must be a memory value" if self._max_memory_bytes is None else None
-        elif name == "notify-keyspace-events":
-            return self._change_notified_events(text)
-        elif name == "maxmemory-policy" and _EVICTING.fullmatch(text):
-            # Programs set this when they start, and would fail after an error.
+        elif name == NOTIFIED_EVENTS:
+            classes = normal_classes(text)
+            return INVALID_CLASS if classes is None else self._change_in_cluster(name, classes)
+        elif name.encode() == STEP_SETTING:
+            return _fault_in_count(text) or self._change_in_cluster(name, str(int(text)))
+        elif text.lower() != value_of(self._server, name).lower():  # Tools write back the values that they have read.
+            return self._change_fixed(name, text)
+        return None
+
+    def _change_fixed(self, name: str, text: str) -> str | None:
+        """Accept what programs set when they start, and would fail without, unless it promises more than is true."""
+        if name == "maxmemory-policy" and _EVICTING.fullmatch(text):
             logger.warning("maxmemory-policy %s is ignored: nothing is evicted, a full server refuses more data", text)
-        elif text != value_of(self._server, name):  # Tools write back the values that they have read.
+        elif self._server.durable and (name, text.lower()) in _LESS_DURABLE:
+            logger.warning("%s %s is ignored: every write is synced to the log before its reply", name, text)
+        elif self._server.durable and name == "save":
+            self._remembered[name] = text
+            return None if _SAVE_POINTS.fullmatch(text) else "Invalid save parameters"
+        else:
             return "can't set immutable config"
         return None
 
-    def _change_notified_events(self, text: str) -> str | None:
-        classes, upgrade = normal_classes(text), self._server.gateway.upgrade
-        if classes is None:
-            return INVALID_CLASS
+    def _change_in_cluster(self, name: str, text: str) -> str | None:
+        upgrade = self._server.gateway.upgrade
         if upgrade is not None and (objection := upgrade.objection("this setting", FEED_VERSION)):
-            return None if classes == self._server.notifier.classes else objection.decode().removeprefix("ERR ")
-        self.notified_events = classes
+            return None if text == value_of(self._server, name) else objection.decode().removeprefix("ERR ")
+        self.for_cluster += name.encode(), text.encode()
         return None
 
     def keep(self) -> None:
         """Apply the new settings."""
-        self._server.limits, self._server.remembered = self._limits, self._remembered
-        self._server.gateway.slow_log.configure(self._limits.slow_command_us, self._limits.max_slow_commands)
-        self._server.tracked.trim(self._limits.max_tracked_keys)
+        limits = self._limits
+        self._server.limits, self._server.remembered = limits, self._remembered
+        self._server.gateway.slow_log.configure(limits.slow_command_us, limits.max_slow_commands, limits.spike_ms)
+        self._server.tracked.trim(limits.max_tracked_keys)
         if self._max_memory_bytes is not None and self._server.gateway.limit_memory is not None:
             self._server.gateway.limit_memory(self._max_memory_bytes)
 
 
-def _fault_in(usual: str, text: str) -> str | None:
+def _fault_in_count(text: str) -> str | None:
+    if not _INTEGER.fullmatch(text):
+        return "argument couldn't be parsed into an integer"
+    return f"argument must be between 0 and {_LARGEST} inclusive" if int(text) < 0 else None
+
+
+def _fault_in(name: str, text: str) -> str | None:
     """The error message for the value of a setting without effect, or None. Its type follows from the default value."""
+    usual = REMEMBERED[name]
+    if name == "maxmemory-clients" and text.endswith("%") and _INTEGER.fullmatch(text[:-1]):
+        return None if 0 <= int(text[:-1]) <= 100 else "percentage argument must be less or equal to 100"
     if usual in ("yes", "no") and text.lower() not in ("yes", "no"):
         return "argument must be 'yes' or 'no'"
     if _INTEGER.fullmatch(usual) and not _INTEGER.fullmatch(text) and memory_bytes(text) is None:
@@ -289,9 +313,9 @@ def set_(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
             raise CommandFailed(_FAILED % (word, fault.encode()))
         seen.add(name)
     draft.keep()
-    if draft.notified_events is None:
+    if not draft.for_cluster:
         return replies.OK
-    store = partial(_store_notified_events, client, draft.notified_events)
+    store = partial(_store_in_cluster, client, draft.for_cluster)
 
     def in_transaction() -> bytes:
         store(lambda reply: None)
@@ -300,8 +324,8 @@ def set_(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     return DelayedReply(store, in_transaction)
 
 
-def _store_notified_events(client: ClientState, classes: str, on_reply: Callable[[bytes], None]) -> None:
-    """Reply when this server has applied the new value, too, so that CONFIG GET shows it."""
+def _store_in_cluster(client: ClientState, settings: list[bytes], on_reply: Callable[[bytes], None]) -> None:
+    """Reply when this server has applied the new values, too, so that CONFIG GET shows them."""
     gateway, queue = client.server.gateway, client.replies
 
     def on_stored(answer: Answer) -> None:
@@ -313,13 +337,14 @@ def _store_notified_events(client: ClientState, classes: str, on_reply: Callable
         on_reply(reply_to_write(answer))
 
     queue.open_writes += 1
-    gateway.write([codec.encode([b"TF.NOTIFY", classes.encode()])], on_stored)
+    gateway.write([codec.encode([b"TF.CONFIG", *settings])], on_stored)
 
 
 @command("CONFIG RESETSTAT", arity=2, flags="admin noscript loading stale", rank=Rank.ADMIN)
 def resetstat(client: ClientState, args: list[bytes]) -> bytes:
     """Reset the statistics of INFO."""
     client.server.statistics.reset()
+    client.server.gateway.freeing.done = 0
     return replies.OK
 
 

@@ -3,11 +3,12 @@
 None of them affects other clients: DEBUG SLEEP stops the whole server in Redis, but only one connection here.
 """
 
+from collections.abc import Callable
 from typing import Final
 
 from tfraft.core.requests import ClientQuery
 from tfraft.resp.commands.clients import verbatim
-from tfraft.resp.commands.declaration import ClusterReply, Declarations, Order
+from tfraft.resp.commands.declaration import ClusterReply, Declarations, DelayedReply, Order
 from tfraft.resp.commands.read_mode import parse_seconds
 from tfraft.resp.reply_queue import Then
 from tfraft.resp.state import ClientState
@@ -67,13 +68,19 @@ def _has_slept(client: ClientState, args: list[bytes]) -> bool:
     order=Order.LAST,
     is_due=_has_slept,
 )
-def sleep(client: ClientState, args: list[bytes]) -> bytes:
+def sleep(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Block this connection for up to 60 s. Other connections are not affected.
 
     Within a transaction, it does not wait."""
-    if parse_seconds(args[2]) is None:
+    seconds = parse_seconds(args[2])
+    if seconds is None:
         raise CommandFailed(_NOT_A_TIME)
-    return replies.OK
+
+    def after_sleep(fill: Callable[[bytes], None]) -> None:
+        client.server.gateway.slow_log.add_words("DEBUG", args, min(seconds, MAX_SLEEP_S), client.address_and_name)
+        fill(replies.OK)
+
+    return DelayedReply(after_sleep, lambda: replies.OK)
 
 
 @command("DEBUG OBJECT key", arity=3, flags="noscript loading stale fast no_multi", rank=Rank.ADMIN, order=Order.READ)

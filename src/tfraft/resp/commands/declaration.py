@@ -41,6 +41,7 @@ _PRIVATE_FLAGS: Final = {
     "during_pause": "is not delayed by CLIENT PAUSE, as clients need it to connect or to end the pause",
     "not_queued": "runs at once within a transaction",
     "no_multi": "is refused within a transaction, as it must be if it needs the cluster as a read or a write",
+    "pushes": "replies with push messages, even if the client has turned replies off",
     "unmonitored": "is not shown by MONITOR, as it concerns the server itself",
     "checks_arity": "gets any number of arguments, as it has its own error for a wrong one",
 }

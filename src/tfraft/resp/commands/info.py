@@ -162,6 +162,8 @@ def _memory(server: ServerState) -> Fields:
         "maxmemory_policy": "noeviction",
         "mem_fragmentation_ratio": round(resident / used, 2),
         "mem_fragmentation_bytes": resident - used,
+        "lazyfree_pending_objects": server.gateway.freeing.pending,
+        "lazyfreed_objects": server.gateway.freeing.done,
     }
 
 
@@ -216,6 +218,7 @@ def _stats(server: ServerState) -> Fields:
         "pubsub_channels": len(server.subscribers.names(SubscriptionKind.CHANNEL)),
         "pubsub_patterns": len(server.subscribers.names(SubscriptionKind.PATTERN)),
         "pubsubshard_channels": len(server.subscribers.names(SubscriptionKind.SHARD_CHANNEL)),
+        "migrate_cached_sockets": 0,
         "tracking_total_keys": tracked_keys,
         "tracking_total_items": readers,
         "tracking_total_prefixes": prefixes,

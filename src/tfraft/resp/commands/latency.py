@@ -1,4 +1,7 @@
-"""LATENCY: the durations of commands, from their arrival until their reply. Latency events are not recorded."""
+"""LATENCY: the durations of commands, from their arrival until their reply, and the spikes of the slow log.
+
+Of the events of Redis's latency monitor, there is only `command`.
+"""
 
 from itertools import accumulate
 from typing import Final
@@ -14,6 +17,7 @@ from tfraft.store import replies
 command = Declarations("server")
 command.container("LATENCY", "A container for commands about the durations of commands.")
 
+_EVENT: Final = b"command"
 _BOUNDS_US: Final = [round(1e6 * bound_s) for bound_s in (*BOUNDS_S, 2 * BOUNDS_S[-1])]
 """Longer commands are shown as twice the last bound."""
 
@@ -61,17 +65,26 @@ def doctor(client: ClientState, args: list[bytes]) -> bytes:
 
 @command("LATENCY HISTORY event", arity=3, flags="admin noscript loading stale", rank=Rank.READ)
 def history(client: ClientState, args: list[bytes]) -> bytes:
-    """Return an empty list, since events are not recorded."""
-    return replies.array([])
+    """Return the times and durations of the latest spikes. The only event is `command`."""
+    spikes = client.server.gateway.slow_log.spikes if args[2] == _EVENT else {}
+    return replies.array([replies.integers(spike) for spike in spikes.items()])
 
 
 @command("LATENCY LATEST", arity=2, flags="admin noscript loading stale", rank=Rank.READ)
 def latest(client: ClientState, args: list[bytes]) -> bytes:
-    """Return an empty list."""
-    return replies.array([])
+    """Return the time and the duration of the latest spike, and the longest duration."""
+    log = client.server.gateway.slow_log
+    if not log.spikes:
+        return replies.array([])
+    numbers = (*next(reversed(log.spikes.items())), log.longest_ms)
+    return replies.array([replies.array([replies.bulk(_EVENT), *map(replies.integer, numbers)])])
 
 
 @command("LATENCY RESET [event …]", arity=-2, flags="admin noscript loading stale", rank=Rank.READ)
 def reset(client: ClientState, args: list[bytes]) -> bytes:
-    """Return 0."""
-    return replies.integer(0)
+    """Delete the spikes. Returns the number of events that had any."""
+    spikes = client.server.gateway.slow_log.spikes
+    if not spikes or _EVENT not in (args[2:] or [_EVENT]):
+        return replies.integer(0)
+    spikes.clear()
+    return replies.integer(1)

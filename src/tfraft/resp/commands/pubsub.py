@@ -1,13 +1,14 @@
 """Publish and subscribe: messages go directly to the subscribers at all reachable servers, not through the log.
 
 As in Redis, a message is delivered at most once. PUBLISH waits until all earlier writes of its connection are done, so
-that a subscriber that is notified of a change can read it.
+that a subscriber that is notified of a change can read it. Subscriptions wait, too: an earlier transaction may change
+them when it is answered.
 """
 
 from collections.abc import Callable
 from typing import Final
 
-from tfraft.resp.commands.declaration import NOTHING, Declarations, DelayedReply, Order
+from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
 from tfraft.resp.gateway.pubsub_peers import PeerReply, add_counts, answer_query, merge_names
 from tfraft.resp.limits import MAX_PATTERNS, MAX_SUBSCRIBED_BYTES
 from tfraft.resp.protocol.resp2 import to_resp2
@@ -16,54 +17,37 @@ from tfraft.resp.state import ClientState
 from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
 from tfraft.store.command import ALL_KEYS, ONE_KEY
-from tfraft.store.failures import CommandFailed
 from tfraft.store.glob import read_glob
 
 command = Declarations("pubsub")
 command.container("PUBSUB", "A container for commands about subscriptions on all servers.")
 
+_OF_SUBSCRIBERS: Final = "pubsub noscript loading stale while_subscribed pushes"
 _TOO_MUCH: Final = b"ERR a client listens to at most %d patterns, and to names of %d bytes together" % (
     MAX_PATTERNS,
     MAX_SUBSCRIBED_BYTES,
 )
 
 
-@command(
-    "SUBSCRIBE channel [channel …]",
-    arity=-2,
-    flags="pubsub noscript loading stale while_subscribed no_multi",
-    rank=Rank.READ,
-)
+@command("SUBSCRIBE channel [channel …]", arity=-2, flags=_OF_SUBSCRIBERS, rank=Rank.READ, order=Order.LAST)
 def subscribe(client: ClientState, args: list[bytes]) -> bytes:
     """Receive the messages published there."""
     return _subscribe(client, args, SubscriptionKind.CHANNEL)
 
 
-@command(
-    "UNSUBSCRIBE [channel …]", arity=-1, flags="pubsub noscript loading stale while_subscribed no_multi", rank=Rank.READ
-)
+@command("UNSUBSCRIBE [channel …]", arity=-1, flags=_OF_SUBSCRIBERS, rank=Rank.READ, order=Order.LAST)
 def unsubscribe(client: ClientState, args: list[bytes]) -> bytes:
     """Stop receiving messages from these, or from all if none is given."""
     return _unsubscribe(client, args, SubscriptionKind.CHANNEL)
 
 
-@command(
-    "PSUBSCRIBE pattern [pattern …]",
-    arity=-2,
-    flags="pubsub noscript loading stale while_subscribed no_multi",
-    rank=Rank.READ,
-)
+@command("PSUBSCRIBE pattern [pattern …]", arity=-2, flags=_OF_SUBSCRIBERS, rank=Rank.READ, order=Order.LAST)
 def psubscribe(client: ClientState, args: list[bytes]) -> bytes:
     """Receive the messages published there."""
     return _subscribe(client, args, SubscriptionKind.PATTERN)
 
 
-@command(
-    "PUNSUBSCRIBE [pattern …]",
-    arity=-1,
-    flags="pubsub noscript loading stale while_subscribed no_multi",
-    rank=Rank.READ,
-)
+@command("PUNSUBSCRIBE [pattern …]", arity=-1, flags=_OF_SUBSCRIBERS, rank=Rank.READ, order=Order.LAST)
 def punsubscribe(client: ClientState, args: list[bytes]) -> bytes:
     """Stop receiving messages from these, or from all if none is given."""
     return _unsubscribe(client, args, SubscriptionKind.PATTERN)
@@ -72,8 +56,9 @@ def punsubscribe(client: ClientState, args: list[bytes]) -> bytes:
 @command(
     "SSUBSCRIBE shardchannel [shardchannel …]",
     arity=-2,
-    flags="pubsub noscript loading stale while_subscribed no_multi",
+    flags=_OF_SUBSCRIBERS,
     rank=Rank.READ,
+    order=Order.LAST,
     keys=ALL_KEYS,
 )
 def ssubscribe(client: ClientState, args: list[bytes]) -> bytes:
@@ -84,8 +69,9 @@ def ssubscribe(client: ClientState, args: list[bytes]) -> bytes:
 @command(
     "SUNSUBSCRIBE [shardchannel …]",
     arity=-1,
-    flags="pubsub noscript loading stale while_subscribed no_multi",
+    flags=_OF_SUBSCRIBERS,
     rank=Rank.READ,
+    order=Order.LAST,
     keys=ALL_KEYS,
 )
 def sunsubscribe(client: ClientState, args: list[bytes]) -> bytes:
@@ -157,32 +143,32 @@ def monitor(client: ClientState, args: list[bytes]) -> bytes:
 
 def _subscribe(client: ClientState, args: list[bytes], kind: SubscriptionKind) -> bytes:
     """Subscribe the connection to channels or patterns."""
+    confirmations = []
     for name in args[1:]:
         if not client.subscriptions.subscribe(kind, name):
-            raise CommandFailed(_TOO_MUCH)
-        _confirm(client, kind, b"subscribe", name)
-    return NOTHING
+            confirmations.append(replies.error(_TOO_MUCH))
+            break
+        confirmations.append(_confirmation(client, kind, b"subscribe", name))
+    return b"".join(confirmations)
 
 
 def _unsubscribe(client: ClientState, args: list[bytes], kind: SubscriptionKind) -> bytes:
     """End the given subscriptions, or all of this kind."""
-    names = args[1:] or client.subscriptions.names(kind)
-    for name in names:
+    confirmations = []
+    for name in args[1:] or client.subscriptions.names(kind):
         client.subscriptions.unsubscribe(kind, name)
-        _confirm(client, kind, b"unsubscribe", name)
-    if not names:
-        _confirm(client, kind, b"unsubscribe", None)
-    return NOTHING
+        confirmations.append(_confirmation(client, kind, b"unsubscribe", name))
+    return b"".join(confirmations) or _confirmation(client, kind, b"unsubscribe", None)
 
 
-def _confirm(client: ClientState, kind: SubscriptionKind, word: bytes, name: bytes | None) -> None:
-    """Confirm the change with the new number of subscriptions, even if the client has turned replies off."""
+def _confirmation(client: ClientState, kind: SubscriptionKind, word: bytes, name: bytes | None) -> bytes:
+    """The message that confirms a change, with the new number of subscriptions."""
     is_sharded = kind is SubscriptionKind.SHARD_CHANNEL
     counted = (kind,) if is_sharded else (SubscriptionKind.CHANNEL, SubscriptionKind.PATTERN)
     count = sum(map(client.subscriptions.count, counted))
     shown = replies.NIL if name is None else replies.bulk(name)
     message = push([replies.bulk(kind.value + word), shown, replies.integer(count)])
-    client.replies.push(to_resp2(message) if client.in_resp2 else message)
+    return to_resp2(message) if client.in_resp2 else message
 
 
 def _publish(client: ClientState, args: list[bytes], kind: SubscriptionKind) -> DelayedReply:

@@ -60,6 +60,12 @@ def bgrewriteaof(client: ClientState, args: list[bytes]) -> bytes:
     return replies.simple(b"Background append only file rewriting started")
 
 
+@command("SHUTDOWN [option …]", arity=-1, flags="admin noscript loading stale no_multi allow_busy", rank=Rank.ADMIN)
+def shutdown(client: ClientState, args: list[bytes]) -> bytes:
+    """Return an error: stop a server with SIGTERM."""
+    raise CommandFailed(b"ERR SHUTDOWN is not supported: stop the server with SIGTERM, or with its service manager")
+
+
 def _started(server: ServerState) -> SnapshotTaker:
     """Start a snapshot, even if nothing has changed: tools wait until LASTSAVE changes."""
     taker = server.gateway.snapshots

@@ -94,10 +94,13 @@ def run(client: ClientState, args: list[bytes]) -> Result:
         if found.startswith(b"-ERR unknown command"):
             raise CommandFailed(_UNFIT)
         return found
-    if client.tracking is not None and client.tracking.wants_reads:
-        client.server.tracked.add(client, keys_read_by(found, words))
+    mark = b""
+    if client.tracking is not None:
+        tracked, reads = client.server.tracked, client.tracking.wants_reads
+        mark = tracked.mark(client, writes=found.is_write(words), reads=reads and "runs_lua" in found.flags)
+        tracked.add(client, keys_read_by(found, words) if reads else ())
     encoded = codec.encode(args_for_store(found, words, client.in_resp2, client.database))
-    return ClusterReply(ClientRequest(encoded, client.session_id, sequence_num, lowest), lambda reply: reply)
+    return ClusterReply(ClientRequest(encoded, client.session_id, sequence_num, lowest), lambda reply: reply, mark=mark)
 
 
 @command("SESSION CLOSE", arity=2, flags="noscript loading stale fast no_multi", rank=Rank.WRITE, order=Order.WRITE)

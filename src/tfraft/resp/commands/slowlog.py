@@ -35,6 +35,7 @@ def reset(client: ClientState, args: list[bytes]) -> bytes:
 
 
 def _entry(slow: SlowCommand) -> bytes:
-    """The address and the name of the client are empty: it may be connected to another server."""
+    """The address and the name of the client are empty for commands of the store: it may be at another server."""
     numbers = map(replies.integer, (slow.number, int(slow.time_s), int(slow.duration_s * 1e6)))
-    return replies.array([*numbers, replies.bulks(slow.words), replies.bulk(b""), replies.bulk(b"")])
+    address, name = slow.client
+    return replies.array([*numbers, replies.bulks(slow.words), replies.bulk(address.encode()), replies.bulk(name)])

@@ -9,7 +9,7 @@ from functools import partial
 from tfraft.core.requests import ClientQuery, ClientRequest
 from tfraft.resp.commands.declaration import ClusterReply, Declarations, DelayedReply, Order, Result
 from tfraft.resp.protocol.resp2 import NIL_ARRAY, end_of_reply
-from tfraft.resp.state import ClientState, QueuedTransaction, ServerState
+from tfraft.resp.state import ClientState, QueuedTransaction
 from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
 from tfraft.store.command import ALL_KEYS
@@ -84,11 +84,11 @@ def execute(client: ClientState, request: ClientRequest) -> Result:
         tracked.add(client, transaction.read_keys if reads else ())
         mark = tracked.mark(client, writes=not transaction.only_reads, reads=reads and transaction.has_script)
     commands = [queued.encoded for queued in transaction.commands if queued.encoded]
-    then = partial(_reply, client.server, transaction, NIL_ARRAY if client.in_resp2 else replies.NIL)
+    then = partial(_reply, client, transaction, NIL_ARRAY if client.in_resp2 else replies.NIL)
     if not commands and not watched and not request.client_id:
         answer = partial(then, replies.array([]))
         # The reply needs its place first, or what the client publishes to itself would precede it.
-        return DelayedReply(lambda fill: fill(answer()), answer) if client.subscriptions.are_any else answer()
+        return DelayedReply(lambda fill: fill(answer()), answer)
     encoded = codec.encode(words_of(watched, commands))
     if transaction.only_reads and not request.client_id and not mark:
         return ClusterReply(ClientQuery(encoded), then)
@@ -96,14 +96,15 @@ def execute(client: ClientState, request: ClientRequest) -> Result:
     return ClusterReply(in_log, then, mark=mark)
 
 
-def _reply(server: ServerState, transaction: QueuedTransaction, nil: bytes, reply: bytes) -> bytes:
+def _reply(client: ClientState, transaction: QueuedTransaction, nil: bytes, reply: bytes) -> bytes:
     """The reply to EXEC: the replies of the store, combined with those of the connection commands."""
     if reply == replies.NIL:
         return nil
     if reply.startswith(b"-OOM "):
         return _DISCARDED + reply[1:]
+    server = client.server
     for name, database, keys in transaction.lookups:
-        server.statistics.lookups.add(name, len(keys), server.gateway.store.count_missing(database, keys))
+        server.record_lookups(name, database, len(keys), server.gateway.store.missing_keys(database, keys))
     commands = transaction.commands
     if not reply.startswith(b"*") or all(queued.encoded for queued in commands):
         return reply
@@ -116,6 +117,8 @@ def _reply(server: ServerState, transaction: QueuedTransaction, nil: bytes, repl
             end = end_of_reply(reply, at)
             parts.append(reply[at:end])
             at = end
+    if client.connection_id not in server.clients:
+        client.close()  # It has disconnected meanwhile, so what the transaction has subscribed to must end.
     return replies.array(parts)
 
 

@@ -14,6 +14,7 @@ from tfraft.core.requests import (
     TransferLeadership,
 )
 from tfraft.core.state import Role
+from tfraft.node.freeing import LazyFreeing
 from tfraft.node.node import RaftNode
 from tfraft.node.slow_log import SlowLog
 from tfraft.node.snapshots import SnapshotTaker
@@ -85,6 +86,10 @@ class Gateway(Protocol):
     def slow_log(self) -> SlowLog:
         """The commands that took this node long to execute."""
 
+    @property
+    def freeing(self) -> LazyFreeing:
+        """Counts what this node frees in steps."""
+
     def announce_commits(self) -> None:
         """If this node leads, tell the other servers now what is committed, instead of with the next heartbeat."""
 
@@ -95,6 +100,13 @@ class Gateway(Protocol):
     @property
     def limit_memory(self) -> Callable[[int], None] | None:
         """Changes the memory limit; None if this node does not measure its memory."""
+
+    @property
+    def is_out_of_memory(self) -> bool:
+        """Whether this node knows that the leader refuses to add data for lack of memory."""
+
+    def hold_log_time(self, is_held: bool) -> None:
+        """Begin or end a time in which only writes let keys expire, as long as this node leads."""
 
     @property
     def snapshots(self) -> SnapshotTaker | None:
@@ -129,6 +141,8 @@ class NodeGateway:
         answer_wait_s: float = ANSWER_WAIT_S,
     ) -> None:
         self._node = node
+        self.freeing = node.freeing
+        """See `Gateway`."""
         self._peers = PeerConnections(connect)
         timeouts = RequestTimeouts(leader_wait_s, answer_wait_s)
         self._reads = LeaderQueue(node, self._peers, loop, timeouts, batches=READ_BATCHES)
@@ -210,6 +224,16 @@ class NodeGateway:
     def limit_memory(self) -> Callable[[int], None] | None:
         """See `Gateway`."""
         return None if self._node.limits.gauge is None else self._node.limits.limit_memory
+
+    @property
+    def is_out_of_memory(self) -> bool:
+        """See `Gateway`. A learner that is full does not make the leader refuse anything."""
+        shortage, raft = self._node.limits.shortage, self._node.raft.state
+        return shortage is not None and shortage.resource == "memory" and raft.server_id in raft.configuration.ids
+
+    def hold_log_time(self, is_held: bool) -> None:
+        """See `Gateway`."""
+        self._node.hold_log_time(is_held)
 
     @property
     def snapshots(self) -> SnapshotTaker | None:

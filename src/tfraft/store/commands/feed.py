@@ -3,6 +3,7 @@
 A write is executed on every server, and a script only on the leader. So the server of a client cannot tell which
 changes are the client's own, nor which keys its script has read. If it needs to know, it sends TF.CLIENT directly
 before the client's command, in the same TF.EACH. The leader then adds a TF.READ to the effects for each read.
+A command that may wait is executed later, so it has the name of such a client in its ticket.
 """
 
 from typing import Final
@@ -16,6 +17,15 @@ command = Declarations("key")
 
 FEED_VERSION: Final = 4
 """The cluster version that has these commands."""
+AFTER_NAME: Final = b" "
+"""Follows the name of the client in a ticket that starts with one."""
+
+
+def name_next_client(database: Database, ticket: bytes) -> None:
+    """Report the following changes as those of the client that is named in `ticket`, if any."""
+    if AFTER_NAME in ticket:
+        database.note(ticket.partition(AFTER_NAME)[0], NEXT_CLIENT)
+        database.shared.feed.group += 1
 
 
 @command("TF.CLIENT name [READS]", since=FEED_VERSION, arity=-2, flags="write", keys=None)
@@ -35,10 +45,10 @@ def tf_read(database: Database, args: list[bytes]) -> bytes:
     return replies.OK
 
 
-@command("TF.NOTIFY classes", since=FEED_VERSION, arity=2, flags="write", keys=None)
-def tf_notify(database: Database, args: list[bytes]) -> bytes:
-    """Set notify-keyspace-events for all servers."""
+@command("TF.CONFIG name value [name value …]", since=FEED_VERSION, arity=-3, args_step=2, flags="write", keys=None)
+def tf_config(database: Database, args: list[bytes]) -> bytes:
+    """Store settings for all servers, such as notify-keyspace-events."""
     shared = database.shared
-    shared.notified_events, shared.is_extended = args[1], True
+    shared.settings, shared.is_extended = shared.settings | dict(zip(args[1::2], args[2::2], strict=True)), True
     shared.feed.on_configured()
     return replies.OK

@@ -22,6 +22,7 @@ from typing import Final
 
 from tfraft.store import codec, redis70, registry, replies
 from tfraft.store.command import ALL_BUT_LAST, Command, Declarations
+from tfraft.store.commands.feed import name_next_client
 from tfraft.store.database import Database
 from tfraft.store.deliveries import Delivery, Items
 from tfraft.store.putting_back import put_back
@@ -74,6 +75,7 @@ def tf_block(database: Database, args: list[bytes]) -> bytes:
         shared.waiters.by_ticket[ticket] = waiter._replace(attempt=attempt)
         return replies.NIL
     shared.waiting.remove([ticket])  # The client may have begun to wait before the cluster had this version.
+    name_next_client(database, ticket)
     delivery = _execute(database, inner, words, attempt, mode == AT_MOST_ONCE)
     if delivery is not None:
         if needs_confirmation(inner, words, delivery.reply):
@@ -150,6 +152,7 @@ def _serve_queue(shared: Shared, place: Place, awaited: bytes) -> Iterable[bytes
         inner = registry.ALL_COMMANDS[waiter.words[0].upper()]
         words = _for_key(inner, waiter.words, key) if redis70.applies(database) else waiter.words
         shared.feed.group += 1
+        name_next_client(database, ticket)
         delivery = _execute(database, inner, words, waiter.attempt, waiter.at_most_once)
         if delivery is not None:
             shared.waiters.remove(ticket)

@@ -10,7 +10,7 @@ from typing import Final
 from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_double, to_integer
-from tfraft.store.command import Declarations
+from tfraft.store.command import Declarations, is_twin
 from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, WrongType
 from tfraft.store.interruptible import interruptible
@@ -74,18 +74,31 @@ def sort_ro(database: Database, args: list[bytes]) -> bytes:
     return _sort(database, args, may_store=False)
 
 
+@command("TF.SORT key [option …]", since=4, arity=-2, flags="write denyoom", find_keys=_source_and_destination)
+def tf_sort(database: Database, args: list[bytes]) -> bytes:
+    """SORT in a script, where a set is sorted even if the weights are all the same."""
+    return _sort(database, args, may_store=True)
+
+
+@command("TF.SORT_RO key [option …]", since=4, arity=-2, flags="readonly reads_others")
+def tf_sort_ro(database: Database, args: list[bytes]) -> bytes:
+    """The same for SORT_RO."""
+    return _sort(database, args, may_store=False)
+
+
 def _sort(database: Database, args: list[bytes], may_store: bool) -> bytes:
     options = _parse_options(args[2:], may_store)
     value = database.get(args[1])
     members = _members_of(value)
-    if options.keeps_order and isinstance(value, SetValue) and options.destination is not None:
-        members.sort(reverse=options.is_descending)  # As in Redis, whose sets have no order of their own.
-    elif options.keeps_order and options.is_descending and not isinstance(value, SetValue):
-        members.reverse()
-    elif not options.keeps_order:
-        members = _sorted(database, members, options)
     start = max(options.start, 0)
-    members = members[start : None if options.count < 0 else start + options.count]
+    end = len(members) if options.count < 0 else start + options.count
+    if not options.keeps_order:
+        members = _sorted(database, members, options)
+    elif not isinstance(value, SetValue):
+        members = members[::-1] if options.is_descending else members
+    elif options.destination is not None or is_twin(args):
+        members.sort(reverse=options.is_descending)  # As in Redis, whose sets have no order of their own.
+    members = members[start:end]
     results: list[bytes | None] = [*members]
     if options.patterns:
         results = [_look_up(database, pattern, member) for member in members for pattern in options.patterns]

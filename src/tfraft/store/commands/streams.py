@@ -10,6 +10,7 @@ from tfraft.store.arguments import option_pairs, to_integer
 from tfraft.store.command import AS_NULL_ARRAY, Declarations
 from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed, NoSuchKey, WrongArity, WrongType
+from tfraft.store.numbers import parse_integer
 from tfraft.store.types.chunks import release
 from tfraft.store.types.stream_ids import (
     MAX_ID,
@@ -28,6 +29,9 @@ command = Declarations("stream")
 
 STEP: Final = 100
 """With `~`, Redis deletes whole nodes of its radix tree, which have up to 100 entries."""
+STEP_SETTING: Final = b"stream-node-max-entries"
+"""The setting that replaces `STEP`, unless it is 0."""
+_MAX_USUAL_LIMIT: Final = 1_000_000
 _FREED_AT_ONCE: Final = 5_000
 
 
@@ -82,12 +86,12 @@ def entries_reply(entries: Iterable[Entry]) -> bytes:
 @record
 class _Trimming:
     """What to delete. With `is_exact`, nothing more may stay; otherwise, entries are deleted `STEP` at a time, and at
-    most `limit` of them, if it is not 0."""
+    most `limit` of them, if it is not 0. Without a limit, at most 100 such steps are deleted."""
 
     max_length: int | None = None
     min_id: int = 0
     is_exact: bool = True
-    limit: int = 0
+    limit: int | None = None
 
 
 class _TrimmingOptions:
@@ -139,7 +143,6 @@ class _TrimmingOptions:
             if limit is not None:
                 raise CommandFailed(b"ERR syntax error, LIMIT cannot be used without the special ~ option")
             return trimming
-        limit = 100 * STEP if limit is None else limit
         return _Trimming(trimming.max_length, trimming.min_id, is_exact=False, limit=limit)
 
 
@@ -152,9 +155,11 @@ def _count_trimmed(database: Database, value: StreamValue, trimming: _Trimming) 
         count = value.entries.index_of((trimming.min_id, b"")) if value.first_id < trimming.min_id else 0
     if trimming.is_exact:
         return count
-    count = min(count, trimming.limit or count)
+    setting = database.shared.settings.get(STEP_SETTING)
+    step = STEP if setting is None else max(parse_integer(setting) or STEP, 1)
+    count = min(count, min(100 * step, _MAX_USUAL_LIMIT) if trimming.limit is None else trimming.limit or count)
     gone = 0 if redis70.applies(database) else value.entries_added - length  # The first node may be partly empty.
-    return count if count == length else max(count - (gone + count) % STEP, 0)
+    return count if count == length else max(count - (gone + count) % step, 0)
 
 
 def _delete_first(database: Database, value: StreamValue, count: int) -> None:

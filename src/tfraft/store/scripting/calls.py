@@ -5,10 +5,10 @@ from functools import cache
 from typing import Any, Final
 
 from tfraft.store import redis70, replies
-from tfraft.store.command import AS_NULL_ARRAY, Command
+from tfraft.store.command import AS_NULL_ARRAY, AS_TWIN, Command
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
-from tfraft.store.registry import COMMANDS, resolve
+from tfraft.store.registry import ALL_COMMANDS, COMMANDS, resolve
 from tfraft.store.scripting.runtime import LuaFunction, OutOfMemory, Runtime
 from tfraft.store.selection import parse_database
 
@@ -28,6 +28,8 @@ _OF_CONNECTIONS: Final = frozenset(
     """.split()
 )
 """Commands of Redis that are not commands of the store. Scripts get the error that these are not allowed."""
+_SORTS: Final = ("SORT", "SORT_RO")
+"""These have internal forms for scripts."""
 
 _INTEGER: Final = ord(":")
 _STRING: Final = ord("$")
@@ -136,6 +138,9 @@ class ScriptCalls:
             return ONLY_READS
         if redis70.applies(self._database) and found.group == "stream" and found.wait and found.wait(words):
             return replies.error(b"ERR %b command is not allowed with BLOCK option from scripts" % words[0])
+        if found.name in _SORTS and not redis70.applies(self._database):
+            words[0] = AS_TWIN + found.name.encode()
+            return self._run(ALL_COMMANDS[words[0]], words)
         # Scripts see no difference between the two nulls of RESP2.
         if found.in_resp2 and found.in_resp2 != AS_NULL_ARRAY and not self._is_resp3:
             words[0] = found.in_resp2
@@ -217,6 +222,7 @@ def _usual_calls(version: int) -> dict[bytes, Command]:
         and not command.in_resp2
         and command.wait is None
         and " " not in command.name
+        and command.name not in _SORTS
         and command.name.encode() not in _forbidden(version)
         for name in (command.name.encode(), command.name.lower().encode())
     }

@@ -1,0 +1,21 @@
+"""Large values are freed in steps, and counted."""
+
+from collections import deque
+from functools import partial
+
+from tfraft.node.freeing import LazyFreeing
+from tfraft.store import Store, codec
+from tfraft.store.buckets import FREED_AT_ONCE
+
+
+def test_only_what_takes_several_steps_is_counted():
+    store, soon = Store(), deque()
+    freeing = LazyFreeing(lambda *call: soon.append(partial(*call)))
+    freeing.serve(store)
+    members = [b"%d" % number for number in range(2 * FREED_AT_ONCE)]
+    for words in ([b"SADD", b"large", *members], [b"DEL", b"large"], [b"SET", b"small", b"1"], [b"FLUSHALL"]):
+        store.apply(codec.encode(words))
+    assert (freeing.pending, freeing.done) == (1, 0)
+    while soon:
+        soon.popleft()()
+    assert (freeing.pending, freeing.done) == (0, 1)
