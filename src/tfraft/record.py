@@ -19,7 +19,7 @@ def record(cls: type[T]) -> type[T]:
     """Make `cls` a value type, with slots, and with equality, hash and `repr` based on its fields."""
     value: Any = dataclass(slots=True, eq=False, repr=False)(cls)
     # `dataclass` would generate them by compiling source text, and a server has more than a hundred records.
-    value.__eq__, value.__hash__ = _equality([field.name for field in fields(value)])
+    value.__eq__, value.__hash__ = _equality([field.name for field in fields(value) if field.compare])
     value.__repr__ = _representation([field.name for field in fields(value) if field.repr])
     made: type[T] = value
     return made

@@ -63,7 +63,7 @@ class StoreGateway:
         self.slow_log = SlowLog(lambda: 1_700_000_000.5)
         self.freeing = LazyFreeing(print)
         self.absent: set[str] = set()
-        self.index = 0
+        self.index = self.applied = 0
         self.time_ms = 1_000
         self.holds = False
         self.asked: list[ClientCall] = []
@@ -140,9 +140,10 @@ class StoreGateway:
                 entry = CommandEnvelope(self.time_ms, command, client_id, sequence_num, lowest_unanswered)
                 outcome = self.sessions.apply(entry.encode())
             case ClientQuery(query):
-                return Answer(AnswerStatus.OK, self.sessions.query(query))
+                return Answer(AnswerStatus.OK, self.sessions.query(query), index=self.applied)
             case _:
                 assert_never(request)
+        self.applied = self.index
         self.store.feed.publish()
         return Answer(_STATUS_OF[outcome.kind], outcome.response, reason=outcome.reason)
 

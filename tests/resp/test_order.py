@@ -17,6 +17,35 @@ async def test_replies_keep_the_order_of_the_requests() -> None:
 
 
 @on_both_loops
+async def test_a_read_that_has_seen_an_older_state_than_an_earlier_one_is_repeated_with_all_later_ones() -> None:
+    async with lab() as one:
+        client = await one.client()
+        one.gateway.holds = True
+        client.send(requests("GET a\nGET a\nGET a\nINCR a"))
+        await one.asked(3)
+        first, second, third = one.gateway.held
+        one.gateway.held = [second, (ClientRequest(codec.encode([b"SET", b"a", b"1"])), lambda _: None), first, third]
+        one.gateway.holds = False
+        one.gateway.release()
+        await client.expect(b"$1\r\n1\r\n" * 3 + b":2\r\n")
+
+
+@on_both_loops
+async def test_a_failed_read_does_not_hide_the_state_that_an_earlier_one_has_seen() -> None:
+    async with lab() as one:
+        client = await one.client()
+        one.gateway.holds = True
+        client.send(requests("GET a\nGET a\nGET a"))
+        await one.asked(3)
+        first, second, third = (on_answer for _, on_answer in one.gateway.held)
+        one.gateway.holds = False
+        first(Answer(AnswerStatus.OK, b"+new\r\n", index=9))
+        second(Answer(AnswerStatus.OVERLOADED, reason="why"))
+        third(Answer(AnswerStatus.OK, b"+old\r\n", index=8))
+        await client.expect(b"+new\r\n-BUSY why\r\n$-1\r\n")
+
+
+@on_both_loops
 async def test_a_read_after_pending_writes_goes_through_the_log_and_sees_them() -> None:
     async with lab() as one:
         client = await one.client()

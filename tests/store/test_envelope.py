@@ -8,7 +8,9 @@ from tfraft.store.envelope import CommandEnvelope, EnvelopeError, Registration
 
 NUMBERS = st.integers(0, 2**64 - 1)
 PLAIN = st.builds(CommandEnvelope, NUMBERS, st.binary(max_size=20))
-IN_SESSION = st.builds(CommandEnvelope, NUMBERS, st.binary(max_size=20), st.integers(1, 2**64 - 1), NUMBERS, NUMBERS)
+IN_SESSION = st.builds(
+    CommandEnvelope, NUMBERS, st.binary(max_size=20), st.integers(1, 2**64 - 1), NUMBERS, NUMBERS, st.booleans()
+)
 REGISTRATIONS = st.builds(Registration, NUMBERS, NUMBERS, NUMBERS)
 
 
@@ -29,6 +31,9 @@ def test_the_encoding_of_envelopes_is_stable() -> None:
         CommandEnvelope(1, b"SET", 2, 3, 4).encode()
         == bytes.fromhex("01 0100000000000000 0200000000000000 0300000000000000 0400000000000000") + b"SET"
     )
+    assert (
+        CommandEnvelope(1, b"SET", 2, 3, 4, True).encode() == b"\3" + CommandEnvelope(1, b"SET", 2, 3, 4).encode()[1:]
+    )
     assert Registration(1, 2, 3).encode() == bytes.fromhex("02 0100000000000000 0200000000000000 0300000000000000")
 
 
@@ -48,7 +53,7 @@ REGISTRATION = Registration(1, 2, 3).encode()
         COMMAND[:-1],
         CommandEnvelope(1, b"long enough to be in a session, but for the length of its header").encode()[:8],
         b"\x01" + bytes(32),
-        b"\x03" + COMMAND[1:],
+        b"\x04" + COMMAND[1:],
         REGISTRATION,
     ],
     ids=["nothing", "short plain", "short session", "cut", "client 0", "unknown form", "registration"],

@@ -36,6 +36,13 @@ def test_requests_of_one_client_may_arrive_in_any_order(sessions: Sessions) -> N
     assert {number: apply(sessions, b"a", 5, number) for number in (1, 2, 3)} == outcomes
 
 
+def test_a_request_in_order_is_not_executed_after_a_later_one(sessions: Sessions) -> None:
+    register(sessions, 1)
+    outcomes = [sessions.apply(CommandEnvelope(0, b"x", 1, number, 0, True).encode()) for number in (1, 3, 1, 2, 4)]
+    refused = Outcome(OutcomeKind.REFUSED, reason="a later request of the session has been executed")
+    assert outcomes == [done(1), done(2), done(1), refused, done(3)]
+
+
 def test_sessions_do_not_share_sequence_numbers(sessions: Sessions) -> None:
     register(sessions, 5)
     register(sessions, 6)

@@ -28,6 +28,8 @@ def show_command(data: bytes) -> dict[str, Any]:
     if entry.client_id:
         fields |= {"client_id": entry.client_id, "sequence_num": entry.sequence_num}
         fields |= {"lowest_unanswered": entry.lowest_unanswered}
+    if entry.in_order:
+        fields["in_order"] = True
     commands = [[word.decode() for word in codec.decode(command)] for command in apart(entry.command)]
     return fields | ({"command": commands[0]} if len(commands) == 1 else {"commands": commands})
 

@@ -6,6 +6,7 @@
 `PubSub` passes messages between clients of different servers without the log.
 """
 
+from dataclasses import field
 from enum import IntEnum
 
 from tfraft.core.configuration import ServerId
@@ -43,6 +44,8 @@ class Answer:
     leader_address: str = ""
     reason: str = ""
     answers: "tuple[Answer, ...]" = ()
+    index: int = field(default=0, compare=False, repr=False)
+    """The last log entry that was applied when `response` was made; 0 if it is unknown."""
 
 
 @record
@@ -57,12 +60,13 @@ class ClientRequest:
     With the `client_id` of a session, a command is applied only once, even if it is sent several times with the same
     `sequence_num`; each time, the response is that of the first execution (§6.3). `lowest_unanswered` promises that
     lower numbers will not be sent again, so that their responses can be deleted. Without a session (0), a command is
-    applied each time it is sent."""
+    applied each time it is sent. With `in_order`, it is refused once a higher number has been applied."""
 
     command: bytes
     client_id: int = 0
     sequence_num: int = 0
     lowest_unanswered: int = 0
+    in_order: bool = False
 
 
 class Consistency(IntEnum):

@@ -113,7 +113,12 @@ class Applier:
     def entry_of(self, request: ClientRequest) -> bytes:
         """The entry data for `request`. They contain the time, because replicas must not use their own clocks."""
         return CommandEnvelope(
-            self._clock.now_ms(), request.command, request.client_id, request.sequence_num, request.lowest_unanswered
+            self._clock.now_ms(),
+            request.command,
+            request.client_id,
+            request.sequence_num,
+            request.lowest_unanswered,
+            request.in_order,
         ).encode()
 
     def entry_of_registration(self) -> bytes:
@@ -148,7 +153,7 @@ class Applier:
                 if self._sessions.error is not None:
                     self._log_error(index)
                 if token is not None:
-                    token(Answer(STATUS_OF[outcome.kind], outcome.response, reason=outcome.reason))
+                    token(Answer(STATUS_OF[outcome.kind], outcome.response, "", "", outcome.reason, (), index))
         self._times.observe(perf_counter() - began)
         return None
 
@@ -163,21 +168,21 @@ class Applier:
         error, self._sessions.error = self._sessions.error, None
         logger.error(text, index, exc_info=error)
 
-    def answer(self, reads: ConfirmedReads) -> None:
-        """Answer reads from the state machine, which has applied all entries that they need.
+    def answer(self, reads: ConfirmedReads, index: int) -> None:
+        """Answer reads from the state machine, which has applied all entries that they need, up to `index`.
 
         If a read would return expired data or an old idle time, because no recent entry has advanced log time, it is
         sent through the log."""
         now_ms = self._clock.now_ms()
         for read in reads.tokens:
             if type(read) is ReadBatch:
-                self._answer_each(read.take(), now_ms)
+                self._answer_each(read.take(), now_ms, index)
             elif read.query is None:
                 read(DONE)
             else:
-                self._answer_each([(read.query, read.on_answer)], now_ms if read.timely else 0)
+                self._answer_each([(read.query, read.on_answer)], now_ms if read.timely else 0, index)
 
-    def _answer_each(self, reads: list[QueryWithCallback], now_ms: int) -> None:
+    def _answer_each(self, reads: list[QueryWithCallback], now_ms: int, index: int) -> None:
         """Answer these reads as of `now_ms`. If the state machine raises an exception, its state is unchanged, and the
         node continues."""
         query_at, threshold_s, began = self._sessions.query_at, self._slow_log.threshold_s, perf_counter()
@@ -195,7 +200,7 @@ class Applier:
             if response is None:
                 self._request(ClientRequest(query), on_answer)
             else:
-                on_answer(Answer(_OK, response))
+                on_answer(Answer(_OK, response, "", "", "", (), index))  # Keyword arguments are slower.
             ended = perf_counter()
             if ended - began >= threshold_s:
                 self._slow_log.add(query, ended - began)

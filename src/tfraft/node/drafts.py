@@ -131,7 +131,7 @@ class DraftStage:
         draft = Draft(self._sessions, time_ms, {request.client_id for request, _, _ in self.held})
         while self.held:
             request, on_answer, prepare = self._take()
-            numbers = request.client_id, request.sequence_num, request.lowest_unanswered
+            numbers = request.client_id, request.sequence_num, request.lowest_unanswered, request.in_order
             entry = CommandEnvelope(time_ms, request.command, *numbers)
             if prepare is not None:
                 prepared = prepare(draft, entry)

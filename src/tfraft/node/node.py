@@ -81,6 +81,7 @@ from tfraft.ports import (
     StateMachine,
     StateManager,
 )
+from tfraft.store.envelope import IN_ORDER_SINCE
 from tfraft.store.scripting.finding import FIRST_VERSION, contains_script
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
@@ -297,6 +298,8 @@ class RaftNode:
     def _write(self, request: ClientRequest, on_answer: OnAnswer) -> None:
         """Propose a write, if the leader admits it: the cluster version must allow it, and there must be room."""
         if self.raft.state.role is Role.LEADER:
+            if request.in_order and self.version.logged < IN_ORDER_SINCE:
+                request = replace(request, in_order=False)
             objection = None if self.version.is_newest else self.version.objection([request])
             if self._held or (objection is not None and objection.status is AnswerStatus.NOT_LEADER):
                 self._held.append((request, on_answer))
@@ -404,7 +407,7 @@ class RaftNode:
                 compaction.applied(committed)
         for reads in effects.reads:
             assert reads.read_index <= self.raft.state.last_applied, "the read index must be applied first"
-            self._applier.answer(reads)
+            self._applier.answer(reads, self.raft.state.last_applied)
         for settled in effects.settled:
             settled.token(settled.answer)
         return effects

@@ -26,7 +26,7 @@ class Connection(asyncio.Protocol):
     def __init__(self, server: ServerState) -> None:
         self._server = server
         self._reader = RequestReader(server.limits)
-        self._replies = ReplyQueue(server.statistics, self._send_replies)
+        self._replies = ReplyQueue(server.statistics, self._send_replies, server.gateway.write)
         self._transport: asyncio.Transport | None = None
         self._client: ClientState | None = None
         self._is_scheduled = False

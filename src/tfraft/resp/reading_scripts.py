@@ -6,6 +6,7 @@ answered without an entry would be unknown to its session, and a delayed copy of
 """
 
 import re
+from dataclasses import replace
 from typing import Final
 
 from tfraft.core.requests import Answer
@@ -72,17 +73,13 @@ def send_as_read(client: ClientState, command: Command, args: list[bytes]) -> bo
     if read is None:
         return False
     client.record_command(command.name, args)
-    slot, original = client.slot(), in_database(client.database, args)
+    slot = client.slot()
+    slot.query = codec.encode(in_database(client.database, args))
 
     def on_answer(answer: Answer) -> None:
-        if answer.response.startswith(_OUTDATED[command.name]):
-            queue.open_writes += 1
-            gateway.write([codec.encode(original)], slot.on_write)
-            queue.open_reads -= 1
-            queue.on_change()
-        else:
-            slot.on_read(answer)
+        # No state is that old, so the call is repeated.
+        slot.on_read(replace(answer, index=-1) if answer.response.startswith(_OUTDATED[command.name]) else answer)
 
-    queue.open_reads += 1
+    queue.open_reads.append(slot)
     gateway.read(codec.encode(in_database(client.database, read + args[2:])), on_answer)
     return True

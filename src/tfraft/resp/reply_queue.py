@@ -4,16 +4,22 @@ Each request appends a slot to the queue; a run of pipelined writes shares one (
 sent from the head of the queue, as far as its slots are filled.
 
 The queue also counts unanswered requests, to keep reads and writes in order. A write could overtake open reads, so it
-is not sent until they are answered. A read that arrives while writes are open goes through the log after them. Reads
-may overtake each other, except for WATCH: a change between a later read and it would go unnoticed.
+is not sent until they are answered. A read that arrives while writes are open goes through the log after them.
+
+Reads run concurrently, and one may be delayed: it is sent again, or goes through the log because a key has expired. So
+each answer has the log index of the state that it shows. If that is older than the state of an earlier read, this read
+and all later ones are repeated through the log, which keeps their order. Leaders before version 0.2 send no index, so
+reads also wait for an earlier WATCH: a change between the two would go unnoticed.
 """
 
 from collections import deque
 from collections.abc import Callable
+from dataclasses import replace
 from time import perf_counter
 from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.ports import OnAnswer
 from tfraft.resp.limits import OUTPUT_HIGH_WATER_BYTES
 from tfraft.resp.lookups import LIKE_GET
 from tfraft.resp.protocol.answers import reply_to_read, reply_to_stale_read, reply_to_write
@@ -26,6 +32,8 @@ _OK: Final = AnswerStatus.OK
 _USUAL: Final = frozenset(b"+:$")
 """First bytes of replies that are no errors and are the same in RESP2 and RESP3."""
 _ERROR: Final = ord("-")
+_SCRIPT_CALLS: Final = ("EVAL", "EVALSHA", "FCALL")
+"""These are sent as reads if their script cannot write (see `reading_scripts`), but repeated as writes."""
 
 Then = Callable[[bytes], bytes]
 
@@ -35,26 +43,36 @@ class ReplyQueue:
 
     `on_change` is called when the head may be ready to send, when the last open read is answered, and when much is
     unsent. `pending` is the number of replies for which there are slots, `unsent_bytes` the size of the replies that
-    are ready and not yet sent. `open_reads` and `open_writes` are the numbers of unanswered requests, and
-    `open_watches` that of the WATCH commands among them."""
+    are ready and not yet sent. `open_reads` are the slots of the reads without a reply, `open_watches` is the number of
+    WATCH commands among them, and `open_writes` that of the unanswered writes. `write` is that of the gateway."""
 
     __slots__ = (
+        "_write",
+        "held",
         "on_change",
         "open_reads",
         "open_watches",
         "open_writes",
         "pending",
+        "read_index",
         "slots",
         "statistics",
         "unsent_bytes",
     )
 
-    def __init__(self, statistics: Statistics, on_change: Callable[[], None]) -> None:
+    def __init__(
+        self, statistics: Statistics, on_change: Callable[[], None], write: Callable[[list[bytes], OnAnswer], None]
+    ) -> None:
         self.slots: deque[ReplySlot] = deque()
         self.pending = 0
         self.statistics = statistics
         self.on_change = on_change
-        self.open_reads = 0
+        self._write = write
+        self.open_reads: deque[ReplySlot] = deque()
+        self.held: dict[ReplySlot, Answer] = {}
+        """The answers to open reads that wait for those to earlier ones."""
+        self.read_index = 0
+        """The index of the latest state that a read has seen since no read was open."""
         self.open_watches = 0
         self.open_writes = 0
         self.unsent_bytes = 0
@@ -68,13 +86,47 @@ class ReplyQueue:
         """Send a push message after the replies to all requests received so far."""
         ReplySlot(self, "", False, False).fill(message)
 
+    def hold(self, read: "ReplySlot", answer: Answer) -> None:
+        """Keep the answer to an open read until it is its turn. A read that has been repeated is no longer open."""
+        if read.query:
+            self.held[read] = answer
+            self.unsent_bytes += len(answer.response)
+            self.release_reads()
+
+    def release_reads(self) -> None:
+        """Turn held answers into replies, as far as all earlier reads have theirs."""
+        reads = self.open_reads
+        while reads and (answer := self.held.get(reads[0])) is not None:
+            if answer.status is _OK and answer.index < self.read_index:
+                self._repeat_reads()
+                break
+            del self.held[reads[0]]
+            self.unsent_bytes -= len(answer.response)
+            self.read_index = max(self.read_index, answer.index)
+            reads.popleft().fill(answer.response or reply_to_read(answer))
+        if not reads:
+            self.read_index = 0
+        if self.slots and (not reads or self.unsent_bytes > OUTPUT_HIGH_WATER_BYTES):
+            self.on_change()
+
+    def _repeat_reads(self) -> None:
+        self.unsent_bytes -= sum(len(answer.response) for answer in self.held.values())
+        self.held.clear()
+        self.open_writes += len(self.open_reads)
+        while self.open_reads:
+            read = self.open_reads.popleft()
+            query, read.query = read.query, b""
+            self._write([query], read.on_write if read.command in _SCRIPT_CALLS else read.on_logged_read)
+
 
 class ReplySlot:
     """The place of one reply in `queue`, to which it adds itself. `command` is the name of the command, empty if none
     was executed. If `is_silent`, the client has turned this reply off."""
 
-    __slots__ = ("_in_resp2", "_is_silent", "_queue", "command", "reply")
+    __slots__ = ("_in_resp2", "_is_silent", "_queue", "command", "query", "reply")
 
+    query: bytes
+    """For an open read, the command that repeats it; empty once that is sent."""
     count = 1
     """The number of replies in this slot."""
 
@@ -127,18 +179,19 @@ class ReplySlot:
     def on_read(self, answer: Answer) -> None:
         """Handle the answer to a read that was counted as open."""
         queue = self._queue
-        queue.open_reads -= 1
-        self.fill(answer.response if answer.status is _OK else reply_to_read(answer))
-        if not queue.open_reads and queue.slots:
-            queue.on_change()
+        reads = queue.open_reads
+        if not reads or reads[0] is not self or answer.status is not _OK or answer.index < queue.read_index:
+            queue.hold(self, answer)
+            return
+        reads.popleft()
+        queue.read_index = answer.index if reads else 0
+        self.fill(answer.response)
+        if queue.held or (not reads and queue.slots):
+            queue.release_reads()
 
     def on_stale_read(self, answer: Answer) -> None:
         """Like `on_read`, for a read that may be stale."""
-        queue = self._queue
-        queue.open_reads -= 1
-        self.fill(reply_to_stale_read(answer))
-        if not queue.open_reads and queue.slots:
-            queue.on_change()
+        self.on_read(answer if answer.status is _OK else replace(answer, response=reply_to_stale_read(answer)))
 
     def on_write(self, answer: Answer) -> None:
         """Handle the answer to a write that was counted as open."""

@@ -15,7 +15,9 @@ def answer_script(server: ServerState, words: list[bytes]) -> bytes:
     if isinstance(command, bytes):
         return FORBIDDEN if command.startswith(b"-ERR unknown") else WRONG_COUNT
     identity = ConnectionInfo(0, "", "", server.loop.time())
-    client = ClientState(server, identity, ReplyQueue(server.statistics, lambda: None), lambda: None)
+    client = ClientState(
+        server, identity, ReplyQueue(server.statistics, lambda: None, server.gateway.write), lambda: None
+    )
     client.transaction = QueuedTransaction()
     return command.run_at_once(client, words)
 

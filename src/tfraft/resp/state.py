@@ -421,7 +421,8 @@ class ClientState:
             queue.open_writes += 1
             self.server.gateway.write([command], slot.on_logged_read)
             return
-        queue.open_reads += 1
+        slot.query = command
+        queue.open_reads.append(slot)
         mode = self.read_mode
         if mode.consistency is _LINEARIZABLE:
             self.server.gateway.read(command, slot.on_read)

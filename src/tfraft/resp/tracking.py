@@ -196,7 +196,7 @@ class TrackedKeys:
                 continue
             is_own = tracking.has_noloop and client_id == author
             # The client may cache what it has written, or a reply that arrives after a redirected message.
-            if is_own or (tracking.redirect and client.replies.open_reads + client.replies.open_writes):
+            if is_own or (tracking.redirect and (client.replies.open_reads or client.replies.open_writes)):
                 self.add(client, [key])
             if not is_own:
                 self._send_to(client, tracking, bulks([key]))

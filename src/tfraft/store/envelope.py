@@ -3,6 +3,7 @@
     command             0 · time · command
     command in session  1 · time · client id · sequence number · lowest unanswered · command
     registration        2 · time · session timeout · limit on sessions
+    command in order    3 · the same as in a session
 
 The first number is one byte, the others are 8 bytes, little-endian. Each value has exactly one encoding.
 """
@@ -16,6 +17,11 @@ from tfraft.record import record
 _PLAIN: Final = 0
 _IN_SESSION: Final = 1
 _REGISTRATION: Final = 2
+_IN_ORDER: Final = 3
+_WITH_SESSION: Final = (_IN_SESSION, _IN_ORDER)
+
+IN_ORDER_SINCE: Final = 4
+"""The first cluster version with commands in order."""
 
 _PLAIN_HEADER = Struct("<BQ")
 _SESSION_HEADER = Struct("<BQQQQ")
@@ -31,32 +37,34 @@ class CommandEnvelope:
     """A client command with a timestamp (milliseconds since 1970) from the server that proposed it.
 
     If `client_id` is 0, the command has no session, and the two numbers after it are not stored. All numbers are
-    between 0 and 2**64 - 1."""
+    between 0 and 2**64 - 1. A command `in_order` is refused once its session has executed a higher number."""
 
     time_ms: int
     command: bytes
     client_id: int = 0
     sequence_num: int = 0
     lowest_unanswered: int = 0
+    in_order: bool = False
 
     def encode(self) -> bytes:
         """The command as the data of a log entry."""
         if not self.client_id:
             return encode_plain(self.time_ms, self.command)
         numbers = (self.client_id, self.sequence_num, self.lowest_unanswered)
-        return _SESSION_HEADER.pack(_IN_SESSION, self.time_ms, *numbers) + self.command
+        return _SESSION_HEADER.pack(_IN_ORDER if self.in_order else _IN_SESSION, self.time_ms, *numbers) + self.command
 
     @staticmethod
     def decode(data: bytes) -> "CommandEnvelope":
         """The inverse of `encode`. Raises EnvelopeError for any other data."""
         if len(data) >= _PLAIN_HEADER.size and data[0] == _PLAIN:
             return CommandEnvelope(_PLAIN_HEADER.unpack_from(data)[1], data[_PLAIN_HEADER.size :])
-        if len(data) < _SESSION_HEADER.size or data[0] != _IN_SESSION:
+        if len(data) < _SESSION_HEADER.size or data[0] not in _WITH_SESSION:
             raise _malformed("a command", data)
-        _, time_ms, client_id, sequence_num, lowest_unanswered = _SESSION_HEADER.unpack_from(data)
+        form, time_ms, client_id, sequence_num, lowest_unanswered = _SESSION_HEADER.unpack_from(data)
         if not client_id:
             raise _malformed("a command in a session", data)
-        return CommandEnvelope(time_ms, data[_SESSION_HEADER.size :], client_id, sequence_num, lowest_unanswered)
+        command = data[_SESSION_HEADER.size :]
+        return CommandEnvelope(time_ms, command, client_id, sequence_num, lowest_unanswered, form == _IN_ORDER)
 
 
 def encode_plain(time_ms: int, command: bytes) -> bytes:

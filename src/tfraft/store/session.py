@@ -78,6 +78,10 @@ class Session:
             )
         return stored
 
+    def is_past(self, sequence_num: int) -> bool:
+        """Whether a request with a higher number has been executed, and is not confirmed yet."""
+        return max(self._outcomes, default=0) > sequence_num
+
     def store(self, sequence_num: int, outcome: Outcome) -> None:
         """Store the outcome of a request, for when it is repeated."""
         self._outcomes[sequence_num] = outcome

@@ -261,6 +261,8 @@ class Sessions:
         session.forget_below(command.lowest_unanswered)
         outcome = session.outcome_of(command.sequence_num)
         if outcome is None:
+            if command.in_order and session.is_past(command.sequence_num):
+                return Outcome(OutcomeKind.REFUSED, reason="a later request of the session has been executed")
             outcome = self._execute(command.command)
             session.store(command.sequence_num, outcome)
         return outcome

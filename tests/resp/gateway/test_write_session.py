@@ -55,7 +55,7 @@ def test_the_lowest_unanswered_number_increases_only_without_a_request_in_progre
     session.answered(first)
     assert session.request_for(write(b"c")) == ClientRequest(b"c", 5, 3, 1)
     session.renew()
-    assert session.request_for(second) == ClientRequest(b"b", 5, 2, 2)
+    assert session.request_for(second) == ClientRequest(b"b", 5, 2, 2, in_order=True)
 
 
 def test_a_session_pauses_before_too_many_responses_are_stored():

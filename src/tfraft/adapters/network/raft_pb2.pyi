@@ -640,10 +640,13 @@ class ClientRequest(_message.Message):
     CLIENT_ID_FIELD_NUMBER: _builtins.int
     SEQUENCE_NUM_FIELD_NUMBER: _builtins.int
     LOWEST_UNANSWERED_FIELD_NUMBER: _builtins.int
+    IN_ORDER_FIELD_NUMBER: _builtins.int
     command: _builtins.bytes
     client_id: _builtins.int
     sequence_num: _builtins.int
     lowest_unanswered: _builtins.int
+    in_order: _builtins.bool
+    """refuse it once a higher number has been applied; ignored before cluster version 4"""
     def __init__(
         self,
         *,
@@ -651,10 +654,11 @@ class ClientRequest(_message.Message):
         client_id: _builtins.int = ...,
         sequence_num: _builtins.int = ...,
         lowest_unanswered: _builtins.int = ...,
+        in_order: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["client_id", b"client_id", "command", b"command", "lowest_unanswered", b"lowest_unanswered", "sequence_num", b"sequence_num"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["client_id", b"client_id", "command", b"command", "in_order", b"in_order", "lowest_unanswered", b"lowest_unanswered", "sequence_num", b"sequence_num"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -771,11 +775,14 @@ class Answer(_message.Message):
     LEADER_HINT_FIELD_NUMBER: _builtins.int
     LEADER_ADDRESS_FIELD_NUMBER: _builtins.int
     REASON_FIELD_NUMBER: _builtins.int
+    INDEX_FIELD_NUMBER: _builtins.int
     status: Global___Status.ValueType
     response: _builtins.bytes
     leader_hint: _builtins.str
     leader_address: _builtins.str
     reason: _builtins.str
+    index: _builtins.int
+    """the last log entry that was applied when the response was made; 0 if it is unknown"""
     def __init__(
         self,
         *,
@@ -784,10 +791,11 @@ class Answer(_message.Message):
         leader_hint: _builtins.str = ...,
         leader_address: _builtins.str = ...,
         reason: _builtins.str = ...,
+        index: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["leader_address", b"leader_address", "leader_hint", b"leader_hint", "reason", b"reason", "response", b"response", "status", b"status"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["index", b"index", "leader_address", b"leader_address", "leader_hint", b"leader_hint", "reason", b"reason", "response", b"response", "status", b"status"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

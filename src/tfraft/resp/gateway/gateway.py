@@ -58,7 +58,7 @@ class Gateway(Protocol):
 
         The status is OK, REFUSED, OVERLOADED, SESSION_EXPIRED, NOT_LEADER (certainly not executed: no leader was found
         in time) or, for a write, TIMEOUT (it may have been executed, or may still be). Writes are executed in the order
-        of the calls. Reads may overtake them and each other."""
+        of the calls. Reads may overtake them and each other, which `Answer.index` shows."""
 
     def write(self, commands: list[bytes], on_answer: OnAnswer) -> None:
         """Like `request`, for commands without a session, which are most of the load. They are executed one after

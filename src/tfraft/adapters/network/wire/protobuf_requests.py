@@ -136,13 +136,16 @@ def write_answer(answer: Answer) -> pb.Answer:
         leader_hint=answer.leader_hint,
         leader_address=answer.leader_address,
         reason=answer.reason,
+        index=answer.index,
     )
 
 
 def read_answer(message: pb.Answer) -> Answer:
     """Decode an answer. An unknown status from a newer node means that the outcome is unknown."""
     status = _READ_STATUS.get(message.status, AnswerStatus.TIMEOUT)
-    return Answer(status, message.response, message.leader_hint, message.leader_address, message.reason)
+    return Answer(
+        status, message.response, message.leader_hint, message.leader_address, message.reason, (), message.index
+    )
 
 
 def write_identification(identification: Identification) -> pb.Identification:
@@ -183,12 +186,13 @@ def _written(request: NodeRequest) -> RequestMessage:
     match request:
         case RegisterClient():
             return pb.RegisterClient()
-        case ClientRequest(command, client_id, sequence_num, lowest_unanswered):
+        case ClientRequest(command, client_id, sequence_num, lowest_unanswered, in_order):
             return pb.ClientRequest(
                 command=command,
                 client_id=client_id,
                 sequence_num=sequence_num,
                 lowest_unanswered=lowest_unanswered,
+                in_order=in_order,
             )
         case ClientQuery(query, consistency, max_staleness_s):
             return pb.ClientQuery(
@@ -237,7 +241,9 @@ def _read_call(message: pb.ClientCall) -> ClientCall:
 
 
 def _read_client_request(message: pb.ClientRequest) -> ClientRequest:
-    return ClientRequest(message.command, message.client_id, message.sequence_num, message.lowest_unanswered)
+    return ClientRequest(
+        message.command, message.client_id, message.sequence_num, message.lowest_unanswered, message.in_order
+    )
 
 
 def _read_query(message: pb.ClientQuery) -> ClientQuery:
