@@ -46,6 +46,8 @@ class CheckedNode:
         self.machine = node.machine
         self.version = node.version
         self.slow_log = node.slow_log
+        self.freeing = node.freeing
+        self.limits = node.limits
         self._node = node
         self._ask = ask
         self._loop = loop
