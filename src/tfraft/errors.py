@@ -100,8 +100,12 @@ class StorageFailed(TfRaftError):
     """A write or a sync failed while the node was running. The node has stopped, and confirmed nothing afterwards."""
 
 
-class SnapshotDoesNotFit(StorageFailed):
-    """There is no room for a snapshot on the disk. The node continues with its log and the previous snapshot."""
+class SnapshotNotWritten(StorageFailed):
+    """The temporary file of a snapshot could not be written. The node continues with its log and the previous one."""
+
+
+class SnapshotDoesNotFit(SnapshotNotWritten):
+    """There is no room for a snapshot on the disk."""
 
 
 class Refused(TfRaftError):

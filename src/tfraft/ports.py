@@ -146,7 +146,7 @@ class SnapshotWriter(Protocol):
     def write(self, data: bytes, on_written: OnSaved) -> None:
         """Append `data`. After an error, the writer is only aborted, and nothing is retried.
 
-        An error, also of `finish`, stops the node, unless it is `SnapshotDoesNotFit`."""
+        An error, also of `finish`, stops the node, unless it is `SnapshotNotWritten`."""
 
     def finish(self, expected: Snapshot | None, on_finished: "OnSnapshot") -> None:
         """Make the written data the latest snapshot, durably and atomically, and pass it to `on_finished`.

@@ -9,7 +9,7 @@ from tests.support.node_lab import NOW_S, VOTERS, Lab, ManualSnapshotStore
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, InstallSnapshotReply
-from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, StorageFailed, TfRaftError
+from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, SnapshotNotWritten, StorageFailed, TfRaftError
 from tfraft.node.settings import NodeSettings
 from tfraft.node.snapshots import RECEIVE_AGAIN_S
 from tfraft.node.status import EventKind
@@ -225,9 +225,10 @@ def test_the_completion_of_a_leaders_snapshot_after_a_halt_has_no_effect() -> No
     assert lab.node.status().last_applied == 0
 
 
-def test_a_leaders_snapshot_that_does_not_fit_is_received_again_after_a_pause():
+@pytest.mark.parametrize("error", [SnapshotDoesNotFit, SnapshotNotWritten])
+def test_a_leaders_snapshot_that_is_not_written_is_received_again_after_a_pause(error):
     lab, store, whole = received()
-    store.writers[0].written(SnapshotDoesNotFit("disk full"))
+    store.writers[0].written(error("disk full"))
     assert lab.take_events()[-1][1] == "a could not store the leader's snapshot, and will try again: disk full"
     lab.receive(whole)
     assert len(store.writers) == 1

@@ -12,7 +12,7 @@ from tfraft.core.configuration import EMPTY
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, Message
 from tfraft.core.requests import AnswerStatus, ClientRequest
-from tfraft.errors import SnapshotDoesNotFit, StorageFailed
+from tfraft.errors import SnapshotDoesNotFit, SnapshotNotWritten, StorageFailed
 from tfraft.node.settings import NodeSettings
 from tfraft.node.snapshots import MAX_GROWTH, send_piece
 from tfraft.node.status import EventKind
@@ -129,7 +129,7 @@ def test_no_second_snapshot_begins_while_one_is_in_progress() -> None:
 
 
 @pytest.mark.parametrize("at_the_end", [False, True])
-def test_a_snapshot_that_cannot_be_written_stops_the_node(at_the_end: bool) -> None:
+def test_a_disk_failure_that_affects_more_than_the_new_snapshot_stops_the_node(at_the_end: bool) -> None:
     """PITFALLS 35: a disk that has failed once cannot be trusted."""
     lab, snapshots = started()
     error = StorageFailed("disk full")
@@ -295,13 +295,14 @@ def test_a_node_without_a_snapshot_store_takes_no_snapshots() -> None:
 
 
 @pytest.mark.parametrize("at_the_end", [False, True])
-def test_a_snapshot_that_does_not_fit_leaves_the_log_and_the_node_running(at_the_end):
+@pytest.mark.parametrize("error", [SnapshotDoesNotFit, SnapshotNotWritten])
+def test_a_snapshot_that_is_not_written_leaves_the_log_and_the_node_running(at_the_end, error):
     lab, store = started()
     if at_the_end:
         write_pieces(lab, store.writers[0])
-        store.writers[0].finished(SnapshotDoesNotFit("disk full"))
+        store.writers[0].finished(error("disk full"))
     else:
-        store.writers[0].written(SnapshotDoesNotFit("disk full"))
+        store.writers[0].written(error("disk full"))
     assert lab.take_events() == [
         (EventKind.SNAPSHOT, "a could not take a snapshot, and did not compact its log: disk full")
     ]

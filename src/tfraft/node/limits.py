@@ -48,7 +48,7 @@ PAUSE_FACTOR: Final = 4
 SHORT_PAUSE_S: Final = 1.0
 """The minimum of that pause during a shortage, when any change is a reason for a snapshot."""
 RETRY_S: Final = 5.0
-"""The pause before a snapshot that did not fit is tried again, if the data are unchanged."""
+"""The pause before a failed snapshot is tried again. One that did not fit is also tried after changes of the data."""
 
 
 class Gauge(Protocol):
@@ -211,7 +211,7 @@ class Limits:
             return
         self._idle_at = now
         changes = self._raft.last_applied if self._store is None else self._store.changes
-        is_retry = taker.did_not_fit and now >= self._retry_at and self._has_spare_disk
+        is_retry = taker.failure is not None and now >= self._retry_at and self._has_spare_disk
         if now >= self._snapshot_at and (is_retry or self._may_help(taker, changes)) and taker.take_early():
             self._changes, self._retry_at = changes, now + RETRY_S
             self._snapshot_at = now if self.shortage is None else now + SHORT_PAUSE_S
@@ -223,6 +223,8 @@ class Limits:
     def _may_help(self, taker: SnapshotTaker, changes: int) -> bool:
         """Whether a snapshot may end a shortage, or prevent one."""
         raft, log = self._raft, self._raft.log
+        if taker.failure is not None and not taker.did_not_fit:
+            return False
         if self.shortage is None:
             room_bytes = min(self._room.memory_bytes, self._room.disk_bytes // 2)
             return taker.unsaved_bytes >= max(room_bytes, WORTH_BYTES) and not moving(raft)

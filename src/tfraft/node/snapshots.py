@@ -22,7 +22,7 @@ from tfraft.core.effects import Committed, Piece
 from tfraft.core.messages import InstallSnapshot, Message
 from tfraft.core.raft import Raft
 from tfraft.core.snapshot import moving
-from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, TfRaftError, Unavailable
+from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, SnapshotNotWritten, TfRaftError, Unavailable
 from tfraft.node.settings import NodeSettings
 from tfraft.ports import OnSnapshot, SnapshotStore, SnapshotWriter
 from tfraft.record import record
@@ -37,7 +37,7 @@ MIN_SPREAD_BYTES: Final = 1 << 20
 """Below these limits, snapshots are frequent and small, and are taken exactly as configured."""
 
 RECEIVE_AGAIN_S: Final = 3.0
-"""The pause before a snapshot that did not fit on the disk is requested again."""
+"""The pause before a snapshot that could not be written is requested again."""
 
 CallSoon = Callable[..., object]
 """Calls a function with the given arguments in the next iteration of the event loop."""
@@ -79,8 +79,8 @@ class SnapshotTaker:
         self._bytes = 0
         self.unsaved_bytes = 0
         """The size of the applied commands that no durable snapshot contains."""
-        self.did_not_fit = False
-        """Whether the last snapshot has failed for lack of disk space."""
+        self.failure: SnapshotNotWritten | None = None
+        """Why the last snapshot has failed, if it has."""
         self._began_at = 0.0
         self.took_s = 0.0
         """Seconds from the start of the latest snapshot until it was durable; 0 before the first."""
@@ -96,6 +96,11 @@ class SnapshotTaker:
     def is_busy(self) -> bool:
         """Whether a snapshot is in progress."""
         return self._writer is not None
+
+    @property
+    def did_not_fit(self) -> bool:
+        """Whether the last snapshot has failed for lack of disk space."""
+        return isinstance(self.failure, SnapshotDoesNotFit)
 
     @property
     def _changes(self) -> int:
@@ -181,7 +186,7 @@ class SnapshotTaker:
     def start_over(self) -> None:
         """Cancel, and forget the applied entries: a snapshot from the leader replaces them."""
         self.cancel()
-        self.unsaved_bytes, self.did_not_fit = 0, False
+        self.unsaved_bytes, self.failure = 0, None
 
     def _take_for_waiting(self) -> None:
         """Start a snapshot for the waiting callbacks, unless the latest one contains all applied entries."""
@@ -233,7 +238,7 @@ class SnapshotTaker:
         self._writer = self._pieces = None
         if isinstance(outcome, Snapshot):
             self.took_s = monotonic() - self._began_at
-            self.unsaved_bytes, self.did_not_fit = self._bytes, False
+            self.unsaved_bytes, self.failure = self._bytes, None
             self.last_save = LastSave(time(), self._changes_at_start, self.last_save.count + 1)
             self._on_taken(outcome)
             self._answer(outcome)
@@ -242,9 +247,9 @@ class SnapshotTaker:
             self._failed(outcome)
 
     def _failed(self, error: TfRaftError) -> None:
-        """A lack of space does not stop the node: after a restart, it would only fail at the same snapshot again."""
-        if isinstance(error, SnapshotDoesNotFit):
-            self.did_not_fit = True
+        """Continue if the log and the previous snapshot are intact: after a restart, it may only fail again."""
+        if isinstance(error, SnapshotNotWritten):
+            self.failure = error
             self.cancel(str(error))
             self._on_refused(str(error))
         else:
@@ -330,8 +335,8 @@ class SnapshotReceiver:
         writer.finish(expected, on_finished)
 
     def _failed(self, snapshot: Snapshot, error: TfRaftError) -> None:
-        """If space is short, the transfer stalls until the snapshot is refused, and then starts again."""
-        if isinstance(error, SnapshotDoesNotFit):
+        """If only the new file is affected, the transfer stalls until the snapshot is refused, and then restarts."""
+        if isinstance(error, SnapshotNotWritten):
             self.cancel()
             self._on_refused(str(error))
             self._loop.call_at(self._loop.time() + RECEIVE_AGAIN_S, partial(self._raft.snapshot_refused, snapshot))

@@ -16,7 +16,7 @@ from tests.support.state_runs import answer_of
 from tfraft.adapters.state.segments_on_disk import LogFiles
 from tfraft.adapters.state.snapshots import FileSnapshotStore
 from tfraft.core.base import Snapshot
-from tfraft.errors import DataError, StorageFailed, TfRaftError
+from tfraft.errors import DataError, SnapshotNotWritten, StorageFailed, TfRaftError
 
 OLD, NEW = b"old" * 700, bytes(1500) + b"new" * 700
 
@@ -157,6 +157,8 @@ def test_disk_error_ends_the_snapshot_writer_and_keeps_the_latest_snapshot(
         first = await answer_of(partial(writer.write, b"data"))
         failure = await finish(writer)
         assert isinstance(failure, StorageFailed)
+        is_renamed = operation in ("rename", "sync_directory")
+        assert isinstance(failure, SnapshotNotWritten) is (error == errno.ENOSPC or not is_renamed)
         assert str(failure) == f"{tmp_path}/0000000000000008.snapshot could not be saved: {os.strerror(error)}"
         assert first in (None, failure)
         files.broken = ""

@@ -36,7 +36,14 @@ from tfraft.adapters.state.snapshots_on_disk import (
 )
 from tfraft.adapters.state.worker import TaskRunner, Worker
 from tfraft.core.base import Base, Snapshot
-from tfraft.errors import CorruptSnapshot, SettingError, SnapshotDoesNotFit, StorageFailed, TfRaftError
+from tfraft.errors import (
+    CorruptSnapshot,
+    SettingError,
+    SnapshotDoesNotFit,
+    SnapshotNotWritten,
+    StorageFailed,
+    TfRaftError,
+)
 from tfraft.ports import OnRead, OnSaved, OnSnapshot
 
 T = TypeVar("T")
@@ -192,6 +199,7 @@ class FileSnapshotStore:
             self.forget(writer, file, temporary)
             return self._latest.snapshot
         self._files.sync_data(file)
+        writer.failure_kind = StorageFailed  # After a failed rename or sync of the directory, its state is unknown.
         self._files.rename(temporary, stored.path)
         self._files.sync_directory(self._directory)
         old = self._file
@@ -253,6 +261,7 @@ class FileSnapshotWriter:
         # Only the thread of the store uses these.
         self._file: int | None = None
         self._failure: TfRaftError | None = None
+        self.failure_kind: type[StorageFailed] = SnapshotNotWritten
         self._header = encode_header(base)
         self._size = 0
         self._unsynced = 0
@@ -286,7 +295,7 @@ class FileSnapshotWriter:
         try:
             return work()
         except OSError as error:
-            kind = SnapshotDoesNotFit if error.errno in _NO_ROOM else StorageFailed
+            kind = SnapshotDoesNotFit if error.errno in _NO_ROOM else self.failure_kind
             self._failure = kind(f"{self._path} could not be saved: {reason_of(error)}")
             raise self._failure from error
         finally:

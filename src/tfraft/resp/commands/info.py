@@ -181,7 +181,7 @@ def _persistence(server: ServerState) -> Fields:
     """Snapshots stand for the RDB file of Redis, and the log after them for its append-only file."""
     taker, saved, size_bytes = server.gateway.snapshots, last_save(server), server.gateway.status().snapshot_bytes
     is_busy = int(taker is not None and taker.is_busy)
-    outcome = "err" if taker is not None and taker.did_not_fit else "ok"
+    outcome = "err" if taker is not None and taker.failure is not None else "ok"
     return {
         "loading": 0,
         "async_loading": 0,
