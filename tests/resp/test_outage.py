@@ -55,6 +55,17 @@ async def test_server_that_is_cut_off_names_no_master(question, reply):
         await (await one.client()).ask(requests(f"SENTINEL {question}"), reply)
 
 
+@pytest.mark.parametrize("question", ["SLOTS", "SHARDS", "NODES"])
+@on_both_loops
+async def test_server_that_is_cut_off_shows_no_slots_until_it_has_a_leader(question):
+    async with watched() as (one, spend):
+        spend(PATIENCE_S)
+        client = await one.client()
+        await client.ask(requests(f"CLUSTER {question}"), NO_LEADER)
+        spend(0, FOLLOWER)
+        assert b"16383" in await client.replies_to(requests(f"CLUSTER {question}"))
+
+
 @on_both_loops
 async def test_clients_stay_during_an_election():
     async with watched() as (one, spend):

@@ -1,7 +1,8 @@
 """CLUSTER: presents the cluster as one shard. Every server accepts all slots, and forwards requests if necessary.
 
 Cluster clients see the leader as the master, so that they send writes directly to it, and the other servers as
-replicas. Servers that have no port for Redis clients or do not answer are left out.
+replicas. Servers that have no port for Redis clients or do not answer are left out. A server that is cut off
+(see `resp.outage`) replies with an error instead, so that clients ask the next one.
 """
 
 import hashlib
@@ -13,9 +14,11 @@ from tfraft.node.status import NodeStatus
 from tfraft.record import record
 from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.declaration import Declarations, DelayedReply
-from tfraft.resp.state import ClientState
+from tfraft.resp.protocol.answers import NO_LEADER
+from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.rank import Rank
 from tfraft.store import replies
+from tfraft.store.failures import CommandFailed
 
 command = Declarations("cluster")
 command.container("CLUSTER", "A container for Redis Cluster commands. The whole cluster is one shard.")
@@ -47,12 +50,13 @@ def node_id(server_id: str) -> str:
 def info(client: ClientState, args: list[bytes]) -> bytes:
     """Return the state of the cluster."""
     status = client.server.gateway.status()
+    is_up = status.leader_id and not is_cut_off(client.server)
     lines = (
-        f"cluster_state:{'ok' if status.leader_id else 'fail'}",
+        f"cluster_state:{'ok' if is_up else 'fail'}",
         f"cluster_slots_assigned:{_LAST_SLOT + 1}",
-        f"cluster_slots_ok:{_LAST_SLOT + 1 if status.leader_id else 0}",
+        f"cluster_slots_ok:{_LAST_SLOT + 1 if is_up else 0}",
         "cluster_slots_pfail:0",
-        f"cluster_slots_fail:{0 if status.leader_id else _LAST_SLOT + 1}",
+        f"cluster_slots_fail:{0 if is_up else _LAST_SLOT + 1}",
         f"cluster_known_nodes:{len(status.voters) + len(status.learners)}",
         "cluster_size:1",
         f"cluster_current_epoch:{status.current_term}",
@@ -87,19 +91,30 @@ def keyslot(client: ClientState, args: list[bytes]) -> bytes:
 @command("CLUSTER NODES", arity=2, flags="stale", rank=Rank.READ)
 def nodes(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the servers and their slots."""
-    return reply_about_servers(_nodes, client)
+    return _topology(_nodes, client)
 
 
 @command("CLUSTER SLOTS", arity=2, flags="loading stale", rank=Rank.READ)
 def slots(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the slots and their servers."""
-    return reply_about_servers(_slots, client)
+    return _topology(_slots, client)
 
 
 @command("CLUSTER SHARDS", arity=2, flags="loading stale", rank=Rank.READ)
 def shards(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the shard."""
-    return reply_about_servers(_shards, client)
+    return _topology(_shards, client)
+
+
+def _topology(show: Format, client: ClientState) -> DelayedReply:
+    if is_cut_off(client.server):
+        raise CommandFailed(NO_LEADER[1:].rstrip())
+    return reply_about_servers(show, client)
+
+
+def is_cut_off(server: ServerState) -> bool:
+    """Whether this server must name no master."""
+    return server.leader_contact.is_cut_off(server.loop.time())
 
 
 def reply_about_servers(show: Format, client: ClientState) -> DelayedReply:

@@ -15,7 +15,7 @@ from typing import Final
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.node.status import NodeStatus
-from tfraft.resp.commands.cluster import ClusterNode, map_of, node_id, reply_about_servers, text
+from tfraft.resp.commands.cluster import ClusterNode, is_cut_off, map_of, node_id, reply_about_servers, text
 from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
 from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.resp.protocol.resp2 import NIL_ARRAY
@@ -39,7 +39,7 @@ _DOWN_AFTER_MS: Final = 30_000
 @command("SENTINEL GET-MASTER-ADDR-BY-NAME name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
 def master_address(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     """Return host and port of the leader."""
-    if _is_cut_off(client.server):
+    if is_cut_off(client.server):
         return NIL_ARRAY if client.in_resp2 else replies.NIL
 
     def show(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
@@ -51,7 +51,7 @@ def master_address(client: ClientState, args: list[bytes]) -> bytes | DelayedRep
 @command("SENTINEL MASTERS", arity=2, flags="noscript loading stale fast", rank=Rank.READ)
 def masters(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     """Return the state of the leader, as a list."""
-    if _is_cut_off(client.server):
+    if is_cut_off(client.server):
         return replies.array([])
     name = client.server.advertised.master
     return reply_about_servers(lambda *servers: replies.array([_master(name, *servers)]), client)
@@ -60,7 +60,7 @@ def masters(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
 @command("SENTINEL MASTER name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
 def master(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the state of the leader."""
-    if _is_cut_off(client.server):
+    if is_cut_off(client.server):
         raise CommandFailed(b"ERR No such master with that name")
     return reply_about_servers(partial(_master, args[2].decode(errors="replace")), client)
 
@@ -123,10 +123,6 @@ def _outcome(answer: Answer) -> bytes:
 def my_id(client: ClientState, args: list[bytes]) -> bytes:
     """Return the id of this server."""
     return text(node_id(client.server.gateway.status().server_id))
-
-
-def _is_cut_off(server: ServerState) -> bool:
-    return server.leader_contact.is_cut_off(server.loop.time())
 
 
 def _instance(server: ClusterNode, flags: str) -> dict[str, bytes]:
