@@ -126,9 +126,34 @@ async def test_a_script_that_cannot_write_sees_the_writes_before_it_in_a_pipelin
         client = await one.client()
         await client.replies_to(request("SCRIPT", "LOAD", GET))
         one.gateway.holds, before = True, len(one.gateway.asked)
-        client.send(requests("SET a 1") + request("EVAL", GET, "1", "a"))
-        await one.asked(before + 2)
-        assert [type(asked) for asked in one.gateway.asked[before:]] == [ClientRequest, ClientRequest]
+        client.send(requests("SET a 1") + request("EVAL", GET, "1", "a") * 2)
+        await one.asked(before + 1)
+        one.gateway.holds = False
+        one.gateway.release()
+        await client.expect(b"+OK\r\n$1\r\n1\r\n$1\r\n1\r\n")
+        assert [type(asked) for asked in one.gateway.asked[before:]] == [ClientRequest, ClientQuery, ClientQuery]
+
+
+@on_both_loops
+async def test_a_script_that_cannot_write_does_not_delay_the_writes_around_it():
+    async with lab() as one:
+        client = await one.client()
+        await client.replies_to(request("SCRIPT", "LOAD", GET))
+        one.gateway.holds, before = True, len(one.gateway.asked)
+        client.send(requests("SET a 1") + request("EVAL", GET, "1", "a") + requests("SET a 2"))
+        await one.asked(before + 3)
+        assert [type(asked) for asked in one.gateway.asked[before:]] == [ClientRequest] * 3
+
+
+@pytest.mark.parametrize(("other", "reply", "kind"), [("EXISTS a", 1, ClientQuery), ("INCR a", 2, ClientRequest)])
+@on_both_loops
+async def test_a_transaction_with_a_script_that_cannot_write_is_a_query_if_the_rest_only_reads(other, reply, kind):
+    async with lab() as one:
+        client = await one.client()
+        await client.replies_to(requests("SELECT 2\nSET a 1") + request("SCRIPT", "LOAD", GET))
+        seen = await client.replies_to(requests(f"MULTI\nEVALSHA {sha_of(GET)} 1 a\n{other}\nEXEC"))
+        assert seen.endswith(b"*2\r\n$1\r\n1\r\n:%d\r\n" % reply)
+        assert type(one.gateway.asked[-1]) is kind
 
 
 @on_both_loops

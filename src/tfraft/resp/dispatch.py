@@ -9,7 +9,7 @@ from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCo
 from tfraft.resp.commands.registry import find
 from tfraft.resp.lookups import LIKE_GET, keys_looked_up, keys_missed
 from tfraft.resp.pipelined_writes import execute_run
-from tfraft.resp.reading_scripts import send_as_read
+from tfraft.resp.reading_scripts import as_read, is_between_writes, send_as_read
 from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction, ServerState
 from tfraft.resp.store_commands import args_for_store
 from tfraft.resp.tracking import CACHING, OPT_IN, Tracking, keys_read_by
@@ -53,8 +53,8 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     if client.replies.open_watches and client.replies.open_reads:
         return False
     writes = command.writes and (command.is_read is None or command.is_write(args))
-    if writes and command.is_read is not None and send_as_read(client, command, args):
-        return True
+    if writes and command.is_read and (read := as_read(client, command, args)) and not is_between_writes(client):
+        return send_as_read(client, command, args, read)
     if writes and client.replies.open_reads:
         return False
     if writes and client.unprocessed and client.tracking is None and execute_run(client, args):
@@ -168,8 +168,11 @@ def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes
         if command.name == CACHING and client.tracking is not None and client.tracking.choice == OPT_IN:
             client.tracking.is_chosen = True
     else:
-        queued = QueuedCommand(codec.encode(args_for_store(command, args, client.in_resp2, transaction.database)))
-        writes = command.is_write(args)
+        # EVAL and FCALL may have to be repeated as writes, which is impossible for a part of a transaction.
+        read = as_read(client, command, args) if command.name == "EVALSHA" else None
+        sent = args_for_store(command, read or args, client.in_resp2, transaction.database)
+        queued = QueuedCommand(codec.encode(sent))
+        writes = read is None and command.is_write(args)
         if writes and _lacks_memory(client, queued.encoded):
             _refuse(client, args, replies.error(b"OOM " + OUT_OF_MEMORY.encode()))
             return

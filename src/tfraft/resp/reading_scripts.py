@@ -64,13 +64,27 @@ def _read_for(store: Store, command: Command, name: bytes) -> list[bytes] | None
     return [b"EVALSHA_RO", sha] if _known[sha] else None
 
 
-def send_as_read(client: ClientState, command: Command, args: list[bytes]) -> bool:
-    """Execute a write as a read, if it calls a script that cannot write. Otherwise, return False without any effect."""
-    gateway, queue = client.server.gateway, client.replies
-    if command.name not in _OUTDATED or gateway.upgrade is not None or queue.open_writes:
-        return False
+def as_read(client: ClientState, command: Command, args: list[bytes]) -> list[bytes] | None:
+    """The read that can replace a write, if that calls a script that cannot write."""
+    gateway = client.server.gateway
+    if command.name not in _OUTDATED or gateway.upgrade is not None or len(args) < 2:
+        return None
     read = _read_for(gateway.store, command, args[1])
-    if read is None:
+    return None if read is None else read + args[2:]
+
+
+def is_between_writes(client: ClientState) -> bool:
+    """Whether the current request has writes before and after it. Waiting for each would undo the pipelining."""
+    later = ((registry.find(args), args) for args in client.unprocessed)
+    return bool(client.replies.open_writes) and any(
+        command is not None and command.writes and as_read(client, command, args) is None for command, args in later
+    )
+
+
+def send_as_read(client: ClientState, command: Command, args: list[bytes], read: list[bytes]) -> bool:
+    """Execute `read` instead of `args`. Returns False, without any effect, if it has to wait for open writes."""
+    gateway, queue = client.server.gateway, client.replies
+    if queue.open_writes:
         return False
     client.record_command(command.name, args)
     slot = client.slot()
@@ -81,5 +95,5 @@ def send_as_read(client: ClientState, command: Command, args: list[bytes]) -> bo
         slot.on_read(replace(answer, index=-1) if answer.response.startswith(_OUTDATED[command.name]) else answer)
 
     queue.open_reads.append(slot)
-    gateway.read(codec.encode(in_database(client.database, read + args[2:])), on_answer)
+    gateway.read(codec.encode(in_database(client.database, read)), on_answer)
     return True
