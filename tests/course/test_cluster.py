@@ -45,6 +45,14 @@ def test_acknowledged_command_survives_the_loss_of_the_leader(tmp_path):
     run(story())
 
 
+def test_command_that_would_wait_says_that_it_does_not(tmp_path):
+    async def story():
+        async with cluster_of(tmp_path) as cluster:
+            assert b"do not wait" in await execute(cluster, "BLPOP", "none", "0")
+
+    run(story())
+
+
 def test_first_two_steps_alone_keep_commands_when_all_nodes_restart(tmp_path):
     async def story():
         async with cluster_of(tmp_path, ("election", "log")) as cluster:

@@ -413,13 +413,17 @@ class ClusterClient:
         answer, _ = await self._ask(RegisterClient(), deadline)
         return int(result_or_raise(result_of_read(answer)))
 
+    async def finish_background(self) -> None:
+        """Wait briefly for the writes in the background."""
+        if self._background:
+            await asyncio.wait(self._background, timeout=LAST_WRITES_S)
+
     async def close(self) -> None:
         """Close all connections. Active requests end with an unknown outcome, later ones raise `Unavailable`."""
         self._is_closing = True
         for on_close in list(self.on_close):
             on_close()
-        if self._background:
-            await asyncio.wait(self._background, timeout=LAST_WRITES_S)
+        await self.finish_background()
         self._closed = True
         for task in self._background:
             task.cancel()

@@ -39,14 +39,16 @@ MAY_WAIT: Final = frozenset({*_TIMEOUT_AT, *_FIRST_OPTION_AT})
 
 
 def timeout_of(words: list[bytes]) -> float | None:
-    """For how many seconds a command of `MAY_WAIT` waits; None if it does not, or if the time is not a number."""
+    """For how many seconds a command waits; None if it does not, or if the time is missing or not a number."""
     name = words[0].upper()
+    if name not in MAY_WAIT:
+        return None
     try:
         if name in _TIMEOUT_AT:
             return float(words[_TIMEOUT_AT[name]]) or inf
         options = [word.upper() for word in words[_FIRST_OPTION_AT[name] :]]
         return int(options[options.index(b"BLOCK", 0, options.index(b"STREAMS")) + 1]) / 1000 or inf
-    except (ValueError, OverflowError):
+    except (ValueError, OverflowError, IndexError):
         return None
 
 

@@ -93,7 +93,7 @@ class Cluster(Protocol):
         max_staleness_s: float = 0.0,
     ) -> bytes:
         """Run one command of the store and return its reply (RESP3 bytes, see `store.replies`). A read may be as stale
-        as `consistency` allows.
+        as `consistency` allows. Commands such as BLPOP wait; `timeout_s` begins after their own timeout.
 
         Waits through leader changes and retries only where that is safe. Raises `CommandError` for a malformed command,
         `Refused` if it was not executed, `OutcomeUnknown` for a write that may or may not take effect, `Unavailable`

@@ -5,11 +5,13 @@ from collections.abc import Sequence
 
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.conversion import result_in, words_of
+from tfraft.client.encoded_command import prepare
 from tfraft.client.request import Request, T
 from tfraft.client.retry_unknown import convert_reply
 from tfraft.client.routing import ClusterClient
 from tfraft.client.scans import AwaitedScans
 from tfraft.client.settings import CallSettings
+from tfraft.client.waiting import WaitingCall, timeout_of
 from tfraft.core.requests import Consistency
 
 
@@ -21,7 +23,6 @@ class StoreCommands(AwaitedScans):
     def client(self) -> ClusterClient:
         """The client of this cluster."""
 
-    @abstractmethod
     async def execute(
         self,
         args: Sequence[bytes],
@@ -29,7 +30,10 @@ class StoreCommands(AwaitedScans):
         consistency: Consistency = Consistency.LINEARIZABLE,
         max_staleness_s: float = 0.0,
     ) -> bytes:
-        """Run one command of the store; returns its reply (RESP3 bytes)."""
+        """Run one command of the store; returns its reply (RESP3 bytes). Commands such as BLPOP wait."""
+        if not args or (wait_s := timeout_of(list(args))) is None:
+            return await self.client.execute(args, timeout_s, consistency, max_staleness_s)
+        return await WaitingCall(self.client, CallSettings(timeout_s), list(args), prepare(args), wait_s).reply()
 
     def as_client(self) -> AsyncClient:
         """A client of this cluster, for pipelines, transactions, read modes and timeouts.

@@ -15,6 +15,7 @@ from types import TracebackType
 from typing import Any, Final, Self
 
 from tfraft.adapters.network.links import link_faults
+from tfraft.client.waiting import timeout_of
 from tfraft.clusters.cluster import Cluster, ClusterInfo, Member, NodeState
 from tfraft.clusters.local.faults import FaultInjection, NetworkFaults
 from tfraft.clusters.local.roster import Roster
@@ -28,7 +29,7 @@ from tfraft.course.student import Broken, Mistake, Rule
 from tfraft.course.world import Sent
 from tfraft.errors import OutcomeUnknown, Refused, SettingError, Unavailable
 from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, PeerStatus
-from tfraft.store import codec
+from tfraft.store import codec, replies
 from tfraft.trace.step import Network, Step
 from tfraft.trace.step_observers import StepObservers
 from tfraft.trace.traced_raft import OnStep
@@ -168,6 +169,8 @@ class StudentCluster(FaultInjection, Cluster):
         command = TimedCommand(time.time_ns() // 1_000_000, args).encode()
         reply = await self._replicate(lambda leader: leader.write(command), timeout_s)
         assert reply is not None
+        if reply == replies.NIL and timeout_of(list(args)) is not None:
+            return replies.error(b"ERR there is no item, and commands do not wait in the cluster of the course")
         return reply
 
     async def _replicate(self, append: Callable[[StudentNode], int | None], timeout_s: float) -> bytes | None:

@@ -8,10 +8,12 @@ from typing import Any, Final, assert_never
 from msgspec.structs import astuple
 
 from tfraft.adapters.state.backup_file import file_bytes
+from tfraft.client.waiting import timeout_of
 from tfraft.clusters.answer_check import raise_unless_ok
 from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.data.backup_stream import stream_backup
 from tfraft.clusters.faults import FAULTS, ClusterFault, Fault, LastingFault, NodeFault
+from tfraft.clusters.typed_commands import StoreCommands
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Consistency, TransferLeadership, UpdateServer
 from tfraft.dashboard import documents as doc
@@ -94,7 +96,12 @@ async def _command(call: OperationCall) -> doc.ReplyDocument:
         )
     began = time.perf_counter()
     words = [word.encode("utf-8", "surrogatepass") for word in call.body.command]
-    reply = parse(await call.cluster.execute(words, consistency=consistency, max_staleness_s=max_staleness_s or 0.0))
+    # If the client left while its request waited, the next item would be lost.
+    cluster, would_wait = call.cluster, timeout_of(words) is not None
+    execute = cluster.client.execute if would_wait and isinstance(cluster, StoreCommands) else cluster.execute
+    reply = parse(await execute(words, consistency=consistency, max_staleness_s=max_staleness_s or 0.0))
+    if reply is None and would_wait:
+        raise RequestRefused(422, "there is no item", "HTTP requests do not wait: use the prompt or a Redis client")
     if isinstance(reply, ErrorReply):
         raise RequestRefused(422, "the store refuses the command", f"{reply.code} {reply.message}")
     value, is_base64 = plain(reply)

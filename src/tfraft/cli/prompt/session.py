@@ -5,6 +5,7 @@ import logging
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from enum import Enum, auto
+from math import inf
 from time import perf_counter
 
 from tfraft.cli import state_files
@@ -104,7 +105,7 @@ class UserSession:
 
     async def _run_store_command(self, command: StoreCommand) -> None:
         started = perf_counter()
-        async with self._with_timeout(command, _COMMAND_GRACE_S), self._explain_delay(command):
+        async with self._with_timeout(command, command.wait_s + _COMMAND_GRACE_S), self._explain_delay(command):
             context = self.context
             read_mode = context.consistency, context.max_staleness_s
             reply = replies.parse(await context.cluster.execute(command.args, context.timeout_s, *read_mode))
@@ -132,7 +133,7 @@ class UserSession:
         """Record the request as pending during the block, and limit it to the timeout plus `grace_s`."""
         self._pending = request
         self._timeout_s = self.context.timeout_s + grace_s
-        async with asyncio.timeout(self._timeout_s):
+        async with asyncio.timeout(self._timeout_s if self._timeout_s < inf else None):
             yield
 
     @asynccontextmanager
@@ -145,15 +146,14 @@ class UserSession:
         try:
             yield
         finally:
-            task.cancel()
-            await asyncio.gather(task, return_exceptions=True)
+            task.cancel()  # Not awaited: Ctrl-C at that moment would lose the reply.
 
     async def _print_delay_reason(self, command: StoreCommand) -> None:
         await asyncio.sleep(_NOTICE_AFTER_S)
         quorum = await health.quorum_of(self.context.cluster)
         needed = f"need {quorum.majority} of {len(quorum.voters)}, have {len(quorum.connected)}"
-        missing = "a leader" if quorum.holds else f"a quorum ({needed})"
-        still = ", but the write may still be executed later" if command.command.writes else ""
+        missing = f"a quorum ({needed})" if not quorum.holds else "an item" if command.wait_s else "a leader"
+        still = ", but the write may still be executed later" if command.command.writes and not command.wait_s else ""
         self.context.output.progress(f"waiting for {missing} … Ctrl-C stops waiting{still}")
 
     def _failed(self, failure: Failure) -> Result:
@@ -164,6 +164,8 @@ class UserSession:
     def _unfinished(self, why: str) -> Failure:
         """The failure of a line without a result. Commands that had not begun, or only read, have changed nothing."""
         match self._pending:
+            case StoreCommand() as command if command.wait_s:
+                return Failure(FailureOutcome.REFUSED, f"{why}; no item is lost")
             case StoreCommand() as command if command.command.writes:
                 advice = "read the value later, or use HEAL"
             case Verb(changes=True):

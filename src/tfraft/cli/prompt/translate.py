@@ -1,5 +1,6 @@
 """Converts the words of a line to a command of the store, or to an error that says what to type instead."""
 
+from tfraft.client.waiting import timeout_of
 from tfraft.errors import CommandError
 from tfraft.record import record
 from tfraft.store import Command, check_limits, colon_pairs
@@ -24,6 +25,12 @@ class StoreCommand:
     def keys(self) -> list[bytes]:
         """The keys among the arguments."""
         return self.command.keys_in(self.args)
+
+    @property
+    def wait_s(self) -> float:
+        """How long it may wait for an item, as BLPOP does; 0 if it does not."""
+        wait_s = timeout_of(self.args) or 0.0
+        return wait_s if wait_s > 0 else 0.0  # The store refuses negative times and NaN.
 
 
 def to_store_command(words: list[bytes]) -> StoreCommand | None:

@@ -3,10 +3,10 @@
 import asyncio
 import time
 from abc import abstractmethod
-from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Iterable, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
 from types import TracebackType
-from typing import Any, Final, Self
+from typing import Final, Self
 
 from tfraft.client.routing import ClusterClient
 from tfraft.clusters.cluster import Cluster, ClusterInfo, Member, NodeState
@@ -23,7 +23,6 @@ from tfraft.core.requests import (
     Answer,
     AnswerStatus,
     ChangeServers,
-    Consistency,
     MembershipChange,
     RemoveServer,
     TransferLeadership,
@@ -95,15 +94,6 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
     def _watch_nodes(self, on_step: OnStep | None) -> None:
         if self._nodes is not None:
             self._nodes.watch(on_step)
-
-    def execute(
-        self,
-        args: Sequence[bytes],
-        timeout_s: float = 10.0,
-        consistency: Consistency = Consistency.LINEARIZABLE,
-        max_staleness_s: float = 0.0,
-    ) -> Coroutine[Any, Any, bytes]:
-        return self._client.execute(args, timeout_s, consistency, max_staleness_s)
 
     async def status(self, server_id: ServerId) -> NodeStatus | None:
         if self._roster.require(server_id).state is not NodeState.RUNNING:
@@ -185,6 +175,7 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
     async def _close(self) -> None:
         """End all nodes, even if some of them fail to stop; then release all resources."""
         try:
+            await self._client.finish_background()  # Or a delivered item would return after a restart.
             await self._drain()
             await run_all(self._end(server_id, NodeState.STOPPED, EndMode.STOP) for server_id in self._roster.alive)
         finally:

@@ -7,10 +7,10 @@ async with RemoteCluster(["10.0.0.1:7001"]) as cluster:
 import asyncio
 import logging
 import time
-from collections.abc import AsyncGenerator, Callable, Coroutine, Sequence
+from collections.abc import AsyncGenerator, Callable, Sequence
 from contextlib import suppress
 from types import TracebackType
-from typing import Any, Final, NoReturn, Self
+from typing import Final, NoReturn, Self
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.grpc.server import connector, identify
@@ -29,7 +29,6 @@ from tfraft.core.requests import (
     Answer,
     AnswerStatus,
     ChangeServers,
-    Consistency,
     MembershipChange,
     RemoveServer,
     TransferLeadership,
@@ -98,15 +97,6 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
 
     def observe(self, on_event: Callable[[Event], None]) -> None:
         self._observers.append(on_event)
-
-    def execute(
-        self,
-        args: Sequence[bytes],
-        timeout_s: float = 10.0,
-        consistency: Consistency = Consistency.LINEARIZABLE,
-        max_staleness_s: float = 0.0,
-    ) -> Coroutine[Any, Any, bytes]:
-        return self._connected_client.execute(args, timeout_s, consistency, max_staleness_s)
 
     async def status(self, server_id: ServerId) -> NodeStatus | None:
         address = self._require(server_id)

@@ -478,7 +478,7 @@ def _wait_for_source(args: list[bytes]) -> Wait:
     taken=partial(_popped, at_left=True),
 )
 def blpop(database: Database, args: list[bytes]) -> bytes:
-    """Remove the first item of the first list that exists, and return it with its key. Redis clients wait up to the
+    """Remove the first item of the first list that exists, and return it with its key. Waits up to the
     timeout in seconds, 0 means forever."""
     return _pop_any(database, args, at_left=True)
 
@@ -496,7 +496,7 @@ def blpop(database: Database, args: list[bytes]) -> bytes:
     taken=partial(_popped, at_left=False),
 )
 def brpop(database: Database, args: list[bytes]) -> bytes:
-    """Remove the last item of the first list that exists, and return it with its key. Redis clients wait up to the
+    """Remove the last item of the first list that exists, and return it with its key. Waits up to the
     timeout in seconds, 0 means forever."""
     return _pop_any(database, args, at_left=False)
 
@@ -521,7 +521,7 @@ def _pop_any(database: Database, args: list[bytes], at_left: bool) -> bytes:
     taken=lambda args, reply: _moved(args, reply, _is_left(args[3]), _is_left(args[4])),
 )
 def blmove(database: Database, args: list[bytes]) -> bytes:
-    """The same as LMOVE, but Redis clients wait for an item, as in BLPOP."""
+    """The same as LMOVE, but waits for an item, as in BLPOP."""
     from_left, to_left = _is_left(args[3]), _is_left(args[4])
     check_timeout(database, args[5])
     return _move(database, args[1], args[2], from_left, to_left)
@@ -539,7 +539,7 @@ def blmove(database: Database, args: list[bytes]) -> bytes:
     taken=partial(_moved, from_left=False, to_left=True),
 )
 def brpoplpush(database: Database, args: list[bytes]) -> bytes:
-    """The same as RPOPLPUSH, but Redis clients wait for an item, as in BLPOP."""
+    """The same as RPOPLPUSH, but waits for an item, as in BLPOP."""
     check_timeout(database, args[3])
     return rpoplpush(database, args)
 
@@ -557,7 +557,7 @@ def brpoplpush(database: Database, args: list[bytes]) -> bytes:
     taken=lambda args, reply: _popped(args, reply, parse_multi_pop(args[2:], b"LEFT", b"RIGHT").from_start),
 )
 def blmpop(database: Database, args: list[bytes]) -> bytes:
-    """The same as LMPOP, but Redis clients wait for an item, as in BLPOP."""
+    """The same as LMPOP, but waits for an item, as in BLPOP."""
     wanted = parse_multi_pop(args[2:], b"LEFT", b"RIGHT")
     check_timeout(database, args[1])
     return _pop_first(database, wanted)

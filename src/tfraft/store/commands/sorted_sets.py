@@ -422,7 +422,7 @@ def _popped(args: list[bytes], reply: bytes) -> Items:
     taken=_popped,
 )
 def bzpopmin(database: Database, args: list[bytes]) -> bytes:
-    """Remove and return the member with the lowest score from the first sorted set that exists. Redis clients wait for
+    """Remove and return the member with the lowest score from the first sorted set that exists. Waits for
     one, as in BLPOP."""
     return _pop_any(database, args, lowest=True)
 
@@ -440,7 +440,7 @@ def bzpopmin(database: Database, args: list[bytes]) -> bytes:
     taken=_popped,
 )
 def bzpopmax(database: Database, args: list[bytes]) -> bytes:
-    """Remove and return the member with the highest score from the first sorted set that exists. Redis clients wait for
+    """Remove and return the member with the highest score from the first sorted set that exists. Waits for
     one, as in BLPOP."""
     return _pop_any(database, args, lowest=False)
 
@@ -467,7 +467,7 @@ def _pop_any(database: Database, args: list[bytes], lowest: bool) -> bytes:
     taken=_popped,
 )
 def bzmpop(database: Database, args: list[bytes]) -> bytes:
-    """The same as ZMPOP, but Redis clients wait for a member, as in BLPOP."""
+    """The same as ZMPOP, but waits for a member, as in BLPOP."""
     wanted = parse_multi_pop(args[2:], b"MIN", b"MAX")
     check_timeout(database, args[1])
     return _pop_first(database, wanted)
