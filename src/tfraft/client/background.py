@@ -20,17 +20,18 @@ _CLOSE_TIMEOUT_S: Final = 1.0
 class _Handover(Generic[T]):
     """Work that a thread hands to the loop. Takes a third of the time of `asyncio.run_coroutine_threadsafe`."""
 
-    __slots__ = ("_done", "_error", "_loop", "_result", "_task", "_work")
+    __slots__ = ("_done", "_error", "_loop", "_result", "_work", "task")
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, work: Callable[[], Coroutine[Any, Any, T]]) -> None:
-        self._loop = loop
+    def __init__(self, tasks: "_Tasks", work: Callable[[], Coroutine[Any, Any, T]]) -> None:
+        self._loop = tasks.loop
         self._work = work
         self._error: BaseException | None = None
         self._result: T
-        self._task: asyncio.Task[None]
+        self.task: asyncio.Task[None] | None = None
+        """The task that runs the work, until it is done."""
         self._done = threading.Lock()
         self._done.acquire()
-        loop.call_soon_threadsafe(self._start)
+        tasks.loop.call_soon_threadsafe(tasks.start, self)
 
     def result(self) -> T:
         """Wait for the result. If the thread is interrupted, the work is cancelled."""
@@ -38,23 +39,55 @@ class _Handover(Generic[T]):
             self._done.acquire()
         except BaseException:
             with suppress(RuntimeError):  # The loop is closed.
-                self._loop.call_soon_threadsafe(lambda: self._task.cancel())
+                self._loop.call_soon_threadsafe(lambda: self.task and self.task.cancel())
             raise
         if self._error is not None:
             raise self._error
         return self._result
 
-    def _start(self) -> None:
-        self._task = self._loop.create_task(self._run())
-
-    async def _run(self) -> None:
+    async def run(self) -> None:
+        """Do the work, and wake the thread."""
         try:
             self._result = await self._work()
         except asyncio.CancelledError:
             self._error = Unavailable("the client is closed")
         except BaseException as error:
             self._error = error
+        self.task = None
         self._done.release()
+
+
+class _Tasks:
+    """Runs handovers concurrently. One task stays for the next: a new one would add a tenth to the cost of a call."""
+
+    def __init__(self) -> None:
+        self.loop = asyncio.get_running_loop()
+        self._idle: tuple[asyncio.Task[None], asyncio.Future[_Handover[Any]]] | None = None
+        self._is_closed = False
+
+    def start(self, handover: _Handover[Any]) -> None:
+        """Run `handover` in the idle task, or in a new one."""
+        if self._idle is None:
+            handover.task = self.loop.create_task(self._serve(handover))
+        else:
+            (handover.task, wakeup), self._idle = self._idle, None
+            wakeup.set_result(handover)
+
+    def close(self) -> None:
+        """End each task as soon as it is idle."""
+        self._is_closed = True
+        if self._idle is not None:
+            self._idle[0].cancel()
+
+    async def _serve(self, handover: _Handover[Any]) -> None:
+        task = handover.task
+        while True:
+            await handover.run()
+            if task is None or task.cancelling() or self._idle is not None or self._is_closed:
+                return
+            del handover  # Its result may be large.
+            self._idle = task, self.loop.create_future()
+            handover = await self._idle[1]
 
 
 class BackgroundLoop:
@@ -65,7 +98,7 @@ class BackgroundLoop:
         self._lock = threading.Lock()
         self._closed = False
         self._started = threading.Event()
-        self._loop: asyncio.AbstractEventLoop
+        self._tasks: _Tasks
         self._end: asyncio.Event
         self._thread = threading.Thread(
             target=self._run_loop, args=(_loop_factory(),), name="tf-raft client", daemon=True
@@ -84,7 +117,7 @@ class BackgroundLoop:
         with self._lock:
             if self._closed:
                 raise Unavailable("the client is closed")
-            handover = _Handover(self._loop, work)
+            handover = _Handover(self._tasks, work)
         return handover.result()
 
     def close(self, last: Callable[[], Coroutine[Any, Any, None]] | None = None) -> None:
@@ -94,9 +127,9 @@ class BackgroundLoop:
         if not was_closed:
             try:
                 if last is not None:
-                    _Handover(self._loop, last).result()
+                    _Handover(self._tasks, last).result()
             finally:
-                self._loop.call_soon_threadsafe(self._end.set)
+                self._tasks.loop.call_soon_threadsafe(self._end.set)
         self._thread.join()
 
     def _run_loop(self, loop_factory: Callable[[], asyncio.AbstractEventLoop] | None) -> None:
@@ -104,9 +137,10 @@ class BackgroundLoop:
             runner.run(self._run_until_closed())
 
     async def _run_until_closed(self) -> None:
-        self._loop, self._end = asyncio.get_running_loop(), asyncio.Event()
+        self._tasks, self._end = _Tasks(), asyncio.Event()
         self._started.set()
         await self._end.wait()
+        self._tasks.close()
         others = asyncio.all_tasks() - {asyncio.current_task()}
         if others:
             await asyncio.wait(others, timeout=_CLOSE_TIMEOUT_S)

@@ -36,6 +36,11 @@ def test_request_and_its_number_round_trip(number: int, request: NodeRequest) ->
     assert read_request(body) == request
 
 
+@pytest.mark.parametrize("size", [0, 1, 127, 128, 20_000])
+def test_usual_read_of_any_size_round_trips(size: int) -> None:
+    assert read_request(write_request(1, ClientQuery(bytes(size)))) == ClientQuery(bytes(size))
+
+
 def test_each_kind_of_request_has_a_permanent_number() -> None:
     """Nodes of two versions communicate during an upgrade."""
     kinds = {type(request).__name__: write_request(0, request)[8] for request in REQUESTS}

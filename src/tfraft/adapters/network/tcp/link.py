@@ -32,6 +32,9 @@ from tfraft.errors import Unavailable
 from tfraft.security.login import Login
 
 UNKNOWN: Final = Answer(AnswerStatus.TIMEOUT)
+_REQUEST: Final = FrameKind.REQUEST
+_ANSWER: Final = FrameKind.ANSWER
+"""Looking up a member of an enum is slow."""
 
 
 class ConnectionRefused(Exception):
@@ -78,7 +81,7 @@ class TcpLink(asyncio.Protocol):
         """Send the REQUEST of this number. `answer` gets its answer, or `UNKNOWN` if the connection ends first."""
         assert self._transport is not None, "requests need an open connection"
         self._pending[number] = answer, []
-        self._transport.write(frame(FrameKind.REQUEST, request))
+        self._transport.write(header(_REQUEST, len(request)) + request)
 
     def forget(self, number: int) -> None:
         """Stop waiting for the answer to a request. Call this for each one."""
@@ -105,7 +108,10 @@ class TcpLink(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         try:
             for kind, body in self._reader.feed(data):
-                self._handle_frame(kind, body)
+                if kind == _ANSWER:
+                    self._handle_answer(body)
+                else:
+                    self._handle_frame(kind, body)
         except MalformedMessage as error:
             self._end(OtherProtocol(f"the server there is not a tf-raft server: {error}"))
 
@@ -127,8 +133,6 @@ class TcpLink(asyncio.Protocol):
 
     def _handle_frame(self, kind: int, body: bytes) -> None:
         match kind:
-            case FrameKind.ANSWER:
-                self._handle_answer(body)
             case FrameKind.WELCOME:
                 self._reader.max_frame_bytes = MAX_FRAME_BYTES
                 settle(self.welcomed, None)

@@ -20,7 +20,7 @@ from tfraft.adapters.network.wire import protobuf_requests
 from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.identity import Identification
 from tfraft.adapters.network.wire.protobuf_requests import RequestMessage, UnfitRequest
-from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
+from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, NodeRequest
 
 _NUMBER_AND_KIND: Final = Struct("<QB")
 
@@ -37,13 +37,21 @@ _KINDS: Final[dict[int, type[RequestMessage]]] = {
     10: pb.PubSub,
 }
 _KIND_OF: Final = {message: kind for kind, message in _KINDS.items()}
+_QUERY: Final = _KIND_OF[pb.ClientQuery]
 _IDENTIFY: Final = 11
 
 
 def write_request(number: int, request: NodeRequest) -> bytes:
     """The body of a REQUEST. Raises `UnfitRequest`."""
+    if type(request) is ClientQuery and not request.consistency and not request.max_staleness_s:
+        # The usual read has only its first field. Building a message would add a tenth to the cost of a call.
+        return _NUMBER_AND_KIND.pack(number, _QUERY) + _first_field(request.query)
     message = protobuf_requests.write_request(request)
     return _NUMBER_AND_KIND.pack(number, _KIND_OF[type(message)]) + message.SerializeToString()
+
+
+def _first_field(data: bytes) -> bytes:
+    return b"\n%c%b" % (len(data), data) if len(data) < 128 else pb.ClientQuery(query=data).SerializeToString()
 
 
 def read_number(body: bytes) -> int:

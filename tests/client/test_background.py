@@ -1,0 +1,37 @@
+"""The event loop of the blocking client."""
+
+import asyncio
+import threading
+import weakref
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+
+from tfraft.client.background import BackgroundLoop
+
+
+async def current_task():
+    return asyncio.current_task()
+
+
+def test_consecutive_calls_share_a_task_that_ends_with_the_loop():
+    with closing(BackgroundLoop()) as background:
+        first, second = background.run(current_task), background.run(current_task)
+    assert (first is second, first.done()) == (True, True)
+
+
+def test_calls_of_several_threads_run_concurrently():
+    barrier = asyncio.Barrier(3)
+    with closing(BackgroundLoop()) as background, ThreadPoolExecutor(3) as threads:
+        background.run(current_task)
+        assert sorted(threads.map(background.run, [barrier.wait] * 3)) == [0, 1, 2]
+
+
+def test_the_idle_task_keeps_no_result():
+    async def make():
+        return set()
+
+    with closing(BackgroundLoop()) as background:
+        result, freed = background.run(make), threading.Event()
+        weakref.finalize(result, freed.set)
+        del result
+        assert freed.wait(20)
