@@ -51,6 +51,16 @@ def test_remote_cluster_ignores_an_unreachable_address_if_another_answers() -> N
     run(main())
 
 
+def test_remote_cluster_waits_longer_if_no_server_answers_in_time(monkeypatch) -> None:
+    monkeypatch.setattr("tfraft.clusters.remote.survey.STATUS_TIMEOUT_S", 1e-9)
+
+    async def main() -> None:
+        async with Hosted("n1") as hosted, RemoteCluster(hosted.addresses) as cluster:
+            assert await cluster.incr("n") == 1
+
+    run(main())
+
+
 def test_remote_cluster_without_any_answer_raises_an_error_with_the_addresses() -> None:
     async def main() -> None:
         async with Hosted() as hosted:

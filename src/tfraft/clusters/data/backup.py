@@ -18,7 +18,7 @@ from tfraft.adapters.network.grpc.server import Identification, identify
 from tfraft.adapters.state.backup_file import Backup
 from tfraft.adapters.state.backup_places import BackupPlace, BackupSink
 from tfraft.clusters.data.backup_stream import backup_bytes, describe_backup, followers_first
-from tfraft.clusters.remote.survey import Survey
+from tfraft.clusters.remote.survey import FIRST_CONTACT_TIMEOUT_S, Survey
 from tfraft.errors import Unavailable
 
 
@@ -34,12 +34,12 @@ async def take_backup(
     `StorageFailed` or `SettingError` if it cannot be written."""
     survey = Survey(addresses, credentials=credentials)
     try:
-        status = await survey.query()
+        status = await survey.first_query()
         reasons = [] if status.statuses else [survey.failure_reason]
         for server_id in followers_first(status):
             address = status.addresses[server_id]
             try:
-                identification = await identify(address, credentials=credentials)
+                identification = await identify(address, FIRST_CONTACT_TIMEOUT_S, credentials)
                 return await _backup_of(identification, survey.admin(address), place, patience_s)
             except Unavailable as error:
                 reasons.append(f"{server_id}: {error}")

@@ -19,7 +19,7 @@ from tfraft.clusters.cluster import Cluster, ClusterInfo, Member, NodeState
 from tfraft.clusters.cluster_status import ClusterStatus, members_of
 from tfraft.clusters.leadership import Leadership
 from tfraft.clusters.remote.node_events import EventListener, EventSubscription, StepListener
-from tfraft.clusters.remote.survey import Presence, Survey
+from tfraft.clusters.remote.survey import FIRST_CONTACT_TIMEOUT_S, Presence, Survey
 from tfraft.clusters.remote.unsupported import UnsupportedOperations
 from tfraft.clusters.typed_commands import StoreCommands
 from tfraft.core.base import Snapshot
@@ -184,7 +184,7 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
     async def _refresh(self) -> None:
         """Update members, leader and listeners. If no server answers, the members stay the same."""
         async with self._refresh_lock:
-            self._status = await self._survey.query()
+            self._status = await (self._survey.first_query() if self._client is None else self._survey.query())
             if not any(member.state is NodeState.RUNNING for member in self.members):
                 return
             await self._connect()
@@ -197,7 +197,7 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
         """Create the client, unless it exists. Servers of other clusters ignore its requests."""
         if self._client is None:
             address = next(member.address for member in self.members if member.state is NodeState.RUNNING)
-            identification = await identify(address, credentials=self._credentials)
+            identification = await identify(address, FIRST_CONTACT_TIMEOUT_S, self._credentials)
             connect = connector(identification.cluster_id, self._credentials.server_id, self._credentials)
             self._client = ClusterClient(connect, {}, self._reachability)
 

@@ -12,6 +12,8 @@ from tfraft.node.event_steps import STOP_KINDS
 from tfraft.node.status import Event, EventKind, NodeStatus
 
 STATUS_TIMEOUT_S = 1.0
+FIRST_CONTACT_TIMEOUT_S = 5.0
+"""The timeout for answers without which a command would fail. A server may be busy, or its machine overloaded."""
 
 
 class Survey:
@@ -45,17 +47,23 @@ class Survey:
             self._admins[address] = AdminClient(address, self._credentials)
         return self._admins[address]
 
-    async def query(self) -> ClusterStatus:
-        """Query all known servers at the same time; takes about a second if one does not answer."""
+    async def first_query(self) -> ClusterStatus:
+        """Like `query`, but if no server answers, they are asked again with a longer timeout."""
+        status = await self.query()
+        return status if status.statuses or self._refusals else await self.query(FIRST_CONTACT_TIMEOUT_S)
+
+    async def query(self, timeout_s: float | None = None) -> ClusterStatus:
+        """Query all known servers at the same time; by default, it takes about a second if one does not answer."""
+        timeout_s = timeout_s or STATUS_TIMEOUT_S
         queried = {*self._seeds, *self._known.values()}
-        by_address = await self._request_statuses(queried)
+        by_address = await self._request_statuses(queried, timeout_s)
         for address in self._seeds:
             if address in by_address:
                 self._by_seed[by_address[address].server_id] = address
         self._update_members(by_address)
         foreign_addresses = set(self._known.values()) - queried
         if foreign_addresses:
-            by_address |= await self._request_statuses(foreign_addresses)
+            by_address |= await self._request_statuses(foreign_addresses, timeout_s)
             self._update_members(by_address)
         return ClusterStatus(dict(self._known), {status.server_id: status for status in by_address.values()})
 
@@ -76,10 +84,10 @@ class Survey:
             members = members_of(latest)
             self._known = {name: self._by_seed.get(name, members[name]) for name in sorted(members, key=_by_number)}
 
-    async def _request_statuses(self, addresses: Collection[str]) -> dict[str, NodeStatus]:
+    async def _request_statuses(self, addresses: Collection[str], timeout_s: float) -> dict[str, NodeStatus]:
         """The status of each node that answers at these addresses."""
         ordered = sorted(addresses)
-        answers = await asyncio.gather(*(self._status(address) for address in ordered))
+        answers = await asyncio.gather(*(self._status(address, timeout_s) for address in ordered))
         return self._exclude_foreign(
             {address: one for address, one in zip(ordered, answers, strict=True) if one is not None}
         )
@@ -95,10 +103,10 @@ class Survey:
         self.foreign_addresses = self.foreign_addresses.difference(ours).union(by_address.keys() - ours.keys())
         return ours
 
-    async def _status(self, address: str) -> NodeStatus | None:
+    async def _status(self, address: str, timeout_s: float) -> NodeStatus | None:
         self._refusals.pop(address, None)
         try:
-            return await self.admin(address).status(STATUS_TIMEOUT_S)
+            return await self.admin(address).status(timeout_s)
         except NotLetIn as error:
             self._refusals[address] = str(error)
         except Unavailable:
