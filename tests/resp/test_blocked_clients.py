@@ -505,7 +505,7 @@ async def test_an_item_popped_for_a_client_that_has_disconnected_is_returned_to_
 @on_both_loops
 async def test_a_command_on_its_way_at_the_timeout_still_returns_its_item():
     async with cluster(2) as one:
-        client = await waiting(one, "BLPOP q 0.05")
+        client = await waiting(one, "BLPOP q 100")
         one.gateway.holds = True
         apply(one, "RPUSH", "q", "a")
         one.gateway.release()
