@@ -96,6 +96,7 @@ def test_the_error_of_a_failed_command_says_that_it_may_have_been_partly_execute
                 name, server, *peers, configuration=founders, machine=machines[-1], config=IN_PROCESS
             )
             nodes.append(await node)
+            nodes[-1].busy.count_all_delays()
         client = ClusterClient(network.connect, {name: name for name in NAMES})
         with pytest.raises(OutcomeUnknown, match="no such account") as raised:
             await client.apply(b"KeyError")

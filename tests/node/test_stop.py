@@ -52,6 +52,7 @@ class ThreeNodes:
                 config=IN_PROCESS,
                 observe=self.events.append,
             )
+            self.nodes[name].busy.count_all_delays()
 
     def roles(self, role: str) -> list[RaftNode]:
         """The running nodes with this role."""

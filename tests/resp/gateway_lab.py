@@ -79,6 +79,7 @@ class ThreeGateways:
                 config=IN_PROCESS,
                 rng=Random(name),
             )
+            node.busy.count_all_delays()
             loop = asyncio.get_running_loop()
             self.gateways[name] = NodeGateway(
                 node, self.network.connect, leader_wait_s, loop, answer_wait_s=answer_wait_s

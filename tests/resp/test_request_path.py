@@ -71,6 +71,7 @@ async def leader(names):
         voters = Configuration.of({name: name for name in names})
         parts = name, server, state, network.connect
         nodes.append(await RaftNode.create(*parts, configuration=voters, config=IN_PROCESS, rng=Random(name)))
+        nodes[-1].busy.count_all_delays()
 
     def leading():
         states = [(node, node.raft.state) for node in nodes]

@@ -73,6 +73,7 @@ class Hosted:
         node = self.nodes[name] = await start_node(
             place, MemoryStateManager(disk), MemorySnapshotStore(disk), founders, self.events.append
         )
+        node.busy.count_all_delays()
         return node
 
     async def stop(self, name: ServerId) -> None:

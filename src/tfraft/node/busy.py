@@ -49,6 +49,15 @@ class BusyWatch:
         self._used_at_beat_s = processor_time()
         self._beat()
 
+    def count_all_delays(self) -> None:
+        """Count any delay of the event loop as being busy, and start the beat if necessary.
+
+        This is for nodes that share one loop: they are delayed together, so none of them has been silent."""
+        self._processor_time = self._loop.time
+        self._used_at_beat_s = self._loop.time()
+        if self._timer is None:
+            self._beat()
+
     def stop(self) -> None:
         """Stop the beat and the notices."""
         self.may_notify, self.is_stopped = False, True

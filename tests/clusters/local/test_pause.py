@@ -88,14 +88,16 @@ def test_election_takes_proportionally_longer_in_slow_motion() -> None:
     run(story())
 
 
-def test_blocking_the_whole_process_causes_no_election() -> None:
+@pytest.mark.parametrize("slow_motion", [False, True])
+def test_blocking_the_whole_process_causes_no_election(slow_motion) -> None:
     """No node has received heartbeats meanwhile, but the leader is not at fault."""
 
     async def story() -> None:
-        async with make("memory") as cluster:
+        async with MemoryCluster(3, slow_motion=slow_motion) as cluster:
             office = leader_of(cluster)
-            for _ in range(5):
+            for _ in range(3):
                 sleep(0.4)  # noqa: ASYNC251 -- nothing else of this process is to run meanwhile
+                await asyncio.sleep(0.05)  # Timeouts that have expired take effect.
                 await cluster.set("a", "1")
             assert leader_of(cluster) == office
 

@@ -204,6 +204,8 @@ class MemoryNodes(Nodes):
             observe=self._on_event,
             loop=loop,
         )
+        if self._clock is None:  # That clock stops during a delay.
+            self._nodes[server_id].busy.count_all_delays()
         self._nodes[server_id].counters.parts.append(MemoryUse())
         self._watch(server_id)
 
