@@ -84,10 +84,11 @@ def test_client_works_in_a_grandchild():
 
 def test_client_in_a_child_keeps_its_settings():
     program = """
-hurried = client.with_timeout(0.25)
-print(child(lambda: hurried.transact(lambda block: block.incr("n"), watch=["n"])))
+decoding = connect(address, decode_responses=True).with_timeout(15)
+client.set("k", "text")
+print(child(lambda: decoding.transact(lambda block: block.get("k"), watch=["k"])))
 """
-    assert printed_by(program) == "[1]\n"
+    assert printed_by(program) == "['text']\n"
 
 
 @pytest.mark.parametrize("block", ["pipeline", "transaction"])

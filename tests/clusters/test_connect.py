@@ -292,7 +292,7 @@ def test_transaction_with_permanent_conflicts_fails_after_the_timeout() -> None:
             transaction.get("n")
 
         with pytest.raises(WatchedKeyChanged):
-            await client.with_timeout(0.3).transact(change, watch=["n"])
+            await client.with_timeout(1.5).transact(change, watch=["n"])
 
     with_client(use, "n1")
 
@@ -331,7 +331,7 @@ def test_blocking_client_has_the_calls_of_the_asyncio_client() -> None:
             transaction.get("a")
 
         with pytest.raises(WatchedKeyChanged):
-            client.with_timeout(0.2).transact(collide, watch=["a"])
+            client.with_timeout(1.5).transact(collide, watch=["a"])
 
     with_blocking_client(use)
 

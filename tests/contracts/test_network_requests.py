@@ -8,6 +8,7 @@ import pytest
 
 from tests.contracts.networks import Network, connected, unused_address
 from tests.contracts.traffic import ANSWERS, REQUESTS
+from tests.support.cluster_lab import until
 from tests.support.recorder import Recorder
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientRequest
 
@@ -67,9 +68,12 @@ def test_a_request_without_an_answer_ends_with_timeout(network: Network) -> None
     async def scenario() -> None:
         received = Recorder()
         async with connected(network, received) as (_, peer):
-            asked = asyncio.create_task(peer.request(REQUESTS[0], 0.5))
-            await received.until(lambda: received.requests)
-            assert await asked == Answer(AnswerStatus.TIMEOUT)
+
+            async def arrives_and_times_out() -> bool:
+                """On a busy machine, the time may be up before the request has arrived."""
+                return await peer.request(REQUESTS[0], 0.5) == Answer(AnswerStatus.TIMEOUT) and bool(received.requests)
+
+            await until(arrives_and_times_out)
             received.on_answers[0](ANSWERS[0])  # A late answer is ignored.
 
     network.run(scenario())

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Coroutine
+from time import monotonic
 from typing import Any, TypeVar
 
 from tfraft.core.messages import Message, RequestVote
@@ -69,6 +70,34 @@ def run(
         result = runner.run(_watched(story, limit_s, mishaps))
     assert not mishaps, mishaps
     return result
+
+
+class SteadyLoop(asyncio.SelectorEventLoop):
+    """An event loop whose clock stops while the process is held up, so that a pause uses up no short timeout.
+
+    It is only for code that takes all times from its event loop."""
+
+    STEP_S = 0.01
+
+    def __init__(self) -> None:
+        self._shown_s = self._read_at = monotonic()
+        super().__init__()
+        self.call_soon(self._beat)
+
+    def time(self) -> float:
+        now = monotonic()
+        self._shown_s += min(now - self._read_at, 2 * self.STEP_S)
+        self._read_at = now
+        return self._shown_s
+
+    def _beat(self) -> None:
+        """Read the clock often enough that it keeps up while the loop is idle."""
+        self.call_later(self.STEP_S, self._beat)
+
+
+def run_steadily(story: Coroutine[Any, Any, T]) -> T:
+    """Like `run`, on a `SteadyLoop`."""
+    return run(story, SteadyLoop)
 
 
 def run_on(runner: asyncio.Runner, story: Coroutine[Any, Any, T], limit_s: float = 2 * DEADLINE_S) -> T:

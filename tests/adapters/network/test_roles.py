@@ -13,7 +13,7 @@ from grpc import StatusCode
 
 from tests.adapters.network.tcp_lab import OK, LoopFactory, hello, on_each_loop, raw_connection, run, serving
 from tests.support.people import cheap, password_of, users, users_file
-from tests.support.recorder import Recorder, vote
+from tests.support.recorder import DEADLINE_S, Recorder, vote
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import Guard
@@ -100,14 +100,14 @@ def test_roles_are_enforced_for_each_grpc_call(name: str, tmp_path: Path) -> Non
     rank = ROLES.get(name, Rank.UNAUTHENTICATED)
     credentials = credentials_of(name) if rank else Credentials()
 
-    async def outcome(channel: grpc.aio.Channel, service: str, method: Any) -> StatusCode:
+    async def outcome(channel: grpc.aio.Channel, service: str, method: Any, timeout_s: float) -> StatusCode:
         path, metadata = f"/{service}/{method.name}", credentials.metadata()
         made: Any
         if method.client_streaming:
-            made = channel.stream_stream(path)(metadata=metadata, timeout=0.2)
+            made = channel.stream_stream(path)(metadata=metadata, timeout=timeout_s)
         else:
             make: Any = channel.unary_stream if method.server_streaming else channel.unary_unary
-            made = make(path)(b"", metadata=metadata, timeout=0.2)
+            made = make(path)(b"", metadata=metadata, timeout=timeout_s)
         code: StatusCode = await made.code()
         return code
 
@@ -118,8 +118,9 @@ def test_roles_are_enforced_for_each_grpc_call(name: str, tmp_path: Path) -> Non
             refusal = StatusCode.PERMISSION_DENIED if rank else StatusCode.UNAUTHENTICATED
             async with grpc.aio.insecure_channel(server.address) as channel:
                 for call, (service, method) in calls_in_proto().items():
-                    code = await outcome(channel, service, method)
-                    assert (code is refusal) == (rank < MINIMUM_RANKS[call]), (call, code)
+                    is_refused = rank < MINIMUM_RANKS[call]  # Some of the other calls never end.
+                    code = await outcome(channel, service, method, DEADLINE_S if is_refused else 0.2)
+                    assert (code is refusal) == is_refused, (call, code)
             assert handler.messages == []
 
     run(story(), None)

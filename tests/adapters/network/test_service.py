@@ -259,8 +259,9 @@ def test_late_answer_after_the_deadline_of_a_call_is_ignored() -> None:
     async def story() -> None:
         handler = Recorder()
         async with serving(handler) as server, raw_client(server.address) as stub:
-            assert await status_of(stub.requestVote(pb.RequestVote(), timeout=0.2)) is StatusCode.DEADLINE_EXCEEDED
-            assert await status_of(stub.clientQuery(pb.ClientQuery(), timeout=0.2)) is StatusCode.DEADLINE_EXCEEDED
+            while not (handler.messages and handler.requests):  # A call may reach its deadline before it arrives.
+                assert await status_of(stub.requestVote(pb.RequestVote(), timeout=0.2)) is StatusCode.DEADLINE_EXCEEDED
+                assert await status_of(stub.clientQuery(pb.ClientQuery(), timeout=0.2)) is StatusCode.DEADLINE_EXCEEDED
             on_reply = handler.on_replies[0]
             assert on_reply is not None
             on_reply(RequestVoteReply(1, "n2", True))

@@ -50,10 +50,11 @@ async def output_of(program: str, *args: str, stdin: bytes = b"") -> bytes:
     path = shutil.which(program)
     if path is None:
         pytest.skip(f"NOT RUN: there is no {program} on this machine")
-    pipes = {"stdin": asyncio.subprocess.PIPE, "stdout": asyncio.subprocess.PIPE, "stderr": asyncio.subprocess.STDOUT}
+    source = asyncio.subprocess.PIPE if stdin else asyncio.subprocess.DEVNULL  # uvloop cannot write after the exit.
+    pipes = {"stdin": source, "stdout": asyncio.subprocess.PIPE, "stderr": asyncio.subprocess.STDOUT}
     process = await asyncio.create_subprocess_exec(path, *args, **pipes)  # type: ignore[arg-type]
     async with asyncio.timeout(60):
-        output, _ = await process.communicate(stdin)
+        output, _ = await process.communicate(stdin or None)
     return output
 
 
