@@ -92,8 +92,7 @@ def test_leader_memory_for_a_paused_follower_is_limited_to_the_window(tmp_path: 
     options = ("--snapshot-log-bytes", str(ROOM_BYTES), "--keep-entries", "100")
 
     async def scenario(cluster: ChaosCluster, recorder: RunRecorder) -> None:
-        leader = await cluster.leader()
-        assert leader is not None
+        leader = await cluster.wait_for_leader()
         follower = next(server_id for server_id in cluster.servers if server_id != leader.server_id)
         await asyncio.sleep(seconds)
         before = resident_bytes(cluster.servers[leader.server_id].pid)
@@ -105,7 +104,7 @@ def test_leader_memory_for_a_paused_follower_is_limited_to_the_window(tmp_path: 
         cluster.servers[follower].send(signal.SIGCONT)
         print(f"{before:,} bytes, then up to {most - before:,} more")
         assert most - before <= WINDOW_BYTES + ROOM_BYTES
-        assert (await cluster.leader()) is not None
+        await cluster.wait_for_leader()
 
     checked_run(ChaosPlan(clients=24, think_s=0.0, options=options), tmp_path, scenario, least_operations=1000)
 
@@ -116,8 +115,7 @@ def test_follower_without_memory_for_an_entry_stops(tmp_path: Path) -> None:
     which it could have become leader."""
 
     async def scenario(cluster: ChaosCluster, recorder: RunRecorder) -> None:
-        leader = await cluster.leader()
-        assert leader is not None
+        leader = await cluster.wait_for_leader()
         follower = next(server_id for server_id in cluster.servers if server_id != leader.server_id)
         server = cluster.servers[follower]
         async with connect(cluster.redis_addresses[leader.server_id]) as connection:

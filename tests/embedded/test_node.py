@@ -90,12 +90,13 @@ def test_the_process_keeps_its_signals_collector_limits_and_threads(nodes):
     def process():
         handlers = [signal.getsignal(number) for number in signal.Signals]
         limit = resource.getrlimit(resource.RLIMIT_NOFILE)
-        return handlers, gc.get_threshold(), gc.get_freeze_count(), limit, logging.root.handlers[:]
+        return handlers, gc.get_threshold(), limit, logging.root.handlers[:]
 
-    before, threads = process(), set(threading.enumerate())
+    before, frozen, threads = process(), gc.get_freeze_count(), set(threading.enumerate())
     with nodes.new() as node:
         Bank.using(node).deposit.blocking("ada", 1)
         assert process() == before
+        assert 0 < gc.get_freeze_count() <= frozen  # Those that `conftest.py` has frozen can still be freed.
     eventually(lambda: set(threading.enumerate()) <= threads, "the end of the threads")
 
 

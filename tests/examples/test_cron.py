@@ -71,7 +71,7 @@ async def fail_runners(runners):
 async def fail_servers(cluster, runners):
     async def leader():
         await cluster.wait_until_healthy()
-        return (await cluster.leader()).server_id
+        return (await cluster.wait_for_leader()).server_id
 
     await cluster.servers[killed := await leader()].kill()
     await runners.next_reporter()

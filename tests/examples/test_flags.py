@@ -75,7 +75,7 @@ def test_browser_gets_each_change_once_and_in_order_under_crashes_pauses_and_par
 
     async def leader_of(cluster):
         await cluster.wait_until_healthy()
-        return (await cluster.leader()).server_id
+        return (await cluster.wait_for_leader()).server_id
 
     async def story(cluster, web):
         await eventually(lambda: events)

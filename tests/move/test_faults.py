@@ -44,7 +44,7 @@ def test_a_round_trip_keeps_everything_when_the_leader_is_killed(site, source, t
         if phase == "keys copied" and done > total // 3 and not killed:  # The next batch is under way.
             killed.append(site.servers[NAMES.index(leader)].end(signal.SIGKILL))
 
-    leader = site.leader("n1")
+    leader = site.wait_for_leader("n1")
     monkeypatch.setattr(MoveDisplay, "progress", kill_the_leader)
     assert (move("import", source.url), killed) == (0, [-signal.SIGKILL]), move.err
     assert move("export", target.url) == 0, move.err

@@ -4,7 +4,7 @@ import pytest
 from redis import Redis
 from redis.sentinel import Sentinel
 
-from tests.support.server_processes import Site, eventually
+from tests.support.server_processes import CALM, Site, eventually
 
 pytestmark = pytest.mark.process
 
@@ -19,9 +19,8 @@ def ports(tmp_path_factory):
         redis = {server: site.address(f"{server} for Redis clients") for server in ADVERTISED}
         for server, start in ("n1", ["--bootstrap"]), ("n2", ["--join", site.address("n1")]):
             advertise = "{}:{}".format(*ADVERTISED[server])
-            site.serve(
-                server, *start, "--resp-listen", redis[server], "--resp-advertise", advertise, "--sentinel-master=jobs"
-            )
+            told = "--resp-advertise", advertise, "--sentinel-master=jobs"
+            site.serve(server, *start, CALM, "--resp-listen", redis[server], *told)
         eventually(lambda: site.voters("n1") == ["n1", "n2"] and site.leader("n2") == "n1", "a cluster")
         yield {server: ("127.0.0.1", int(address.rpartition(":")[2])) for server, address in redis.items()}
 

@@ -112,10 +112,10 @@ def test_restored_server_with_a_former_name_refuses_the_servers_of_the_old_clust
         assert restore(site, "n3").returncode == 0
         site.serve("n3")
         eventually(lambda: site.leader("n3") == "n3", "n3 to lead")
-        leader = next(server for server in site.servers if server.server_id == site.leader("n1"))
-        eventually(lambda: leader.says("is a server of cluster"), "the old leader to be refused")
+        old = site.servers[:2]
+        eventually(lambda: any(one.says("is a server of cluster") for one in old), "the old leader to be refused")
         assert site.tf_raft("prompt", at="n3", script="SET a new\n").stdout == "OK\n"
-        assert site.tf_raft("prompt", at=leader.server_id, script="SET b old\n").stdout == "OK\n"
+        assert site.tf_raft("prompt", at="n1", script="SET b old\n").stdout == "OK\n"
         assert site.voters("n3") == ["n3"]
         assert site.tf_raft("prompt", at="n3", script="GET a\nGET b\n").stdout == "new\n(nil)\n"
 

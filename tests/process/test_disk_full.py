@@ -210,6 +210,12 @@ def test_cluster_with_full_disks_on_most_nodes_waits_and_continues_when_there_is
     run(main())
 
 
+def send_unless_gone(pid: int, number: int) -> None:
+    """If this process is delayed, a failed node ends before it can be paused."""
+    with suppress(ProcessLookupError):
+        os.kill(pid, number)
+
+
 async def fail_and_pause(cluster: TcpCluster, writers: Sequence[Account], server_id: ServerId) -> int:
     """Let the disk of this node fail, and stop its process with SIGSTOP as soon as it has reported that.
 
@@ -218,7 +224,7 @@ async def fail_and_pause(cluster: TcpCluster, writers: Sequence[Account], server
 
     def hold(event: Event) -> None:
         if event.kind is EventKind.STORAGE_FAILED:
-            os.kill(pid, signal.SIGSTOP)
+            send_unless_gone(pid, signal.SIGSTOP)
 
     cluster.observe(hold)
     await acknowledged(writers, 100)
@@ -258,7 +264,7 @@ def test_process_of_a_node_with_a_failed_disk_ends_with_its_cluster(tmp_path: Pa
                 if is_removed:
                     assert (await cluster.remove(follower)).status is AnswerStatus.OK
             if is_removed:
-                os.kill(pid, signal.SIGKILL)
+                send_unless_gone(pid, signal.SIGKILL)
                 wait_until_gone([pid])
                 # Meanwhile the cluster notices the end of the process.
                 for number in range(20):

@@ -8,7 +8,7 @@ import pytest
 import redis
 
 from tests.process.test_disk_full import may_mount
-from tests.support.server_processes import Site, eventually
+from tests.support.server_processes import CALM, Site, eventually
 
 pytestmark = pytest.mark.process
 
@@ -181,8 +181,8 @@ def test_script_may_add_data_only_after_it_has_written(site, small_disk, resourc
 
 def test_full_disk_of_a_follower_stops_the_growth(site, small_disk):
     small_disk("n2", 160)
-    _, client = start(site)
-    follower = site.serve("n2", "--join", site.address("n1"), "--resp-listen", "off")
+    _, client = start(site, CALM)
+    follower = site.serve("n2", CALM, "--join", site.address("n1"), "--resp-listen", "off")
     eventually(lambda: site.voters("n1") == ["n1", "n2"], "n2 to vote")
     assert fill(client, at_least=25) < 50
     assert follower.process.poll() is None

@@ -6,7 +6,7 @@ import pytest
 from redis import Redis
 from redis.exceptions import OutOfMemoryError
 
-from tests.support.server_processes import Site, eventually
+from tests.support.server_processes import CALM, Site, eventually
 
 pytestmark = pytest.mark.process
 
@@ -24,7 +24,7 @@ def clients(tmp_path_factory):
         clients = {}
         for server, start in ("n1", ["--bootstrap"]), ("n2", ["--join", site.address("n1")]):
             address = site.address(f"{server} for Redis clients")
-            site.serve(server, *start, "--resp-listen", address)
+            site.serve(server, *start, CALM, "--resp-listen", address)
             clients[server] = stack.enter_context(Redis.from_url(f"redis://{address}"))
         eventually(lambda: site.voters("n1") == ["n1", "n2"] and site.leader("n2") == "n1", "a cluster")
         clients["n2"].function_load(LIBRARY)

@@ -44,7 +44,7 @@ def test_three_servers_form_a_cluster_that_survives_the_loss_of_its_leader(
         assert done.stderr.startswith("error line 3: this command cannot kill n1")
         assert done.returncode == 4
 
-        leader = site.leader("n2")
+        leader = site.wait_for_leader("n2")
         left = next(name for name in ("n1", "n2", "n3") if name != leader)
         process = next(server for server in site.servers if server.server_id == leader)
         assert process.end() == 0
@@ -305,7 +305,8 @@ def test_server_removed_during_its_absence_learns_this_when_it_returns(tmp_path:
         founded(site, "n2", "n3")
         assert site.servers[2].end() == 0
         eventually(lambda: site.tf_raft("remove", "n3", at="n2").returncode == 0, "n3 to be removed")
-        eventually(lambda: "n3" not in site.followed_by(site.leader("n2")), "the leader to let go of n3")
+        eventually(lambda: "n3" not in site.followed_by(site.wait_for_leader("n2")), "the leader to let go of n3")
+        site.move("n3")  # After an election, the new leader would contact it again.
         again = site.serve("n3")
         assert again.exit_code() == 0
         assert again.says("says that n3 was removed")

@@ -41,7 +41,7 @@ class Failure:
 async def roles(cluster: ChaosCluster) -> tuple[str, list[str]]:
     """The leader and its followers."""
     await cluster.wait_until_healthy()
-    leader = (await cluster.leader()).server_id
+    leader = (await cluster.wait_for_leader()).server_id
     return leader, [server for server in cluster.servers if server != leader]
 
 

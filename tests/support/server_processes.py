@@ -24,6 +24,9 @@ from tfraft.clusters.local.ports import HOST
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.errors import TfRaftError
 
+CALM = "--election-timeout-s=10"
+"""For tests in which the leader must stay the same. With the default, a pause of half a second causes an election."""
+
 
 class Server:
     """A `tf-raft serve` process. `lines` contains its standard error."""
@@ -165,7 +168,7 @@ class Site:
         async def ask() -> list[str]:
             admin = AdminClient(self.address(server_id))
             try:
-                return [peer.server_id for peer in (await admin.status()).peers]
+                return [peer.server_id for peer in (await admin.status(DEADLINE_S)).peers]
             finally:
                 await admin.close()
 
@@ -175,18 +178,23 @@ class Site:
         """The leader; empty if there is none."""
         return next((name for name, row in self.status(at).items() if row["role"] == "leader"), "")
 
+    def wait_for_leader(self, at: str) -> str:
+        """The leader, as soon as there is one."""
+        return eventually(lambda: self.leader(at), "a leader")
 
-def eventually(condition: Callable[[], object], what: str) -> None:
-    """Return once the condition holds."""
+
+def eventually(condition: Callable[[], Any], what: str) -> Any:
+    """The value of the condition, as soon as it is true."""
     deadline = time.monotonic() + DEADLINE_S
-    while not _holds_or_pause(condition):
+    while not (value := _holds_or_pause(condition)):
         assert time.monotonic() < deadline, f"waited {DEADLINE_S:g} s for {what}"
+    return value
 
 
-def _holds_or_pause(condition: Callable[[], object]) -> bool:
+def _holds_or_pause(condition: Callable[[], Any]) -> Any:
     """Check a condition. If it does not hold, leave the processor to the servers for as long as the check took."""
     began_at = time.monotonic()
-    if condition():
-        return True
+    if value := condition():
+        return value
     time.sleep(max(0.02, time.monotonic() - began_at))
     return False

@@ -60,6 +60,9 @@ class Cluster:
             self.replace(server, source, *args)
 
     def status(self, server):
+        return eventually(lambda: self.status_or_none(server), f"the status of {server}")
+
+    def status_or_none(self, server):
         async def ask():
             admin = AdminClient(self.site.address(server))
             try:
@@ -72,7 +75,7 @@ class Cluster:
         return asyncio.run(ask())
 
     def has_caught_up(self, server):
-        status = self.status(server)
+        status = self.status_or_none(server)
         return status is not None and status.leader_id and len(status.voters) == 3 and status.last_applied > 0
 
     def wait_for_version(self, version):
@@ -259,7 +262,7 @@ def test_old_python_client_works_with_a_new_cluster(site, old):
 
 def test_new_python_client_follows_the_leader_of_an_old_cluster(site, old):
     cluster = Cluster(site, old)
-    leader = site.leader("n1")
+    leader = site.wait_for_leader("n1")
     with tfraft.connect(site.address(leader), timeout_s=30) as client:
         assert client.incr("n") == 1
         cluster.servers[leader].end(signal.SIGKILL)

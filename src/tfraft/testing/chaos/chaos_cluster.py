@@ -149,6 +149,19 @@ class ChaosCluster:
         """The status of the leader of the highest term; None if there is no leader."""
         return leader_among(await self.statuses())
 
+    async def wait_for_leader(self) -> NodeStatus:
+        """The status of the leader, as soon as there is one. Raises Unavailable after a timeout."""
+        leader: NodeStatus | None = None
+
+        async def is_elected() -> bool:
+            nonlocal leader
+            leader = await self.leader()
+            return leader is not None
+
+        await wait_until(is_elected, TIMEOUT_S, lambda: "a leader")
+        assert leader is not None
+        return leader
+
     async def statuses(self) -> dict[ServerId, NodeStatus | None]:
         """The status of each server."""
         return {server_id: await self.status(server_id) for server_id in list(self.servers)}
