@@ -78,12 +78,12 @@ async def test_debug_sleep_is_logged_with_its_client():
 @on_both_loops
 async def test_latency_monitor_has_its_own_threshold():
     async with lab() as one:
-        add(one, "before")
-        await reply_to(one, "CONFIG SET latency-monitor-threshold 250 slowlog-log-slower-than -1")
+        one.gateway.slow_log.add_words("SORT", [b"SORT", b"before"], 3600.0)
+        await reply_to(one, "CONFIG SET latency-monitor-threshold 3600000 slowlog-log-slower-than -1")
         assert await reply_to(one, "LATENCY LATEST") == []
-        add(one, "a")
-        assert await reply_to(one, "LATENCY LATEST") == [[b"command", 1_700_000_000, 250, 250]]
-        assert await reply_to(one, "LATENCY HISTORY command") == [[1_700_000_000, 250]]
+        one.gateway.slow_log.add_words("SORT", [b"SORT", b"a"], 3600.0)
+        assert await reply_to(one, "LATENCY LATEST") == [[b"command", 1_700_000_000, 3_600_000, 3_600_000]]
+        assert await reply_to(one, "LATENCY HISTORY command") == [[1_700_000_000, 3_600_000]]
         assert [await reply_to(one, "LATENCY RESET " + event) for event in ("fork", "command", "")] == [0, 1, 0]
         assert b"a" not in [entry[3][-1] for entry in await reply_to(one, "SLOWLOG GET")]
 
