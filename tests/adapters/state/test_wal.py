@@ -1,5 +1,6 @@
 """The files of a write-ahead log: their names, modes and sizes, and leftovers of a crash."""
 
+import errno
 import os
 import stat
 from pathlib import Path
@@ -8,7 +9,8 @@ import pytest
 
 from tests.adapters.state.wal_disks import MARK
 from tests.adapters.state.wal_runs import SMALL, STORED
-from tests.support.state_runs import contents, loaded, saves
+from tests.support.state_runs import contents, entry, loaded, saves
+from tfraft.adapters.state.segments_on_disk import LogFiles
 from tfraft.adapters.state.wal import WalStateManager
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration
@@ -41,6 +43,42 @@ def test_segment_size_doubles_up_to_its_maximum(tmp_path: Path) -> None:
     assert saves(manager, *(Save(1, "n1", index, run) for index, run in enumerate(entries, 1))) == [None] * 20
     sizes = [path.stat().st_size >> 20 for path in sorted(tmp_path.glob("*.wal"))]
     assert sizes == [1, 2, 4, 4, 4, 4]
+
+
+class CountsZeros(LogFiles):
+    zeros = 0
+
+    def write(self, file, data):
+        self.zeros += data.count(0)
+        super().write(file, data)
+
+
+def zeros_written_for(directory, sizes):
+    """Save entries of these sizes, check that they are loaded again, and count the zeros after the first segment."""
+    files, runs = CountsZeros(), [Entries.of(entry(b"x" * size)) for size in sizes]
+    saves(WalStateManager("n1", directory, files=files), *(Save(1, "n1", *row) for row in enumerate(runs, 1)))
+    assert loaded(WalStateManager("n1", directory)).entries == Entries.from_rows([run[0] for run in runs])
+    return files.zeros - (1 << 20)
+
+
+@pytest.mark.skipif(not hasattr(os, "posix_fallocate"), reason="this system has no fallocate")
+def test_space_for_large_saves_is_not_written_twice(tmp_path):
+    assert zeros_written_for(tmp_path, [100_000] * 40) < 100_000
+
+
+def test_space_for_small_saves_is_written_in_advance_also_between_large_ones(tmp_path):
+    assert zeros_written_for(tmp_path, [100_000, 100, 100, 100] * 20) > 500_000
+
+
+@pytest.mark.parametrize("error", [errno.EOPNOTSUPP, errno.EINVAL, None])
+def test_zeros_are_written_if_space_cannot_be_allocated(tmp_path, monkeypatch, error):
+    def refuse(*_):
+        raise OSError(error, "not supported")
+
+    monkeypatch.setattr(os, "posix_fallocate", refuse, raising=False)
+    if error is None:
+        monkeypatch.delattr(os, "posix_fallocate")
+    assert zeros_written_for(tmp_path, [100_000] * 40) > 3_000_000
 
 
 def test_save_larger_than_a_segment_gets_its_own_segment(tmp_path: Path) -> None:

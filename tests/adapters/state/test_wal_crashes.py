@@ -15,6 +15,7 @@ from tests.adapters.state.wal_disks import (
     opened_log,
 )
 from tests.support.state_runs import entries
+from tfraft.adapters.state import wal_writer
 from tfraft.adapters.state.wal_writer import LogWriter
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration
@@ -84,10 +85,13 @@ def steps_of_the_script(segment_bytes: int) -> int:
     return 10**9 - int(disk.steps_left)
 
 
-@pytest.mark.parametrize("segment_bytes", [512, 2048, 1 << 16])
-def test_power_cut_in_any_operation_leaves_the_acknowledged_state_or_the_next_one(segment_bytes: int) -> None:
+@pytest.mark.parametrize(("segment_bytes", "large_bytes"), [(512, 9999), (2048, 9999), (2048, 500), (1 << 16, 9999)])
+def test_power_cut_in_any_operation_leaves_the_acknowledged_state_or_the_next_one(
+    monkeypatch: pytest.MonkeyPatch, segment_bytes: int, large_bytes: int
+) -> None:
     """§3.8, and the contract of the port: a crash at any moment leaves the complete state from before or after a
     save."""
+    monkeypatch.setattr(wal_writer, "LARGE_SAVE_BYTES", large_bytes)
     outcomes = set()
     readings = Readings(segment_bytes)
     for steps in range(1, steps_of_the_script(segment_bytes) + 1):

@@ -166,6 +166,10 @@ class VirtualLogFiles(LogFiles):
         self.write_at(file, self._positions[file], data)
         self._positions[file] += len(data)
 
+    def allocate(self, file: int, count: int) -> bool:
+        self.write(file, bytes(count))
+        return True
+
     def sync(self, file: int) -> None:
         self._sync("sync", self._open[file])
 

@@ -137,12 +137,12 @@ def record_size(length: int) -> int:
 def encode_record(segment: Segment, offset: int, body: bytes, previous: int) -> tuple[bytes, int]:
     """The record of `body` at this offset, and its checksum; `previous` is the checksum of the record before it."""
     padding = record_size(len(body)) - HEADER_BYTES - len(body) - len(_END_MARK)
-    rest = b"".join((body, bytes(padding), _END_MARK))
-    checksum = crc32c(rest)
-    zero_sectors = _count_zero_sectors(rest, offset + HEADER_BYTES)
+    end = bytes(padding) + _END_MARK
+    checksum = crc32c(end, crc32c(body))
+    zero_sectors = _count_zero_sectors(body, offset + HEADER_BYTES, end)
     header = _HEADER.pack(segment.mark, len(body), zero_sectors, previous, checksum, 0)[:-_CHECKSUM_BYTES]
     seal = _seal(segment, offset, header).to_bytes(_CHECKSUM_BYTES, "little")
-    return b"".join((header, seal, rest)), checksum
+    return b"".join((header, seal, body, end)), checksum
 
 
 def _seal(segment: Segment, offset: int, header: bytes) -> int:
@@ -150,11 +150,11 @@ def _seal(segment: Segment, offset: int, header: bytes) -> int:
     return crc32c(header, crc32c(position))
 
 
-def _count_zero_sectors(data: bytes, offset: int) -> int:
-    """The number of all-zero sectors in `data`, which is at `offset` in its file."""
+def _count_zero_sectors(data: bytes, offset: int, end: bytes = b"") -> int:
+    """The number of all-zero sectors in `data` and `end`, which are at `offset` in their file."""
     first = -offset % SECTOR
     # Most data have no zero at a sector boundary and need no further check: a synced save has a budget of microseconds.
-    if 0 not in data[first::SECTOR] or _ZERO_SECTOR not in data:
+    if 0 not in data[first::SECTOR] or _ZERO_SECTOR not in (data := data + end):
         return 0
     starts = range(first, len(data) - SECTOR + 1, SECTOR)
     return sum(data[start : start + SECTOR] == _ZERO_SECTOR for start in starts)

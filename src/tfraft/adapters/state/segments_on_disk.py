@@ -11,6 +11,7 @@ A segment has its full size before it gets its final name, so a shorter file was
 are never reused: unwritten space must be zeros, because that is how a torn record is recognized.
 """
 
+import errno
 import os
 import re
 from collections.abc import Iterator
@@ -87,6 +88,19 @@ class LogFiles(Files):
         written = os.pwrite(file, data, offset)
         while written < len(data):
             written += os.pwrite(file, memoryview(data)[written:], offset + written)
+
+    def allocate(self, file: int, count: int) -> bool:
+        """Append `count` bytes that read as zeros, without writing them. False if the file system cannot do that."""
+        if not hasattr(os, "posix_fallocate"):  # As on macOS.
+            return False
+        try:
+            os.posix_fallocate(file, self.size(file), count)
+        except OSError as error:
+            if error.errno not in (errno.EINVAL, errno.EOPNOTSUPP, errno.ENOSYS):
+                raise
+            return False
+        os.lseek(file, 0, os.SEEK_END)
+        return True
 
     def truncate(self, file: int, size: int) -> None:
         """Free the space after the first `size` bytes."""
@@ -177,14 +191,20 @@ class Preparation:
         self._preamble = encode_preamble(segment)
         self._file: int | None = files.create(temporary_of(self._path))
 
-    def step(self, count: int) -> bool:
-        """Write up to `count` more zeros; True once the segment is complete and durable. Do not call it after that."""
+    def step(self, count: int, *, may_allocate: bool = False) -> bool:
+        """Add up to `count` more zeros; True once the segment is complete and durable. Do not call it after that.
+
+        With `may_allocate`, they are not written if the file system can provide them (see `LARGE_SAVE_BYTES`)."""
         assert self._file is not None, "the segment is already finished or aborted"
         if self._preamble:
             self._files.write(self._file, self._preamble)
             self._preamble = b""
-        while count > 0 and self._left:
-            size = min(count, self._left, len(_ZEROS))
+        count = min(count, self._left)
+        if may_allocate and self._files.allocate(self._file, count):
+            self._left -= count
+            count = 0
+        while count:
+            size = min(count, len(_ZEROS))
             self._files.write(self._file, _ZEROS[:size])
             count -= size
             self._left -= size

@@ -34,6 +34,10 @@ zeros takes 60 to 150 ms, 1 MiB takes 1: a new server starts at once, and a smal
 MIN_ZEROS: Final = 16 << 10
 """Minimum number of zeros written in advance after each save: this takes far less time than a sync."""
 
+LARGE_SAVE_BYTES: Final = 32 << 10
+"""After a save of this size, space is only allocated (`fallocate`). The sync of a later save must then update the
+metadata of the file, too. That slows a small save, but takes less time than writing a large one twice."""
+
 SHARE_OF_FREE_SPACE: Final = 16
 """A new segment takes at most this part of the free space, so that a nearly full disk still has room for deletes, and
 for the snapshot after them."""
@@ -224,8 +228,8 @@ class LogWriter:
             raise
 
     def _continue_preparation(self, preparation: Preparation, count: int) -> None:
-        """Write `count` zeros to the next segment."""
-        if preparation.step(count):
+        """Add `count` zeros to the next segment."""
+        if preparation.step(count, may_allocate=self._last_size >= LARGE_SAVE_BYTES):
             self._preparation = None
             self._record_segment(preparation.segment.number)
 

@@ -231,6 +231,9 @@ class VirtualFiles(LogFiles):
         self._step("write", lambda: self._open[file].write(self._positions[file], bytes(data)))
         self._positions[file] += len(data)
 
+    def allocate(self, file: int, count: int) -> bool:
+        return False
+
     def sync(self, file: int) -> None:
         """See `LogFiles`."""
         self._sync("sync", self._open[file])
