@@ -17,6 +17,7 @@ LIMITS = RespLimits()
 TRICKY = st.lists(
     st.sampled_from([b"\r\n", b"\n", b"$", b"*", b"+", b":", b"_", b"1", b"99999", b"a", b"\0"]), max_size=6
 )
+DAMAGE = [b"", b"\r", b"\n", b":", b"+", b"*", b"$", b"9", b"-", b"x"]
 WORDS = st.lists(st.one_of(st.binary(max_size=20), TRICKY.map(b"".join)), min_size=1, max_size=5)
 
 
@@ -29,6 +30,15 @@ def read(data: bytes, cuts: list[int], limits: RespLimits = LIMITS) -> tuple[lis
         if start < end and reader.failure is None:
             seen += reader.feed(data[start:end])
     return seen, None if reader.failure is None else str(reader.failure)
+
+
+def read_strictly(data):
+    requests = []
+    try:
+        StrictReader(LIMITS).feed(data, requests)
+    except (ProtocolError, ForeignProtocol) as error:
+        return requests, str(error)
+    return requests, None
 
 
 @given(st.lists(WORDS, max_size=6), st.lists(st.integers(0, 500), max_size=6))
@@ -44,15 +54,16 @@ def test_both_parsers_treat_a_damaged_request_equally(
     """The fast parser must not accept requests that the strict one, which behaves exactly like Redis, refuses."""
     whole = bytearray(b"".join(request(*words) for words in sent))
     place = data.draw(st.integers(0, len(whole) - 1))
-    whole[place : place + 1] = data.draw(st.sampled_from([b"", b"\r", b"\n", b":", b"+", b"*", b"$", b"9", b"-", b"x"]))
-    strict = StrictReader(LIMITS)
-    expected: list[list[bytes]] = []
-    failure = None
-    try:
-        strict.feed(bytes(whole), expected)
-    except (ProtocolError, ForeignProtocol) as error:
-        failure = str(error)
-    assert read(bytes(whole), cuts) == (expected, failure)
+    whole[place : place + 1] = data.draw(st.sampled_from(DAMAGE))
+    assert read(bytes(whole), cuts) == read_strictly(bytes(whole))
+
+
+def test_a_long_request_that_arrives_alone_is_parsed_strictly():
+    whole = request("SET", "key", b"v" * 1100, "NX")
+    for place in [*range(40), *range(len(whole) - 20, len(whole) + 1)]:
+        for damage in [*DAMAGE, b"0", whole[place : place + 1]]:
+            damaged = whole[:place] + damage + whole[place + 1 :]
+            assert read(damaged, []) == read_strictly(damaged)
 
 
 def test_an_empty_request_is_ignored() -> None:

@@ -7,8 +7,9 @@ Measured for a SET of 100 bytes in a pipeline of 16: 0.16 µs for parsing and 0.
 parsing in Python.
 
 A short request that arrives alone needs neither: if all its line ends are where its header says, it is split there.
-With 50 clients, that saves an eighth of all instructions for a GET. An argument of 10,000 bytes or more goes to
-`StrictReader`, which skips it by its length, whereas the check reads each byte twice.
+With 50 clients, that saves an eighth of all instructions for a GET. A longer one is cut by the lengths in its headers,
+whereas the check reads each byte twice. In a pipeline, an argument of 10,000 bytes or more goes to `StrictReader` for
+the same reason.
 """
 
 import re
@@ -32,6 +33,9 @@ _ORDINARY = re.compile(rb"\*[1-9][0-9]{0,3}\r\n").match
 _SEAM_BYTES: Final = 16  # Longer than the start of a header that _SUSPECT must match.
 _WORDS: Final = {bytes}
 _HEADER_OF: Final = [b"*%d" % count for count in range(SHORT_REQUEST_WORDS + 1)]
+_COUNT_IN: Final = {header + b"\r\n": count for count, header in enumerate(_HEADER_OF)}
+_FIRST_WORD_AT: Final = len(b"*3\r\n")
+_BULK_HEADER = re.compile(rb"\$(0|[1-9][0-9]{0,6})\r\n").match
 _LENGTH_OF: Final = [b"$%d" % length for length in range(SHORT_REQUEST_BYTES)]
 
 
@@ -60,7 +64,20 @@ class RequestReader:
             is_whole = len(lines) == 2 * count + 2 and not lines[-1]
             if is_whole and count and lines[0] == _HEADER_OF[count] and lines[1:-1:2] == lengths:
                 return [words]
+        elif self.is_between_requests and (words := self._only_request_in(data)):
+            return [words]
         return self._parse(data)
+
+    def _only_request_in(self, data: bytes) -> list[bytes]:
+        """The request, if `data` is exactly one with few arguments. Otherwise, an empty list."""
+        words, at = [], _FIRST_WORD_AT
+        for _ in range(_COUNT_IN.get(data[:at], 0)):
+            if (header := _BULK_HEADER(data, at)) is None:
+                return []
+            start = header.end()
+            at = start + int(header[1]) + 2
+            words.append(data[start : at - 2])
+        return words if at == len(data) <= self._limits.max_request_bytes else []
 
     def _parse(self, data: bytes) -> list[list[bytes]]:
         """Like `feed`, for any data."""

@@ -16,6 +16,7 @@ The client sends HELLO and waits for WELCOME. Then it sends messages and request
 
 from dataclasses import asdict
 from enum import IntEnum
+from io import BytesIO
 from struct import Struct
 from typing import Final
 
@@ -69,33 +70,39 @@ class FrameReader:
 
     def __init__(self, max_frame_bytes: int = MAX_FRAME_BYTES) -> None:
         self.max_frame_bytes = max_frame_bytes
-        self._rest = bytearray()
-        self._needed = _HEADER.size
-        """Minimum number of bytes needed for the next complete frame, as far as its length is known."""
+        self._header = b""
+        """The beginning of an incomplete header."""
+        self._kind = self._missing = 0
+        """The kind of an incomplete frame, and the number of bytes that it lacks."""
+        self._body = BytesIO()  # Unlike a bytearray, it becomes bytes without a copy.
 
     def feed(self, data: bytes) -> list[Frame]:
         """The frames completed by `data`. Raises `MalformedMessage` for an invalid length."""
-        if self._rest:
-            self._rest += data
-            if len(self._rest) < self._needed:
-                return []
-            data = bytes(self._rest)
-            self._rest.clear()
         frames: list[Frame] = []
         at, end = 0, len(data)
-        self._needed = _HEADER.size
+        if self._missing:
+            at = min(self._missing, end)
+            self._missing -= self._body.write(memoryview(data)[:at])
+            if self._missing:
+                return frames
+            frames.append((self._kind, self._body.getvalue()))
+            self._body = BytesIO()
+        elif self._header:
+            data = self._header + data
+            end = len(data)
         while end - at >= _HEADER.size:
             size, kind = _HEADER.unpack_from(data, at)
             if not _KIND_BYTES <= size <= self.max_frame_bytes:
                 raise MalformedMessage(f"a frame must have 1 to {self.max_frame_bytes} bytes, not {size}")
             after = at + _LENGTH_BYTES + size
             if after > end:
-                self._needed = after - at
+                self._kind, self._missing = kind, after - end
+                self._body.write(memoryview(data)[at + _HEADER.size :])
+                at = end
                 break
             frames.append((kind, data[at + _HEADER.size : after]))
             at = after
-        if at < end:
-            self._rest += data[at:]
+        self._header = data[at:]
         return frames
 
 
