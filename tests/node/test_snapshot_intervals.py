@@ -4,11 +4,12 @@ from itertools import pairwise
 
 import pytest
 
-from tests.node.snapshotlab import in_memory
+from tests.node.snapshotlab import ThreePieceMachine, in_memory
 from tests.support.node_lab import Lab
 from tfraft.core.configuration import Configuration
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries
+from tfraft.node import snapshots
 from tfraft.node.settings import NodeSettings
 
 STEP = 100
@@ -16,11 +17,11 @@ OTHERS = ["yz", "0z", "01"]
 """The other servers of a cluster in which `a` is the first, the second, or the third."""
 
 
-def indexes_of_snapshots(others: str, size_bytes: int, last: int = 12_000) -> list[int]:
+def indexes_of_snapshots(others: str, size_bytes: int, last: int = 12_000, **options) -> list[int]:
     """The indexes at which `a` takes snapshots while it applies entries of this size, up to the index `last`."""
     voters = Configuration.of({server: f"{server}:1" for server in f"a{others}"})
     settings = NodeSettings(snapshot_log_entries=3000, snapshot_log_bytes=3 << 20)
-    lab = Lab(voters, snapshots=in_memory(), settings=settings)
+    lab = Lab(voters, snapshots=in_memory(), settings=settings, **options)
     run = Entries.of(*[Entry(1, EntryKind.COMMAND, bytes(size_bytes))] * STEP)
     taken = [0]
     for index in range(0, last, STEP):
@@ -51,3 +52,28 @@ def test_the_interval_between_snapshots_is_that_of_the_settings() -> None:
 def test_large_entries_shorten_the_interval_between_snapshots() -> None:
     """3 MiB are reached after 1,572 entries of 2,000 bytes."""
     assert indexes_of_snapshots("yz", 2000, last=6000) == [1500, 3000, 4500, 6000]
+
+
+@pytest.mark.parametrize(
+    ("is_default", "state_bytes", "taken"),
+    [
+        (True, 1 << 20, [1500, 3000, 4500, 6000]),
+        (True, 8 << 20, [1500, 3000, 6000]),
+        (False, 8 << 20, [1500, 3000, 4500, 6000]),
+    ],
+)
+def test_only_the_default_interval_grows_with_the_state(monkeypatch, is_default, state_bytes, taken):
+    """§5.1.2."""
+    if is_default:
+        monkeypatch.setattr(snapshots, "DEFAULT_SNAPSHOT_LOG_BYTES", 3 << 20)
+    machine = ThreePieceMachine()
+    machine.snapshot = lambda: iter([bytes(state_bytes)])
+    assert indexes_of_snapshots("yz", 2000, last=6000, machine=machine) == taken
+
+
+def test_the_interval_stops_growing_at_a_limit(monkeypatch):
+    monkeypatch.setattr(snapshots, "DEFAULT_SNAPSHOT_LOG_BYTES", 3 << 20)
+    monkeypatch.setattr(snapshots, "MAX_LOG_BYTES", 4 << 20)
+    machine = ThreePieceMachine()
+    machine.snapshot = lambda: iter([bytes(8 << 20)])
+    assert indexes_of_snapshots("yz", 2000, last=6000, machine=machine) == [1500, 3000, 4500, 6000]

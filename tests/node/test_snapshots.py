@@ -16,7 +16,7 @@ from tfraft.errors import SnapshotDoesNotFit, SnapshotNotWritten, StorageFailed
 from tfraft.node.settings import NodeSettings
 from tfraft.node.snapshots import MAX_GROWTH, send_piece
 from tfraft.node.status import EventKind
-from tfraft.ports import OnRead
+from tfraft.ports import PIECE_BYTES, OnRead
 from tfraft.store import Store, codec
 from tfraft.store.sessions import Sessions
 
@@ -89,6 +89,20 @@ def test_a_snapshot_is_written_one_piece_per_turn() -> None:
     assert sum(seen) == 3
     assert max(seen) == 1
     assert lab.node.status().snapshot_index == 2
+
+
+@pytest.mark.parametrize("count", [8, 11])
+def test_full_pieces_are_written_together(count):
+    machine, snapshots = ThreePieceMachine(), ManualSnapshotStore()
+    pieces = [bytes([number]) * PIECE_BYTES for number in range(count)]
+    machine.snapshot = lambda: iter([b"head", *pieces])
+    lab = Lab(machine=machine, snapshots=snapshots, settings=NodeSettings(snapshot_log_entries=2)).lead()
+    lab.ask(SET)
+    lab.commit(2)
+    write_pieces(lab, snapshots.writers[0])
+    *_, written = b"".join(snapshots.writers[0].pieces).partition(b"head")
+    assert written == b"".join(pieces)
+    assert max(map(len, snapshots.writers[0].pieces)) == 8 * PIECE_BYTES
 
 
 def test_a_snapshot_contains_no_entries_applied_after_its_index() -> None:

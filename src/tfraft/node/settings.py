@@ -3,6 +3,7 @@
 from tfraft.errors import SettingError
 from tfraft.record import record
 
+DEFAULT_SNAPSHOT_LOG_BYTES = 64 * 1024 * 1024
 MIN_SCRIPT_MEMORY_BYTES = 4 * 1024 * 1024
 """With less, the libraries of Lua would leave too little for scripts."""
 
@@ -11,8 +12,9 @@ MIN_SCRIPT_MEMORY_BYTES = 4 * 1024 * 1024
 class NodeSettings:
     """The settings of one node besides those of Raft (`RaftConfig`). Raises `SettingError` for invalid values."""
 
-    snapshot_log_bytes: int = 64 * 1024 * 1024
-    """Take a snapshot when the commands applied since the last one have this size."""
+    snapshot_log_bytes: int = DEFAULT_SNAPSHOT_LOG_BYTES
+    """Take a snapshot when the commands applied since the last one have this size. The default grows with the last
+    snapshot, up to 256 MiB."""
     snapshot_log_entries: int = 100_000
     """Take a snapshot when this number of entries was applied since the last one."""
     session_timeout_s: float = 3600.0

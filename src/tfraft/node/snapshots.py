@@ -23,8 +23,8 @@ from tfraft.core.messages import InstallSnapshot, Message
 from tfraft.core.raft import Raft
 from tfraft.core.snapshot import moving
 from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, SnapshotNotWritten, TfRaftError, Unavailable
-from tfraft.node.settings import NodeSettings
-from tfraft.ports import OnSnapshot, SnapshotStore, SnapshotWriter
+from tfraft.node.settings import DEFAULT_SNAPSHOT_LOG_BYTES, NodeSettings
+from tfraft.ports import PIECE_BYTES, OnSnapshot, SnapshotStore, SnapshotWriter
 from tfraft.record import record
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
@@ -35,6 +35,13 @@ MAX_GROWTH = 4
 MIN_SPREAD_ENTRIES: Final = 1_000
 MIN_SPREAD_BYTES: Final = 1 << 20
 """Below these limits, snapshots are frequent and small, and are taken exactly as configured."""
+
+MAX_LOG_BYTES: Final = 256 << 20
+"""By default, the log grows as large as the last snapshot (§5.1.2), so that a large state is not written again and
+again. But the log is also in memory, so it stops at this size."""
+
+WRITE_BYTES: Final = 512 << 10
+"""Full pieces are collected up to this size: handing one to the disk's thread costs more than copying it."""
 
 RECEIVE_AGAIN_S: Final = 3.0
 """The pause before a snapshot that could not be written is requested again."""
@@ -54,7 +61,7 @@ class LastSave:
 
 
 class SnapshotTaker:
-    """Takes snapshots of the state machine. Each piece is written before the next one is generated."""
+    """Takes snapshots of the state machine. Pieces are generated no faster than they are written."""
 
     def __init__(
         self,
@@ -133,16 +140,21 @@ class SnapshotTaker:
             return self._has_grown(1)
         if not self._has_grown(0.5):
             return False
-        interval = interval_of(settings, self._entries, self._bytes)
+        interval = interval_of(settings.snapshot_log_entries, self._max_log_bytes, self._entries, self._bytes)
         taken_at = state.last_applied - self._entries
         return state.last_applied >= next_snapshot_index(state.server_id, state.configuration, interval, taken_at)
 
     def _has_grown(self, times: float) -> bool:
         """Whether the log has reached this multiple of one of the configured limits since the last snapshot."""
-        settings = self._settings
-        return (
-            self._entries >= times * settings.snapshot_log_entries or self._bytes >= times * settings.snapshot_log_bytes
-        )
+        max_entries = self._settings.snapshot_log_entries
+        return self._entries >= times * max_entries or self._bytes >= times * self._max_log_bytes
+
+    @property
+    def _max_log_bytes(self) -> int:
+        configured, latest = self._settings.snapshot_log_bytes, self._raft.state.snapshot
+        if latest is None or configured != DEFAULT_SNAPSHOT_LOG_BYTES:
+            return configured
+        return min(max(latest.size_bytes, configured), MAX_LOG_BYTES)
 
     def take(self) -> None:
         """Start a snapshot of the current state, unless one is in progress.
@@ -206,7 +218,7 @@ class SnapshotTaker:
         for on_taken in promised:
             on_taken(outcome)
 
-    def _write_next(self, writer: SnapshotWriter) -> None:
+    def _write_next(self, writer: SnapshotWriter, *collected: bytes) -> None:
         def on_written(error: TfRaftError | None) -> None:
             if writer is not self._writer:
                 return
@@ -227,10 +239,13 @@ class SnapshotTaker:
             self.cancel(why)
             self._on_refused(why)
             return
-        if piece is None:
+        pieces = collected if piece is None else (*collected, piece)
+        if not pieces:
             writer.finish(None, partial(self._finished, writer))
+        elif piece is not None and len(piece) >= PIECE_BYTES and sum(map(len, pieces)) < WRITE_BYTES:
+            self._call_soon(self._write_next, writer, *pieces)
         else:
-            writer.write(piece, on_written)
+            writer.write(b"".join(pieces), on_written)
 
     def _finished(self, writer: SnapshotWriter, outcome: Snapshot | TfRaftError) -> None:
         if writer is not self._writer:
@@ -354,13 +369,13 @@ def send_piece(store: SnapshotStore, request: InstallSnapshot, send: Callable[[M
     store.read(request.snapshot, request.offset, request.size_bytes, on_read)
 
 
-def interval_of(settings: NodeSettings, entries: int, size_bytes: int) -> int:
+def interval_of(max_entries: int, max_bytes: int, entries: int, size_bytes: int) -> int:
     """The number of entries between two snapshots of a server, if the last `entries` entries had `size_bytes` bytes.
 
     If the size limit is reached first, this is a half, a quarter … of the limit for entries. So the servers get the
     same interval, although each measures since its own last snapshot."""
-    interval = settings.snapshot_log_entries
-    while interval > 1 and interval * size_bytes > entries * settings.snapshot_log_bytes:
+    interval = max_entries
+    while interval > 1 and interval * size_bytes > entries * max_bytes:
         interval //= 2
     return interval
 

@@ -208,7 +208,12 @@ class ServeSettings:
         Seconds, _seconds("The interval of a leader's heartbeats; at most half of the election timeout.")
     ] = _RAFT.heartbeat_interval_s
     snapshot_log_bytes: Annotated[
-        Count, _count("BYTES", "Take a snapshot when the commands since the last one have this size (ch. 5).")
+        Count,
+        _count(
+            "BYTES",
+            "Take a snapshot when the commands since the last one have this size (ch. 5). "
+            "The default grows with the last snapshot, up to 256 MiB.",
+        ),
     ] = _NODE.snapshot_log_bytes
     snapshot_log_entries: Annotated[
         Count, _count("N", "Take a snapshot when there are this many entries since the last one (ch. 5).")
