@@ -145,6 +145,8 @@ class Command:
     """The ACL categories in COMMAND, apart from those that follow from the flags."""
     writes: bool
     """Whether any call can change data; see `is_write`."""
+    grows: bool
+    """Whether its writes may add data; see `adds_data`."""
     internal: bool
     """Whether only servers may send it. Such names start with `TF.`."""
     min_args: int
@@ -198,7 +200,7 @@ class Command:
 
     def adds_data(self, args: list[bytes]) -> bool:
         """Whether this call is refused when memory or disk space is short, apart from commands that it wraps."""
-        return "denyoom" in self.flags and "moves" not in self.flags and self.is_write(args)
+        return self.grows and self.is_write(args)
 
     def version_for(self, args: list[bytes]) -> int:
         """The cluster version that this call needs, apart from commands that it wraps."""
@@ -290,6 +292,7 @@ class Declarations:
                 flags=words,
                 categories=self._categories if categories is None else categories,
                 writes=writes,
+                grows="denyoom" in words and "moves" not in words,
                 internal=name.startswith("TF."),
                 min_args=abs(arity) - 1,
                 max_args=arity - 1 if arity > 0 else max_args,

@@ -3,12 +3,13 @@
 The package `commands` fills the table. `tfraft.store` imports it, so the table is complete for all code outside.
 """
 
+from functools import lru_cache
 from operator import itemgetter
 from typing import Final
 
 from tfraft.errors import CommandError
 from tfraft.store import replies
-from tfraft.store.command import Command, Declarations
+from tfraft.store.command import Command, Declarations, Run
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.types.values import MAX_KEY_BYTES, MAX_VALUE_BYTES
@@ -77,6 +78,13 @@ def run(database: Database, args: list[bytes]) -> bytes:
         return command if isinstance(command, bytes) else command.handler(database, args)
     except CommandFailed as failure:
         return failure.reply
+
+
+@lru_cache(1024)
+def handler_for(name: bytes, length: int, version: int) -> Run:
+    """What executes a command of `length` words that starts with `name`. Unlike `run`, it may raise CommandFailed."""
+    command = _ONE_WORD.get(name)
+    return command.handler if command is not None and command.since <= version and command.takes(length - 1) else run
 
 
 def _not_found(args: list[bytes], version: int) -> bytes:

@@ -46,7 +46,7 @@ def _list_for_change(database: Database, key: bytes) -> ListValue:
 
 def _put_back(database: Database, key: bytes, value: ListValue, event: bytes) -> None:
     """Store a list after changes in place; remove the key if the list is empty."""
-    if value.items:
+    if value.items.size:
         database.put_back(key, value, event)
     else:
         database.remove_emptied(key, event)
@@ -110,7 +110,7 @@ def _push(database: Database, key: bytes, items: list[bytes], at_left: bool) -> 
         database.create(key, value, event)
     else:
         database.put_back(key, value, event)
-    return replies.integer(len(value.items))
+    return replies.integer(value.items.size)
 
 
 @command(
@@ -240,7 +240,7 @@ def _move(database: Database, source: bytes, destination: bytes, from_left: bool
         _put_back(database, source, value, b"")
     _push(database, destination, [item], to_left)
     database.note(source, b"lpop" if from_left else b"rpop")  # Redis reports the push first.
-    if not value.items:
+    if not value.items.size:
         database.note(source, b"del")
     return replies.bulk(item)
 

@@ -16,6 +16,8 @@ The checksum covers the replies to the commands. It reveals a server on which th
 import zlib
 from typing import Final
 
+import msgspec
+
 from tfraft.errors import CommandError
 from tfraft.store import codec, registry
 from tfraft.store.command import Run
@@ -87,14 +89,20 @@ def apply_effects(database: Database, args: list[bytes]) -> bytes:
     try:
         if commands and commands[0].startswith(_COMPRESSED):
             commands = codec.decode(zlib.decompress(commands[0]))
-        writes = [*map(codec.decode, commands)]
-    except (CommandError, zlib.error):
-        raise CommandFailed(b"ERR the effects of a script must be commands") from None
+        writes = [*map(codec.words_in, commands)]
+    except (CommandError, msgspec.MsgspecError, zlib.error):
+        writes = [[]]
+    if not all(writes):
+        raise CommandFailed(b"ERR the effects of a script must be commands")
     first = database.shared.first
-    checksum, draws = 0, first.draws
+    checksum, draws, version = 0, first.draws, first.shared.version
     for words in writes:
         first.draws = 0
-        checksum = zlib.crc32(registry.run(first, words), checksum)
+        try:
+            answer = registry.handler_for(words[0], len(words), version)(first, words)
+        except CommandFailed as failure:
+            answer = failure.reply
+        checksum = zlib.crc32(answer, checksum)
     first.draws = draws
     if b"%d" % checksum != expected:
         raise RuntimeError(f"the writes of script {sha[:40]!r} had other results on the leader")

@@ -216,7 +216,7 @@ class ScriptRunner(ScriptCalls):
             if database.shared.feed.group_with_reads == database.shared.feed.group:
                 self._effects.read(database, [key for key, _ in command.keys_with_access(words)])
             return command.run(database, words)
-        if "denyoom" in command.flags and command.adds_data(words):
+        if command.grows:
             if self._shortage:
                 return replies.error(self._shortage)
             self._added_bytes += MEMBER_BYTES * (len(words) - 2)

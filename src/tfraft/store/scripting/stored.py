@@ -3,6 +3,7 @@
 Those that were only passed to EVAL are removed when there are too many.
 """
 
+from functools import lru_cache
 from hashlib import sha1
 from typing import Final
 
@@ -18,6 +19,7 @@ MAX_UNLOADED: Final = 500
 NOT_READ_ONLY: Final = b"ERR Can not execute a script with write flag using *_ro command."
 _NO_SCRIPT: Final = b"NOSCRIPT No matching script. Please use EVAL."
 _SHA_BYTES: Final = 40
+_MAX_CACHED_BYTES: Final = 16 * 1024
 
 
 @record
@@ -61,6 +63,11 @@ def checked_key_count(count: int, args: list[bytes]) -> int:
 
 def sha_of(text: bytes) -> bytes:
     """The SHA-1 in hexadecimal."""
+    return _recent_sha(text) if len(text) <= _MAX_CACHED_BYTES else _recent_sha.__wrapped__(text)
+
+
+@lru_cache(64)
+def _recent_sha(text: bytes) -> bytes:
     return sha1(text, usedforsecurity=False).hexdigest().encode()
 
 

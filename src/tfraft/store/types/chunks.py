@@ -29,19 +29,20 @@ class _Chunk(list[T]):
 class Chunks(Generic[T]):
     """A sequence of items. Methods that are only for sorted sequences say so; their items must have an order."""
 
-    __slots__ = ("_chunks", "_ends", "_owner", "_size")
+    __slots__ = ("_chunks", "_ends", "_owner", "size")
 
     def __init__(self, items: Iterable[T] = ()) -> None:
         self._owner = object()
         self._chunks: list[_Chunk[T]] = []
-        self._size = 0
+        self.size = 0
+        """The number of items. Reading it takes a tenth of the time of `len`."""
         self._ends: list[int] | None = None
         """The number of items up to the end of each chunk; None if it has to be computed again."""
         if items:
             self.extend(items)
 
     def __len__(self) -> int:
-        return self._size
+        return self.size
 
     def __iter__(self) -> Iterator[T]:
         return chain.from_iterable(self._chunks)
@@ -61,13 +62,13 @@ class Chunks(Generic[T]):
     def copy(self) -> "Chunks[T]":
         """A copy that can be changed independently."""
         copy: Chunks[T] = Chunks()
-        copy._chunks, copy._size, copy._ends = self._chunks.copy(), self._size, self._ends
+        copy._chunks, copy.size, copy._ends = self._chunks.copy(), self.size, self._ends
         self._owner = object()  # From now on, neither of them owns the chunks that they share.
         return copy
 
     def items_from(self, start: int) -> Iterator[T]:
         """The items from index `start` on. The sequence must not change meanwhile."""
-        if start >= self._size:
+        if start >= self.size:
             return iter(())
         chunk, place = self._locate(start)
         return self._forwards(chunk, place)
@@ -87,7 +88,7 @@ class Chunks(Generic[T]):
         if not chunks or len(chunks[-1]) >= MAX_ITEMS:
             chunks.append(self._new_chunk(()))
         self._own(len(chunks) - 1).append(item)
-        self._size += 1
+        self.size += 1
         self._ends = None
 
     def append_left(self, item: T) -> None:
@@ -99,7 +100,7 @@ class Chunks(Generic[T]):
         if chunk.owner is not self._owner:
             chunk = self._own(0)
         chunk.insert(0, item)
-        self._size += 1
+        self.size += 1
         self._ends = None
 
     def extend(self, items: Iterable[T]) -> None:
@@ -108,10 +109,10 @@ class Chunks(Generic[T]):
         if self._chunks and (room := MAX_ITEMS - len(self._chunks[-1])) > 0:
             last = self._own(len(self._chunks) - 1)
             last.extend(islice(rest, room))
-            self._size += len(last) + room - MAX_ITEMS
+            self.size += len(last) + room - MAX_ITEMS
         while chunk := self._new_chunk(islice(rest, MAX_ITEMS)):
             self._chunks.append(chunk)
-            self._size += len(chunk)
+            self.size += len(chunk)
         self._ends = None
 
     def pop(self) -> T:
@@ -124,7 +125,7 @@ class Chunks(Generic[T]):
 
     def insert(self, index: int, item: T) -> None:
         """Add `item` before the one at `index`, or at the end if `index` is the length."""
-        if index >= self._size:
+        if index >= self.size:
             self.append(item)
         else:
             chunk, place = self._locate(index)
@@ -149,7 +150,7 @@ class Chunks(Generic[T]):
             del self._chunks[first + 1 : last]
         # The chunks at both ends may have become empty.
         self._chunks[first : first + 2] = [chunk for chunk in self._chunks[first : first + 2] if chunk]
-        self._size -= end - start
+        self.size -= end - start
         self._ends = None
         return removed
 
@@ -159,7 +160,7 @@ class Chunks(Generic[T]):
         """The indexes of all items that are equal to `item`; if `from_end`, the last one comes first.
 
         The sequence must not change meanwhile."""
-        start = self._size if from_end else 0
+        start = self.size if from_end else 0
         for chunk in reversed(self._chunks) if from_end else self._chunks:
             start -= len(chunk) if from_end else 0
             if item in chunk:  # Most chunks do not contain it, and this is the fastest way to find out.
@@ -185,7 +186,7 @@ class Chunks(Generic[T]):
                 chunk[:] = [each for place, each in enumerate(chunk) if place not in removed]
                 left -= len(removed)
         self._chunks = [*filter(None, self._chunks)]
-        self._size -= most - left
+        self.size -= most - left
         self._ends = None
         return most - left
 
@@ -240,7 +241,7 @@ class Chunks(Generic[T]):
         """The number of items in a sorted sequence that are less than `item`: its index, if it is there."""
         chunk = self._chunk_of(item)
         if chunk == len(self._chunks):
-            return self._size
+            return self.size
         items: Any = self._chunks[chunk]
         return (self._all_ends()[chunk - 1] if chunk else 0) + bisect_left(items, item)
 
@@ -294,7 +295,7 @@ class Chunks(Generic[T]):
 
     def _added_to(self, number: int) -> None:
         """Note that the chunk has one more item, and split it if it has too many."""
-        self._size += 1
+        self.size += 1
         self._ends = None
         chunk = self._chunks[number]
         if len(chunk) > MAX_ITEMS:
@@ -309,17 +310,17 @@ class Chunks(Generic[T]):
         item = chunk.pop(place)
         if not chunk:
             del self._chunks[number]
-        self._size -= 1
+        self.size -= 1
         self._ends = None
         return item
 
     def _locate(self, index: int) -> tuple[int, int]:
         """The chunk of the item at `index`, and its place there. Indexes near the ends are found without a search."""
-        assert 0 <= index < self._size, "the caller checks the index"
+        assert 0 <= index < self.size, "the caller checks the index"
         if index < len(self._chunks[0]):
             return 0, index
         last = len(self._chunks) - 1
-        from_end = self._size - index
+        from_end = self.size - index
         if from_end <= len(self._chunks[last]):
             return last, len(self._chunks[last]) - from_end
         ends = self._all_ends()

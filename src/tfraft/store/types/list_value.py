@@ -24,7 +24,7 @@ class ListValue(ChunkedValue):
         self.items = Chunks(items)
 
     def __len__(self) -> int:
-        return len(self.items)
+        return self.items.size
 
     def copy(self) -> Self:
         copy = type(self)()
