@@ -105,23 +105,28 @@ class DraftStage:
         else:
             self._raft.propose(data, on_answer, kind)
 
-    def advance(self, *, is_stopping: bool = False) -> bool:
-        """Run a round if that is possible, or refuse all requests if it never will be. Call this after each turn while
-        there are `held` ones. Returns whether there are new effects."""
+    def can_advance(self, *, is_stopping: bool = False) -> bool:
+        """Whether `advance` would do anything."""
         raft = self._raft.state
+        delays_proposals = raft.transfer is not None or not raft.has_vote
+        return raft.role is not Role.LEADER or is_stopping or (self._is_applied() and not delays_proposals)
+
+    def advance(self, *, is_stopping: bool = False) -> None:
+        """Run a round if that is possible, or refuse all requests if it never will be. Call this before each turn while
+        there are `held` ones."""
+        raft = self._raft.state
+        if not self.can_advance(is_stopping=is_stopping):
+            return
         if raft.role is not Role.LEADER or is_stopping:
             while self.held:
                 raft.settle(self._take()[1], AnswerStatus.NOT_LEADER)
             while self._others:
                 raft.settle(self._others.pop()[1], AnswerStatus.NOT_LEADER)
-        elif self._is_applied() and raft.transfer is None and raft.has_vote:  # Otherwise, proposals are delayed.
-            self._run_round()
         else:
-            return False
+            self._run_round()
         for proposal in self._others:
             self._raft.propose(*proposal)
         self._others.clear()
-        return True
 
     def _is_applied(self) -> bool:
         return self._raft.state.last_applied == self._raft.state.log.last_index and not self._raft.state.installing

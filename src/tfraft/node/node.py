@@ -349,6 +349,8 @@ class RaftNode:
         if not self._running:
             return
         try:
+            if self.drafts.held:  # First, so that its entries leave before the requests that arrive meanwhile are read.
+                self.drafts.advance(is_stopping=self._shutdown.is_drained)
             effects = self._carry_out(self.raft.take_effects())
             raft = self.raft.state
             self.watches.after_turn()
@@ -361,7 +363,7 @@ class RaftNode:
                 self._release_held()
             if self._events.on_event is not None:
                 self._events.observe(effects)
-            if self.drafts.held and self.drafts.advance(is_stopping=self._shutdown.is_drained):
+            if self.drafts.held and self.drafts.can_advance(is_stopping=self._shutdown.is_drained):
                 self._schedule_turn()
             if self._shutdown.is_waiting:
                 self._shutdown.after_turn()
