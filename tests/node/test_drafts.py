@@ -67,6 +67,16 @@ def test_a_script_and_later_writes_wait_for_the_log_and_then_share_a_round():
     assert outcomes(lab) == [b":1\r\n", b":2\r\n", b":3\r\n", b":6\r\n", b":7\r\n", b"7"]
 
 
+def test_a_script_that_arrives_right_after_the_answers_to_a_round_joins_the_next_round():
+    lab = leader()
+    lab.ask(DOUBLE)
+    commit_all(lab)
+    lab.ask(DOUBLE)
+    lab.node.scripts.publish = lambda words: lab.loop.call_soon(lab.node.request, DOUBLE, lab.answers.append)
+    commit_all(lab)
+    assert (last_index(lab), len(lab.node.drafts.held)) == (5, 0)
+
+
 def test_neither_reads_nor_subscribers_see_a_script_before_its_commit():
     lab = leader()
     lab.ask(DOUBLE)

@@ -218,6 +218,8 @@ class Command:
 
     def keys_in(self, args: list[bytes]) -> list[bytes]:
         """The keys in a call of the command. If they are counted, includes the options, too."""
+        if self.keys is ONE_KEY:
+            return args[1:2]
         if self.keys is not None and self.keys.after:
             for place in range(self.keys.first, len(args)):
                 if args[place].upper() == self.keys.after:

@@ -2,6 +2,7 @@
 
 import json
 import sys
+import zlib
 from dataclasses import replace
 from hashlib import sha1
 
@@ -48,6 +49,23 @@ def test_the_log_has_the_writes_and_the_reply_of_a_script_but_no_reads(leader):
     name, sha, reply, _, *commands = codec.decode(leader.log[-1])
     assert (name, sha, reply) == (b"TF.EFFECTS", sha_of(script), b":5\r\n")
     assert commands == [encoded("TF.IN", 2, "INCRBY", "n", 5)]
+
+
+def test_a_script_that_is_already_the_most_recently_used_one_logs_only_its_writes(leader):
+    leader.evaluate(INCR)
+    leader.evaluate(INCR)
+    assert codec.decode(leader.log[-1])[4:] == [encoded("INCR", "n")]
+
+
+def test_a_failed_write_has_the_same_error_when_it_is_applied(leader):
+    leader.run("SET", "n", "text")
+    assert leader.evaluate("return redis.pcall('INCR', 'n')") == replies.NOT_AN_INTEGER
+
+
+@pytest.mark.parametrize("words", [["INCR"], ["NOSUCH"], ["Incr", "n", 1]])
+def test_an_invalid_command_among_the_effects_gets_its_error(words):
+    checksum = zlib.crc32(Store().apply(encoded(*words)))
+    assert Store().apply(encoded("TF.EFFECTS", "sha", replies.OK, checksum, encoded(*words))) == replies.OK
 
 
 def test_a_server_without_lua_applies_the_effects_and_stores_the_scripts(leader, monkeypatch):
@@ -124,6 +142,7 @@ def test_effects_with_other_results_than_on_the_leader_raise_an_error(leader):
     [
         (["TF.EFFECTS", "sha", "+OK\r\n", 0, "no command"], b"-ERR the effects of a script must be commands\r\n"),
         (["TF.EFFECTS", "sha", "+OK\r\n", 0, "x"], b"-ERR the effects of a script must be commands\r\n"),
+        (["TF.EFFECTS", "sha", "+OK\r\n", 0, encoded()], b"-ERR the effects of a script must be commands\r\n"),
         (["TF.EVAL", 0], b"-ERR the script was not executed\r\n"),
         (["TF.KEEP", "unknown"], replies.OK),
     ],
