@@ -1,5 +1,6 @@
 """Packed sorted sets and stream entries, and the index of large hashes and sets: less memory and time, same results."""
 
+import gc
 import tracemalloc
 from collections import Counter
 from random import Random
@@ -20,11 +21,15 @@ def ask(store, text):
 
 def bytes_for_each(template, count):
     """The memory that the values need, without the keys, the buckets and the change feed."""
-    store = Store()
+    warm_up, store = Store(), Store()
+    commands = [template.format(number + 1) for number in range(count)]
+    for command in commands:  # The tables of coverage grow when a line first runs, and would count.
+        ask(warm_up, command)
     tracemalloc.start()
     try:
-        for number in range(count):
-            ask(store, template.format(number + 1))
+        for command in commands:
+            ask(store, command)
+        gc.collect()  # Also empties Python's free lists.
         traces = tracemalloc.take_snapshot().filter_traces([tracemalloc.Filter(True, "*/store/types/*")])
     finally:
         tracemalloc.stop()

@@ -57,6 +57,11 @@ def test_a_script_that_is_already_the_most_recently_used_one_logs_only_its_write
     assert codec.decode(leader.log[-1])[4:] == [encoded("INCR", "n")]
 
 
+def test_a_script_can_return_to_the_first_database(leader):
+    leader.evaluate("redis.call('SELECT', 2) redis.call('SELECT', 0) redis.call('SET', 'a', 1)")
+    assert leader.run("EXISTS", "a") == b":1\r\n"
+
+
 def test_a_failed_write_has_the_same_error_when_it_is_applied(leader):
     leader.run("SET", "n", "text")
     assert leader.evaluate("return redis.pcall('INCR', 'n')") == replies.NOT_AN_INTEGER
