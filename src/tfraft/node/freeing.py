@@ -13,14 +13,13 @@ class FreesInSteps(Protocol):
 
 
 class LazyFreeing:
-    """`pending` and `done` count the values and databases that take more than one step."""
+    """Frees what the state `machine` discards, if it supports that.
 
-    def __init__(self, call_soon: Callable[..., object]) -> None:
+    `pending` and `done` count the values and databases that take more than one step."""
+
+    def __init__(self, machine: object, call_soon: Callable[..., object]) -> None:
         self._call_soon = call_soon
         self.pending = self.done = 0
-
-    def serve(self, machine: object) -> None:
-        """From now on, free what this state machine discards, if it supports that."""
         if isinstance(machine, FreesInSteps):
             machine.free_in_steps(self._start)
 

@@ -127,8 +127,7 @@ class RaftNode:
         self._log_time = LogTime(machine, self._clock, loop, self.request)
         self.drafts = DraftStage(self.raft, machine, self._clock.now_ms, work_clock)
         self.batches = BatchChains(self.raft.state)
-        self._state = state
-        self._loop = loop
+        self._state, self._loop = state, loop
         self._peers = Peers(peers, self.raft.state.address_of, snapshots, loop.time)
         self._timer = DeadlineTimer(loop, config.heartbeat_interval_s, self._tick)
         self._server: Server | None = None
@@ -148,9 +147,8 @@ class RaftNode:
         self._repair = RepairMonitor(self.raft.state, state, self._events, loop, settings.repair_patience_s, self._fail)
         self._snapshots = snapshots
         self._compaction: Compaction | None = None
-        self.freeing = LazyFreeing(loop.call_soon)
+        self.freeing = LazyFreeing(None if snapshots is None else machine.machine, loop.call_soon)
         if snapshots is not None:
-            self.freeing.serve(machine.machine)
             self._compaction = Compaction(
                 *(snapshots, state, machine, self.raft, settings, self._events),
                 *(loop, self._schedule_turn, self._fail),
