@@ -73,7 +73,7 @@ def test_cursor_continues_within_a_transaction():
         changes = client.watch("*", since=0)
         first = await anext(changes)
         assert (first.is_last, changes.cursor) == (False, first.cursor)
-        return shown(await take(client.watch("*", since=first.cursor), 1))
+        return shown(await take(client.watch("*", since=first.cursor + "\r\n"), 1))
 
     assert story(test) == [("changed", b"b", b"2")]
 

@@ -37,7 +37,8 @@ class WatchPosition:
         self._page = 0 if initial and since is None else _NO_PAGE
         self._contents: dict[Any, Any] = {}
         if since is not None:
-            found = _CURSOR.fullmatch(since.decode(errors="replace") if isinstance(since, bytes) else str(since))
+            text = since.decode(errors="replace") if isinstance(since, bytes) else str(since)
+            found = _CURSOR.fullmatch(text.strip())  # It may have been saved as a line of a file.
             if found is None:
                 raise SettingError(f"since must be the cursor or the revision of a change, not {since!r}")
             self._cluster_id, self._revision = found[1] or "", int(found[2])
