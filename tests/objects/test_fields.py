@@ -215,3 +215,62 @@ def test_a_sequence_can_be_extended_and_assigned_to_in_slices():
     change(lambda self: extended(self, [1, 2, 3]))
     change(lambda self: self.x.__setitem__(slice(0, 2), [9]))
     assert look(lambda self: list(self.x)) == [9, 3]
+
+
+@pytest.mark.parametrize(
+    ("annotation", "old", "new"),
+    [(MutableSequence[int], [1, 2], [3]), (dict[str, int], {"a": 1}, {"b": 2}), (MutableSet[int], {1}, {2})],
+)
+def test_a_collection_that_is_replaced_keeps_its_contents(annotation, old, new):
+    def swap(self):
+        batch, self.x = self.x, new
+        return batch == old, repr(batch)
+
+    change, look = holder(annotation)
+    change(lambda self: setattr(self, "x", old))
+    assert change(swap) == (True, repr(old))
+    assert look(lambda self: self.x == new)
+
+
+def test_a_collection_may_be_changed_after_it_was_assigned():
+    def fill(self):
+        self.x = entries = {}
+        entries["a"] = 1
+
+    change, look = holder(dict[str, int])
+    change(fill)
+    assert look(lambda self: self.x == {"a": 1})
+
+
+def test_two_collections_can_be_swapped():
+    class Buffers(Replicated):
+        front: MutableSequence[int]
+        back: MutableSequence[int]
+
+        @command
+        def flip(self, item: int) -> tuple[list[int], list[int]]:
+            before = list(self.front), list(self.back)
+            self.back.append(item)
+            self.front, self.back = self.back, self.front
+            return before
+
+    buffers = Buffers.in_memory()
+    assert [buffers.flip.blocking(item) for item in (1, 2, 3)] == [([], []), ([1], []), ([2], [1])]
+
+
+@pytest.mark.parametrize(
+    ("annotation", "key", "equal"),
+    [
+        (Decimal, Decimal("100"), Decimal("100.00")),
+        (Decimal, Decimal("0.0"), Decimal("-0")),
+        (Decimal, Decimal("1." + "1" * 40), Decimal("1." + "1" * 40 + "0")),
+        (datetime, datetime.fromisoformat("2026-01-01T01:00Z"), datetime.fromisoformat("2026-01-01T02:00+01:00")),
+        (frozenset[int], frozenset([0, 8]), frozenset([8, 0])),
+        (tuple[str, Decimal], ("a", Decimal("1.5")), ("a", Decimal("1.50"))),
+    ],
+)
+def test_equal_keys_are_one_entry(annotation, key, equal):
+    change, look = holder(dict[annotation, int])
+    change(lambda self: self.x.update({key: 1}))
+    change(lambda self: self.x.update({equal: 2}))
+    assert look(lambda self: self.x.copy()) == {key: 2}

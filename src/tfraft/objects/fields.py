@@ -168,6 +168,9 @@ class StoredSet(MutableSet[Any]):
     def __contains__(self, member: object) -> bool:
         return member in self._members
 
+    def __repr__(self) -> str:
+        return repr(set(self))
+
     def add(self, value: Any) -> None:
         self._members.setdefault(value)
 
@@ -205,6 +208,12 @@ class StoredSequence(MutableSequence[Any]):
         start = min(places, default=len(self))
         self._replace_from(start, [self[place] for place in range(start, len(self)) if place not in places])
 
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, list | StoredSequence) and len(self) == len(other) and self[:] == other[:]
+
+    def __repr__(self) -> str:
+        return repr(self[:])
+
     def insert(self, index: int, value: Any) -> None:
         start, _, _ = slice(index, None).indices(len(self))
         self._replace_from(start, [value, *self[start:]])
@@ -234,6 +243,7 @@ class ObjectState:
         self._values = _Entries(database, PREFIX + declared.name.encode())
         self._collections: dict[str, _Entries] = {}
         self._views: dict[DeclaredField, Any] = {}
+        self._assigned: dict[DeclaredField, Any] = {}
         self.schema = stored_schema(database, declared.name.encode())
         self.instance = declared.instance(self)
 
@@ -254,9 +264,8 @@ class ObjectState:
         elif not isinstance(value, field.kind):
             raise TypeMismatch(f"{field.title}: Expected `{field.kind.__name__}`, got `{type(value).__name__}`")
         elif value is not self.read(field):  # It is the same after `+=`.
-            pairs, mapping = list(_pairs_in(value)), StoredMapping(self._entries_of(field.name), field)
-            mapping.clear()
-            mapping.update(pairs)
+            # Stored at the end, as the method may use both again: `batch, self.jobs = self.jobs, []`.
+            self._views[field] = self._assigned[field] = value
 
     def call(self, method: MethodSignature, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
         return method.function(self.instance, *args, **kwargs)
@@ -278,7 +287,11 @@ class ObjectState:
         return value
 
     def writes(self) -> list[list[bytes]]:
-        """The commands that store the changes so far. Raises TypeMismatch."""
+        """The commands that store the changes; call it once. Raises TypeMismatch."""
+        for field, pairs in [(field, list(_pairs_in(value))) for field, value in self._assigned.items()]:
+            mapping = StoredMapping(self._entries_of(field.name), field)
+            mapping.clear()
+            mapping.update(pairs)
         return [words for entries in (self._values, *self._collections.values()) for words in entries.writes()]
 
     def schema_write(self) -> list[bytes]:

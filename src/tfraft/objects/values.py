@@ -5,6 +5,8 @@ change, such as bytes in a field for text, or NaN.
 """
 
 from collections.abc import Collection, Mapping
+from datetime import UTC, datetime
+from decimal import MAX_PREC, Context, Decimal
 from typing import Any, Final
 
 import msgspec
@@ -67,10 +69,25 @@ class KeyCodec(ValueCodec):
         data = super().encode(value)
         if self._is_text and isinstance(value, str):
             return value.encode()
-        return encode_unchecked(self._decode(data))  # Equal keys, such as 1 and 1.0, must have the same bytes.
+        return encode_unchecked(_canonical(self._decode(data)))
 
     def decode(self, data: bytes | msgspec.Raw) -> Any:
         return str(data, "utf-8") if self._is_text else super().decode(data)
+
+
+def _canonical(key: Any) -> Any:
+    """The form in which a key is stored. Equal keys, such as the decimals 1.5 and 1.50, must have the same bytes."""
+    match key:
+        case Decimal():
+            return Decimal(f"{key.normalize(Context(prec=MAX_PREC)) or Decimal():f}")
+        case datetime() if key.tzinfo is not None:
+            return key.astimezone(UTC)
+        case tuple():
+            return [*map(_canonical, key)]
+        case frozenset():
+            return sorted(map(_canonical, key), key=encode_unchecked)
+        case _:
+            return key
 
 
 def _is_same(decoded: Any, value: Any) -> bool:
