@@ -36,6 +36,9 @@ values; these exceptions are only raised by the public interface.
 from collections.abc import Callable
 from typing import Any, Self
 
+OTHER_CLUSTER = "this is a server of cluster"
+"""The start of the reason with which a server refuses a call that is meant for another cluster."""
+
 
 class TfRaftError(Exception):
     """The base class of all exceptions that tf-raft raises intentionally. The message is written for users."""

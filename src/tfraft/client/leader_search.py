@@ -6,10 +6,17 @@ from typing import Final
 
 from tfraft.backoff import Backoff
 from tfraft.core.configuration import ServerId
+from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.errors import OTHER_CLUSTER
 
 FIRST_PAUSE_S: Final = 0.01
 MAX_PAUSE_S: Final = 0.05
 """If no leader is known, there is a pause between servers, which doubles from the first to the longest value."""
+
+
+def is_foreign(answer: Answer) -> bool:
+    """Whether this is the refusal of a server that belongs to another cluster."""
+    return answer.status is AnswerStatus.REFUSED and answer.reason.startswith(OTHER_CLUSTER)
 
 
 class Deadline:
@@ -32,12 +39,13 @@ class LeaderSearch:
     """Selects the next server for one request: first each server once, then one after each pause, and any known
     leader."""
 
-    __slots__ = ("_backoff", "_since_pause", "_tried")
+    __slots__ = ("_backoff", "_foreign", "_since_pause", "_tried")
 
     def __init__(self) -> None:
         self._tried: dict[ServerId, None] = {}
         self._since_pause: set[ServerId] = set()
         self._backoff: Backoff | None = None
+        self._foreign: tuple[ServerId, ...] = ()
 
     def next(self, leader: ServerId | None, members: Collection[ServerId]) -> ServerId | None:
         """The next server to ask; None if it is time for a pause."""
@@ -52,6 +60,15 @@ class LeaderSearch:
             self._tried[server] = None
             self._since_pause.add(server)
         return server
+
+    def without_foreign_refusal(self, server: ServerId, answer: Answer, members: Collection[ServerId]) -> Answer:
+        """The answer of `server`. If another cluster has taken over its address, the search continues with the other
+        members, unless that has happened to all of them."""
+        if not is_foreign(answer):
+            return answer
+        if server not in self._foreign:
+            self._foreign += (server,)
+        return answer if all(member in self._foreign for member in members) else Answer(AnswerStatus.NOT_LEADER)
 
     def pause_s(self) -> float:
         """The length of the pause that begins now; after it, servers may be asked again."""

@@ -22,7 +22,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from tfraft.client.encoded_command import prepare
-from tfraft.client.leader_search import Deadline, LeaderSearch
+from tfraft.client.leader_search import Deadline, LeaderSearch, is_foreign
 from tfraft.client.retry import (
     DEFINITE,
     NO_ANSWER,
@@ -294,7 +294,7 @@ class ClusterClient:
             if answer.status is _OK:
                 return answer.response
             self._update_leader(leader, answer, request)
-            if answer.status in DEFINITE:
+            if answer.status in DEFINITE and not is_foreign(answer):
                 return result_or_raise(result_of_read(answer))
         answer, _ = await self._ask(request, deadline)
         return result_or_raise(result_of_read(answer))
@@ -358,7 +358,7 @@ class ClusterClient:
             answer = await self._peer(server).request(request, attempt_timeout_s)
             if answer.status is _OK and server == self._leader and type(request) in _PLAIN:  # Nothing to learn.
                 return answer, maybe_executed
-            answer = combined_answer(request, answer)
+            answer = combined_answer(request, search.without_foreign_refusal(server, answer, self._members))
             preferred = None
             self._update_leader(server, answer, request)
             if answer.status in DEFINITE:

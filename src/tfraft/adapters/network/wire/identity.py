@@ -12,6 +12,7 @@ from typing import Final
 
 from tfraft.adapters.network.wire.messages import VERSION
 from tfraft.core.configuration import EMPTY, Configuration, ServerId
+from tfraft.errors import OTHER_CLUSTER
 from tfraft.record import inspected, record
 from tfraft.version import LAST_UNLOGGED_VERSION
 
@@ -86,7 +87,7 @@ class Claim:
         if self.version not in (str(VERSION), WITH_CLUSTER_VERSION):
             return f"this server uses protocol version {VERSION}, not {self.version or 'an unknown one'}"
         if cluster_id and self.cluster_id and self.cluster_id != cluster_id:
-            return f"this is a server of cluster {cluster_id}, not of {self.cluster_id}"
+            return f"{OTHER_CLUSTER} {cluster_id}, not of {self.cluster_id}"
         if server_id and self.called and self.called != server_id:
             return f"{server_id} listens here, not {self.called}"
         return ""
