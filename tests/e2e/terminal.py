@@ -55,7 +55,10 @@ class Terminal:
     ) -> None:
         if error is not None:
             print("\n".join(self.lines))
-        self._child.close(force=True)
+        if self._child.isalive():  # `close` would wait only 0.1 s for the end.
+            self._child.kill(signal.SIGKILL)
+            self._child.wait()
+        self._child.close()
 
     @property
     def prompt(self) -> str:
@@ -101,8 +104,9 @@ class Terminal:
         self._child.close()
 
     def hang_up(self) -> None:
-        """Close the window of the terminal."""
-        self._child.close(force=False)
+        """Close the window of the terminal, and wait until the program has ended."""
+        self._child.ptyproc.fileobj.close()
+        self._child.wait()
 
     def _prompts(self) -> list[int]:
         return [number for number, line in enumerate(self.lines) if _PROMPT.fullmatch(line)]
