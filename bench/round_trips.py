@@ -3,7 +3,7 @@
     python -m bench.round_trips [seconds for each row]
 
 Three processes have a delay of 10 ms on all links. Twenty clients send requests with random pauses; one worker waits in
-BLPOP. The delay does not apply to the answer to a request that a follower has forwarded.
+BLPOP.
 """
 
 import asyncio

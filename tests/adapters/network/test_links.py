@@ -196,6 +196,23 @@ def test_link_delay_is_subtracted_from_the_timeout_of_a_request() -> None:
     run(story())
 
 
+def test_link_delay_applies_to_a_request_and_to_its_answer(monkeypatch) -> None:
+    waited = []
+
+    async def note(seconds):
+        waited.append(seconds)
+
+    async def story() -> None:
+        lines = RecordingLinks("n2")
+        lines.set(slow={"n2": 7.0})
+        with monkeypatch.context() as patch:
+            patch.setattr(asyncio, "sleep", note)
+            assert await lines.peers["n2"].request(QUERY, AGES_S) == ANSWER
+        assert waited == [7.0, 7.0]
+
+    run(story())
+
+
 @pytest.mark.parametrize("delay_s", [0.01, AGES_S])
 def test_request_with_a_delay_beyond_its_timeout_is_not_delivered(delay_s: float) -> None:
     async def story() -> None:

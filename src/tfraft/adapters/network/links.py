@@ -140,12 +140,17 @@ class _Link:
             self._timer = loop.call_at(self._delayed[0][0] + self._faults.delay_s, self._release)
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
+        loop = asyncio.get_running_loop()
+        ends_at = loop.time() + timeout_s
         waited_s = timeout_s if self._faults.blocked else min(self._faults.delay_s, timeout_s)
         if waited_s:
             await asyncio.sleep(waited_s)
         if self._faults.blocked or waited_s >= timeout_s:
             return Answer(AnswerStatus.NOT_LEADER)
-        return await self._connection.request(request, timeout_s - waited_s)
+        answer = await self._connection.request(request, timeout_s - waited_s)
+        if self._faults.delay_s:  # The way back: the answer does not pass the links of the other node.
+            await asyncio.sleep(min(self._faults.delay_s, ends_at - loop.time()))
+        return answer
 
     async def close(self) -> None:
         self._open_links.discard(self)
