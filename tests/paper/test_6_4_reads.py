@@ -20,7 +20,8 @@ from tests.support.servers import (
     tick,
 )
 from tfraft.core.effects import ConfirmedReads, Save
-from tfraft.core.requests import AddServer, AnswerStatus
+from tfraft.core.entry import Entries, Entry, EntryKind
+from tfraft.core.requests import AddServer, AnswerStatus, Witness
 
 
 def test_a_read_waits_until_a_majority_confirms_the_leadership() -> None:
@@ -269,3 +270,43 @@ def test_a_reply_confirms_its_own_round_and_the_earlier_ones(answered, confirmed
     raft.query("read", raft.state.now + 0.002)
     raft.take_effects()
     assert [reads.tokens for reads in receive(raft, accepted("b", 1, 1, read_round=answered)).reads] == confirmed
+
+
+def test_a_forwarded_read_needs_no_heartbeats_if_its_sender_completes_a_majority() -> None:
+    """§6.4: both servers were in the leader's term after the read began."""
+    raft = followed_leader()
+    raft.query("read", raft.state.now, witness=Witness("b", 1))
+    assert raft.take_effects() == effects(reads=[ConfirmedReads(1, ["read"])])
+
+
+@pytest.mark.parametrize(
+    ("voters", "witness"),
+    [
+        ("abcde", Witness("b", 1)),
+        ("abc", Witness("b", 0)),
+        ("abc", Witness("b", 2)),
+        ("abc", Witness("b", 1, incarnation=1)),
+        ("abc", Witness("z", 1)),
+        ("abc", Witness("a", 1)),
+    ],
+    ids=["no majority", "earlier term", "later term", "lost disk", "no voter", "the leader itself"],
+)
+def test_any_other_forwarded_read_waits_for_a_round_of_heartbeats(voters, witness) -> None:
+    raft = followed_leader(voters=voters)
+    raft.query("read", raft.state.now, witness=witness)
+    assert raft.take_effects().reads == []
+    answers = accepted("b", 1, 1, read_round=1), accepted("c", 1, 1, read_round=1)
+    assert receive(raft, *answers).reads == [ConfirmedReads(1, ["read"])]
+
+
+def test_a_forwarded_read_waits_until_an_entry_of_the_leaders_term_is_committed() -> None:
+    raft = leader(term=2)
+    raft.query("read", raft.state.now, witness=Witness("b", 2))
+    assert raft.take_effects().reads == []
+
+
+def test_a_follower_refuses_a_forwarded_read() -> None:
+    raft = followed_leader()
+    receive(raft, append("c", 2, entries=Entries.of(Entry(2, EntryKind.NO_OP)), prev=(1, 1), commit=2))
+    raft.query("read", raft.state.now, witness=Witness("b", 2))
+    assert [one.answer.status for one in raft.take_effects().settled] == [AnswerStatus.NOT_LEADER]

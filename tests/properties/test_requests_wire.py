@@ -28,6 +28,7 @@ from tfraft.core.requests import (
     RemoveServer,
     TransferLeadership,
     UpdateServer,
+    Witness,
 )
 
 numbers = st.integers(0, 2**64 - 1)
@@ -35,21 +36,25 @@ ids = st.text(max_size=40)
 hosts = st.one_of(st.just("[::1]"), st.from_regex(r"[a-z0-9.-]+", fullmatch=True))
 addresses = st.one_of(st.just(""), st.builds("{}:{}".format, hosts, st.integers(1, 65_535)))
 members = st.lists(st.tuples(ids, addresses), max_size=4).map(tuple)
+witnesses = st.none() | st.builds(Witness, ids, numbers, numbers)
+queries = st.builds(
+    ClientQuery,
+    st.binary(max_size=50),
+    st.sampled_from(Consistency),
+    st.floats(min_value=0, allow_nan=False),
+    witnesses,
+)
 
 calls = st.one_of(
     st.builds(RegisterClient),
     st.builds(ClientRequest, st.binary(max_size=50), numbers, numbers, numbers),
-    st.builds(
-        ClientQuery, st.binary(max_size=50), st.sampled_from(Consistency), st.floats(min_value=0, allow_nan=False)
-    ),
+    queries,
 )
 
 REQUESTS: dict[type[NodeRequest], st.SearchStrategy[Any]] = {
     RegisterClient: st.builds(RegisterClient),
     ClientRequest: st.builds(ClientRequest, st.binary(max_size=50), numbers, numbers, numbers),
-    ClientQuery: st.builds(
-        ClientQuery, st.binary(max_size=50), st.sampled_from(Consistency), st.floats(min_value=0, allow_nan=False)
-    ),
+    ClientQuery: queries,
     ClientBatch: st.builds(ClientBatch, st.lists(calls, max_size=4).map(tuple)),
     PubSub: st.builds(PubSub, st.lists(st.binary(max_size=50), max_size=4).map(tuple)),
     AddServer: st.builds(AddServer, ids, addresses, st.booleans(), numbers, st.booleans()),

@@ -37,7 +37,7 @@ from tfraft.core.messages import (
     RequestVoteReply,
     TimeoutNow,
 )
-from tfraft.core.requests import AnswerStatus, Consistency, MembershipChange, TransferLeadership
+from tfraft.core.requests import AnswerStatus, Consistency, MembershipChange, TransferLeadership, Witness
 from tfraft.core.roles import become_follower
 from tfraft.core.state import RaftState, ReadRound, Role, configurations_in
 
@@ -197,9 +197,13 @@ class Raft:
         now: float,
         consistency: Consistency = Consistency.LINEARIZABLE,
         max_staleness_s: float = 0.0,
+        witness: Witness | None = None,
     ) -> None:
         """Request a read (§6.4). `now` is used to check the lease and the staleness of the state."""
-        reads.query(self.state, token, now, consistency, max_staleness_s)
+        if witness is not None and reads.is_confirmed_by(self.state, witness):
+            reads.confirm_at_once(self.state, token)
+        else:
+            reads.query(self.state, token, now, consistency, max_staleness_s)
 
     def change_membership(self, request: MembershipChange, token: Token) -> None:
         """Request that a server joins, leaves or changes its address, or a new set of voters (ch. 4)."""

@@ -7,7 +7,7 @@ leader for a read index, and then answer the read themselves.
 
 from tfraft.core.effects import Token
 from tfraft.core.messages import ReadIndex, ReadIndexReply
-from tfraft.core.requests import AnswerStatus, Consistency
+from tfraft.core.requests import AnswerStatus, Consistency, Witness
 from tfraft.core.roles import become_follower
 from tfraft.core.state import AskedRead, RaftState, ReadRound, RemoteRead, Role
 
@@ -33,9 +33,28 @@ def query_leader(raft: RaftState, token: Token, consistency: Consistency) -> Non
     if len(raft.reads_waiting) >= raft.config.max_waiting:
         raft.settle(token, AnswerStatus.OVERLOADED, f"{len(raft.reads_waiting)} reads are already waiting")
     elif consistency is Consistency.LEASE and lease_holds(raft):
-        raft.confirmed.append(ReadRound(raft.read_round, raft.commit_index, [token]))
+        confirm_at_once(raft, token)
     else:
         raft.reads_waiting.append(token)
+
+
+def confirm_at_once(raft: RaftState, token: Token) -> None:
+    """Confirm a read without a round of heartbeats."""
+    raft.confirmed.append(ReadRound(raft.read_round, raft.commit_index, [token]))
+
+
+def is_confirmed_by(raft: RaftState, witness: Witness) -> bool:
+    """Whether we lead, and form a majority with the server that has forwarded a read, as two of three voters do.
+
+    Both were still in our term after the read began, so no other leader was elected before it. That is all that a round
+    of heartbeats would show (§6.4), and needs no clock."""
+    return (
+        raft.role is Role.LEADER
+        and raft.has_committed_in_term
+        and witness.term == raft.current_term
+        and raft.configuration.speaks(witness.server_id, witness.incarnation)
+        and raft.configuration.has_quorum((raft.server_id, witness.server_id))
+    )
 
 
 def lease_holds(raft: RaftState) -> bool:

@@ -83,6 +83,15 @@ class Consistency(IntEnum):
 
 
 @record
+class Witness:
+    """The server that forwards a read, and its term when it did so. That counts like an answer to a heartbeat."""
+
+    server_id: ServerId
+    term: int
+    incarnation: int = 0
+
+
+@record
 class ClientQuery:
     """Query the state machine without changing it.
 
@@ -92,6 +101,7 @@ class ClientQuery:
     query: bytes
     consistency: Consistency = Consistency.LINEARIZABLE
     max_staleness_s: float = 0.0
+    witness: Witness | None = None
 
 
 ClientCall = RegisterClient | ClientRequest | ClientQuery

@@ -265,8 +265,9 @@ class RaftNode:
                     self.watches.poll(request, on_answer)
                 case ClientQuery(query) if query.startswith(HELD_QUERIES) and self.watches.has_store:
                     self._waits.ask(request, on_answer)
-                case ClientQuery(_, consistency, max_staleness_s):
-                    self.raft.query(Read.of(request, on_answer), self._loop.time(), consistency, max_staleness_s)
+                case ClientQuery(_, consistency, max_staleness_s, witness):
+                    read = Read.of(request, on_answer)
+                    self.raft.query(read, self._loop.time(), consistency, max_staleness_s, witness)
                 case ClientBatch():
                     self.batches.request_all(request, self.request, on_answer)
                 case RegisterClient():

@@ -3,6 +3,7 @@
 import pytest
 
 from tfraft.core import reads
+from tfraft.core.state import Role
 from tfraft.node.batch import BatchChains
 from tfraft.testing.simulator.plan import draw_plan, with_overlap
 from tfraft.testing.simulator.seeds import run_plan
@@ -47,4 +48,10 @@ def test_leader_that_confirms_later_rounds_with_the_first_is_detected(monkeypatc
             confirm(raft, raft.open_rounds.pop(0))
 
     monkeypatch.setattr(reads, "confirm", confirm_all)
+    assert first_broken_rule() == "a quorum confirms the leader after the read arrived"
+
+
+@pytest.mark.slow
+def test_leader_that_trusts_any_witness_is_detected(monkeypatch):
+    monkeypatch.setattr(reads, "is_confirmed_by", lambda raft, witness: raft.role is Role.LEADER)
     assert first_broken_rule() == "a quorum confirms the leader after the read arrived"

@@ -15,7 +15,7 @@ while the next one is collected. On a slow one, batches overlap, and the leader 
 import asyncio
 from collections import deque
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from heapq import heapify, heappop, heappush
 from itertools import chain, count, repeat
 from math import inf
@@ -32,6 +32,7 @@ from tfraft.core.requests import (
     ClientQuery,
     ClientRequest,
     RegisterClient,
+    Witness,
 )
 from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
@@ -286,7 +287,7 @@ class LeaderQueue:
             pending = heappop(self._waiting)[1]
             pending.state = RequestState.REMOTE
             batch.append(pending)
-            requests.append(self._request_to_send(pending))
+            requests.append(self._with_witness(self._request_to_send(pending)))
         request = ClientBatch(tuple(requests))
         if self._chain is not None:
             request = ClientBatch(request.requests, self._chain.name, self._chain.sent)
@@ -297,6 +298,13 @@ class LeaderQueue:
         self._in_flight[task] = batch
         task.add_done_callback(self._batch_done)
 
+    def _with_witness(self, request: ClientCall) -> ClientCall:
+        """On a slow network, this server vouches for the leader, which may then answer a read without heartbeats."""
+        if not self._overlap.is_on or type(request) is not ClientQuery:
+            return request
+        raft = self._raft
+        return replace(request, witness=Witness(raft.server_id, raft.current_term, raft.incarnation))
+
     async def _forward(self, batch: list[PendingRequest], whole: ClientBatch, leader: ServerId, address: str) -> None:
         # Over gRPC a single request takes 0.2 ms less than a batch of one.
         alone = len(batch) == 1 and not whole.chain
@@ -305,7 +313,8 @@ class LeaderQueue:
         if answer is None:
             answer = await self._peers.connection_to(leader, address).request(request, self._timeouts.answer_wait_s)
         if answer.status is AnswerStatus.OK:
-            self._overlap.finished((self._loop.time() - sent_at) / 2)  # The leader has also waited for a majority.
+            # For a write, the leader has also waited for a majority.
+            self._overlap.finished((self._loop.time() - sent_at) / (2 if self._ordered else 1))
         answers: Iterable[Answer] = answer.answers
         if alone or answer.status is not AnswerStatus.OK:
             answers = repeat(answer)

@@ -43,7 +43,7 @@ _IDENTIFY: Final = 11
 
 def write_request(number: int, request: NodeRequest) -> bytes:
     """The body of a REQUEST. Raises `UnfitRequest`."""
-    if type(request) is ClientQuery and not request.consistency and not request.max_staleness_s:
+    if type(request) is ClientQuery and not (request.consistency or request.max_staleness_s or request.witness):
         # The usual read has only its first field. Building a message would add a tenth to the cost of a call.
         return _NUMBER_AND_KIND.pack(number, _QUERY) + _first_field(request.query)
     message = protobuf_requests.write_request(request)

@@ -25,6 +25,7 @@ from tfraft.core.requests import (
     RemoveServer,
     TransferLeadership,
     UpdateServer,
+    Witness,
 )
 
 RequestMessage: TypeAlias = (
@@ -194,9 +195,12 @@ def _written(request: NodeRequest) -> RequestMessage:
                 lowest_unanswered=lowest_unanswered,
                 in_order=in_order,
             )
-        case ClientQuery(query, consistency, max_staleness_s):
+        case ClientQuery(query, consistency, max_staleness_s, witness):
             return pb.ClientQuery(
-                query=query, consistency=_WRITTEN_CONSISTENCY[consistency], max_staleness_s=max_staleness_s
+                query=query,
+                consistency=_WRITTEN_CONSISTENCY[consistency],
+                max_staleness_s=max_staleness_s,
+                witness=None if witness is None else _written_witness(witness),
             )
         case ClientBatch(requests, chain, position):
             return pb.ClientBatch(requests=map(_written_call, requests), chain=chain, position=position)
@@ -246,8 +250,15 @@ def _read_client_request(message: pb.ClientRequest) -> ClientRequest:
     )
 
 
+def _written_witness(witness: Witness) -> pb.Witness:
+    return pb.Witness(server_id=witness.server_id, term=witness.term, incarnation=witness.incarnation)
+
+
 def _read_query(message: pb.ClientQuery) -> ClientQuery:
-    return ClientQuery(message.query, _read_consistency(message.consistency), message.max_staleness_s)
+    witness = None
+    if message.HasField("witness"):
+        witness = Witness(message.witness.server_id, message.witness.term, message.witness.incarnation)
+    return ClientQuery(message.query, _read_consistency(message.consistency), message.max_staleness_s, witness)
 
 
 def _read(message: RequestMessage) -> NodeRequest:

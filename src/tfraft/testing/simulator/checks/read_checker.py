@@ -109,6 +109,8 @@ class ReadChecker:
             required_index = self._committed_by(asked_at - self._oldest_s(query.max_staleness_s))
         elif query.consistency is not Consistency.FOLLOWER and not by_lease:
             self._check_leader_was_confirmed(raft, asked_at, query, committed_before)
+            if query.witness is not None and max(self._message_checker.leaders) > query.witness.term:
+                return  # It may lack what a later leader has committed since it was forwarded. The history shows that.
         if raft.last_applied < required_index:
             raise Violation(
                 "a read sees all writes committed before it",
@@ -132,6 +134,9 @@ class ReadChecker:
     ) -> None:
         configuration = self._oracle.views[raft.server_id].configurations[-1][1]
         confirming = self._message_checker.confirming(configuration, raft.server_id, raft.current_term, asked_at)
+        witness = query.witness
+        if witness is not None and witness.term == raft.current_term:
+            confirming += [witness.server_id] * (witness.incarnation == configuration.incarnation_of(witness.server_id))
         if not is_quorum(configuration, confirming) and not self._is_in_log(query, committed_before, raft.last_applied):
             raise Violation(
                 "a quorum confirms the leader after the read arrived",
