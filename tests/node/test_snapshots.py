@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
@@ -13,6 +14,7 @@ from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, Message
 from tfraft.core.requests import AnswerStatus, ClientRequest
 from tfraft.errors import SnapshotDoesNotFit, SnapshotNotWritten, StorageFailed
+from tfraft.node.limits import RETRY_S, UNLIMITED
 from tfraft.node.settings import NodeSettings
 from tfraft.node.snapshots import MAX_GROWTH, send_piece
 from tfraft.node.status import EventKind
@@ -323,3 +325,17 @@ def test_a_snapshot_that_is_not_written_leaves_the_log_and_the_node_running(at_t
     lab.ask(SET)
     lab.commit(4)
     assert (lab.answers[-1].status, lab.disk.trims) == (AnswerStatus.OK, [])
+
+
+def test_a_snapshot_is_tried_again_a_while_after_an_io_error_and_writes_continue():
+    lab, store = started()
+    limits, taker = lab.node.limits, lab.node.snapshot_taker
+    limits.gauge = SimpleNamespace(spare_memory_bytes=lambda: UNLIMITED, spare_disk_bytes=lambda: 1 << 40)
+    limits._make_room(taker)
+    store.writers[0].written(SnapshotNotWritten("Input/output error"))
+    limits.check()
+    limits._make_room(taker)
+    assert (limits.shortage, len(store.writers)) == (None, 1)
+    lab.loop.advance(lab.loop.now + 2 * RETRY_S)
+    limits._make_room(taker)
+    assert len(store.writers) == 2
