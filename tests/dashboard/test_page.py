@@ -216,9 +216,10 @@ def test_trace_is_played_on_a_phone_in_steps_and_with_the_slider() -> None:
 @pytest.mark.slow
 def test_page_shows_that_its_server_is_unreachable() -> None:
     async def story() -> None:
+        cluster = MemoryCluster(3, config=CALM)  # It continues, or the page might still see its nodes stop.
         async with AsyncExitStack() as server:
-            _, url = await server.enter_async_context(dashboard())
-            async with browsing(url, "gone", may_complain=True) as page:
+            panel = await server.enter_async_context(Dashboard(cluster, "127.0.0.1:0"))
+            async with cluster, browsing(panel.url, "gone", may_complain=True) as page:
                 await expect(leader_in(page)).to_be_visible()
                 await server.aclose()
                 await expect(page.get_by_role("alert")).to_contain_text("does not answer")

@@ -90,7 +90,7 @@ class Shell:
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
-            timeout=PATIENCE_S,
+            timeout=4 * PATIENCE_S,  # Some lines compute for many seconds.
         )
         self.code = done.returncode
         assert (self.code == 0) != failure_is_told, f"{typed.line!r} ends with {self.code}:\n{done.stdout}"

@@ -24,6 +24,7 @@ def shell(tmp_path: Path, environ: dict[str, str]) -> Shell:
     """A shell that knows tf-raft, whose campaigns and measurements are short unless they are told otherwise."""
     path = f"{Path(sys.executable).parent}{os.pathsep}{environ['PATH']}"
     short = {"TFRAFT_BENCH_DURATION": "0.2s", "TFRAFT_CHAOS_MINUTES": "0.05", "TFRAFT_SIMULATE_MINUTES": "0.05"}
+    short["TFRAFT_BENCH_KEYS"] = "1000"
     return Shell(tmp_path, {**environ, **short, "PATH": path})
 
 

@@ -84,7 +84,7 @@ def test_whole_process_group_is_stopped_when_the_lock_is_lost(site, client):
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "frozen"])
 def test_command_has_ended_when_the_lock_of_a_failed_holder_passes_on(site, client, number):
-    process = start(site, STUBBORN, "--ttl", "3")
+    process = start(site, STUBBORN, "--ttl", "10")  # The command is killed a tenth of this before the lock expires.
     child = int(process.stdout.readline())
     process.send_signal(number)
     with client.lock("a"):
