@@ -1,6 +1,6 @@
 """Compares two versions of tf-raft: requests per second, and the CPU time per request of all servers.
 
-    python -m bench.versions OLD NEW [clients] [in flight] [rounds] [GET]
+    python -m bench.versions OLD NEW [clients] [in flight] [rounds] [GET | JOB]
 
 OLD and NEW are directories with the source of each version, such as two git worktrees. Both clusters keep running and
 take turns of less than a second, so that changes in the machine's speed affect them alike. The ratio has its standard
@@ -67,6 +67,7 @@ def main(old: str, new: str, load: Load, rounds: int) -> None:
 
 
 if __name__ == "__main__":
-    numbers = [int(word) for word in sys.argv[3:] if word != "GET"]
+    numbers = [int(word) for word in sys.argv[3:] if word not in ("GET", "JOB")]
     clients, in_flight, rounds = (*numbers, *(1, 1, 24)[len(numbers) :])
-    main(sys.argv[1], sys.argv[2], Load(clients, in_flight, reads="GET" in sys.argv), rounds)
+    load = Load(clients, in_flight, reads="GET" in sys.argv, runs_job="JOB" in sys.argv)
+    main(sys.argv[1], sys.argv[2], load, rounds)
