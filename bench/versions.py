@@ -1,6 +1,6 @@
 """Compares two versions of tf-raft: requests per second, and the CPU time per request of all servers.
 
-    python -m bench.versions OLD NEW [clients] [in flight] [rounds] [GET | JOB]
+    python -m bench.versions OLD NEW [clients] [in flight] [rounds] [bytes of a value] [GET | JOB]
 
 OLD and NEW are directories with the source of each version, such as two git worktrees. Both clusters keep running and
 take turns of less than a second, so that changes in the machine's speed affect them alike. The ratio has its standard
@@ -14,7 +14,7 @@ from functools import partial
 from pathlib import Path
 from statistics import median, stdev
 
-from bench.loads import Load, redis_says
+from bench.loads import VALUE_BYTES, Load, redis_says
 from bench.rivals import TfRaft, running
 from bench.tables import show
 
@@ -53,7 +53,7 @@ def main(old: str, new: str, load: Load, rounds: int) -> None:
     ):
         systems = (first, second)
         for system in systems:
-            system.run(Load(50, in_flight=16), 3)  # Otherwise, reads would find no keys.
+            system.run(Load(50, 16, value_bytes=load.value_bytes), 3)  # Otherwise, reads would find no keys.
         before = [(system.commands(), system.busy_s()) for system in systems]
         per_s = [[system.run(load, TURN_S).per_s for system in systems] for _ in range(rounds)]
         after = [(system.commands(), system.busy_s()) for system in systems]
@@ -68,6 +68,6 @@ def main(old: str, new: str, load: Load, rounds: int) -> None:
 
 if __name__ == "__main__":
     numbers = [int(word) for word in sys.argv[3:] if word not in ("GET", "JOB")]
-    clients, in_flight, rounds = (*numbers, *(1, 1, 24)[len(numbers) :])
-    load = Load(clients, in_flight, reads="GET" in sys.argv, runs_job="JOB" in sys.argv)
+    clients, in_flight, rounds, value_bytes = (*numbers, *(1, 1, 24, VALUE_BYTES)[len(numbers) :])
+    load = Load(clients, in_flight, "GET" in sys.argv, value_bytes, runs_job="JOB" in sys.argv)
     main(sys.argv[1], sys.argv[2], load, rounds)
