@@ -135,8 +135,9 @@ def test_entering_does_not_wait_for_the_other_servers(nodes):
 
 def test_a_leader_keeps_its_term_while_the_host_blocks_its_loop_and_while_methods_sleep(nodes):
     async def block():
+        new = [nodes.new(name, 3, election_timeout_s=1.0) for name in nodes.members(3)]
         async with AsyncExitStack() as stack:
-            three = [await stack.enter_async_context(nodes.new(name, 3)) for name in nodes.members(3)]
+            three = [await stack.enter_async_context(node) for node in new]
             bank = Bank.using(leader_of(three))
             await bank.deposit("ada", 1)
             raft = raft_of(leader_of(three))

@@ -111,12 +111,13 @@ def test_client_with_a_foreign_protocol_is_disconnected_immediately(
 def test_client_without_a_complete_hello_is_disconnected_after_a_timeout(
     loop_factory: LoopFactory | None, said: bytes, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(sessions, "IDENTIFICATION_TIMEOUT_S", 0.1)
-
     async def story() -> None:
-        async with unaffected_server() as (server, _), raw_connection(server.address) as wire:
-            await wire.send_all(said)
-            assert await wire.receive_frame() is None
+        async with unaffected_server() as (server, _):
+            with monkeypatch.context() as patch:  # The ordinary client of the server keeps the usual timeout.
+                patch.setattr(sessions, "IDENTIFICATION_TIMEOUT_S", 0.1)
+                async with raw_connection(server.address) as wire:
+                    await wire.send_all(said)
+                    assert await wire.receive_frame() is None
 
     run(story(), loop_factory)
 
