@@ -63,11 +63,11 @@ def zeros_written_for(directory, sizes):
 
 @pytest.mark.skipif(not hasattr(os, "posix_fallocate"), reason="this system has no fallocate")
 def test_space_for_large_saves_is_not_written_twice(tmp_path):
-    assert zeros_written_for(tmp_path, [100_000] * 40) < 100_000
+    assert zeros_written_for(tmp_path, [300_000] * 20) < 100_000
 
 
 def test_space_for_small_saves_is_written_in_advance_also_between_large_ones(tmp_path):
-    assert zeros_written_for(tmp_path, [100_000, 100, 100, 100] * 20) > 500_000
+    assert zeros_written_for(tmp_path, [300_000, 100, 100, 100] * 20) > 500_000
 
 
 @pytest.mark.parametrize("error", [errno.EOPNOTSUPP, errno.EINVAL, None])
@@ -78,7 +78,7 @@ def test_zeros_are_written_if_space_cannot_be_allocated(tmp_path, monkeypatch, e
     monkeypatch.setattr(os, "posix_fallocate", refuse, raising=False)
     if error is None:
         monkeypatch.delattr(os, "posix_fallocate")
-    assert zeros_written_for(tmp_path, [100_000] * 40) > 3_000_000
+    assert zeros_written_for(tmp_path, [300_000] * 20) > 3_000_000
 
 
 def test_save_larger_than_a_segment_gets_its_own_segment(tmp_path: Path) -> None:

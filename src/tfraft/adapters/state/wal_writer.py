@@ -34,9 +34,9 @@ zeros takes 60 to 150 ms, 1 MiB takes 1: a new server starts at once, and a smal
 MIN_ZEROS: Final = 16 << 10
 """Minimum number of zeros written in advance after each save: this takes far less time than a sync."""
 
-LARGE_SAVE_BYTES: Final = 32 << 10
+LARGE_SAVE_BYTES: Final = 256 << 10
 """After a save of this size, space is only allocated (`fallocate`). The sync of a later save must then update the
-metadata of the file, too. That slows a small save, but takes less time than writing a large one twice."""
+metadata of the file, too. On ext4, that costs as much as writing 128 KiB of zeros in advance."""
 
 SHARE_OF_FREE_SPACE: Final = 16
 """A new segment takes at most this part of the free space, so that a nearly full disk still has room for deletes, and
