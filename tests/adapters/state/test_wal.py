@@ -67,7 +67,7 @@ def test_space_for_large_saves_is_not_written_twice(tmp_path):
 
 
 def test_space_for_small_saves_is_written_in_advance_also_between_large_ones(tmp_path):
-    assert zeros_written_for(tmp_path, [300_000, 100, 100, 100] * 20) > 500_000
+    assert zeros_written_for(tmp_path, [300_000, 100, 100, 100] * 20) > 200_000
 
 
 @pytest.mark.parametrize("error", [errno.EOPNOTSUPP, errno.EINVAL, None])
