@@ -26,6 +26,11 @@ def test_overlapping_round_trips_break_no_rule(seed):
     assert broken_rule(seed) is None
 
 
+@pytest.mark.slow
+def test_read_that_a_witness_has_confirmed_may_be_answered_after_a_change_of_leader():
+    assert broken_rule(111, 15.0) is None
+
+
 @pytest.mark.campaign
 @pytest.mark.parametrize("first", range(1_000, 1_500, 50))
 def test_campaign_of_overlapping_round_trips(first):

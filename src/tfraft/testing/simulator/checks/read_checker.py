@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from tfraft.core.configuration import ServerId
-from tfraft.core.requests import ClientQuery, ClientRequest, Consistency
+from tfraft.core.requests import ClientQuery, ClientRequest, Consistency, Witness
 from tfraft.core.state import RaftState, Role
 from tfraft.node.applying import Read
 from tfraft.ports import OnAnswer
@@ -53,8 +53,8 @@ class ReadChecker:
     def check_accepted(self, host: SimulatedHost, query: ClientQuery, on_answer: OnAnswer) -> None:
         """Raise Violation if the node of `host` has accepted `query`, and confirmed it without a valid reason.
 
-        A leader with a valid lease may confirm it at once. A read index requested earlier must not be used for later
-        reads."""
+        A leader with a valid lease or witness may confirm it at once. A read index requested earlier must not be used
+        for later reads."""
         raft = host.raft
         asked = raft.asked_read
         if asked is not None and is_among(on_answer, asked.tokens):
@@ -62,9 +62,17 @@ class ReadChecker:
                 "an index to read at is asked for after the read came",
                 f"{host.server_id} has asked question {asked.number} already (§6.4)",
             )
-        may_lease = query.consistency is Consistency.LEASE and raft.role is Role.LEADER
-        if may_lease and any(is_among(on_answer, confirmed.tokens) for confirmed in raft.confirmed):
+        if not any(is_among(on_answer, confirmed.tokens) for confirmed in raft.confirmed):
+            return
+        if query.witness is not None and is_confirmed_by(raft, query.witness):
+            return
+        if query.consistency is Consistency.LEASE and raft.role is Role.LEADER:
             self._check_lease(raft)
+        elif query.witness is not None:
+            raise Violation(
+                "a quorum confirms the leader after the read arrived",
+                f"{host.server_id} accepts {query.witness} in term {raft.current_term}, of {raft.configuration} (§6.4)",
+            )
 
     def _check_lease(self, raft: RaftState) -> None:
         """A quorum has promised not to elect another leader yet, and was not released from its promise (§6.4.1)."""
@@ -99,18 +107,19 @@ class ReadChecker:
         """Raise Violation if the answer lacks entries that were committed when the read was sent.
 
         Unless the read went through the log, a quorum must have confirmed the leader since. This is not checked here
-        for lease reads, which are checked when they are accepted, and for followers, whose read index is checked when
-        it is sent. Stale reads may be as old as they allow."""
+        for reads with a lease or a witness, which are checked when they are accepted, and for followers, whose read
+        index is checked when it is sent. Stale reads may be as old as they allow."""
         raft = host.raft
         self._count(query.consistency, raft.role)
         by_lease = query.consistency is Consistency.LEASE and self._plan.config.lease_reads
         required_index = committed_before
         if query.consistency is Consistency.STALE:
             required_index = self._committed_by(asked_at - self._oldest_s(query.max_staleness_s))
+        elif query.witness is not None:
+            if max(self._message_checker.leaders) > query.witness.term:
+                return  # It may lack what a later leader has committed since it was forwarded. The history shows that.
         elif query.consistency is not Consistency.FOLLOWER and not by_lease:
             self._check_leader_was_confirmed(raft, asked_at, query, committed_before)
-            if query.witness is not None and max(self._message_checker.leaders) > query.witness.term:
-                return  # It may lack what a later leader has committed since it was forwarded. The history shows that.
         if raft.last_applied < required_index:
             raise Violation(
                 "a read sees all writes committed before it",
@@ -134,9 +143,6 @@ class ReadChecker:
     ) -> None:
         configuration = self._oracle.views[raft.server_id].configurations[-1][1]
         confirming = self._message_checker.confirming(configuration, raft.server_id, raft.current_term, asked_at)
-        witness = query.witness
-        if witness is not None and witness.term == raft.current_term:
-            confirming += [witness.server_id] * (witness.incarnation == configuration.incarnation_of(witness.server_id))
         if not is_quorum(configuration, confirming) and not self._is_in_log(query, committed_before, raft.last_applied):
             raise Violation(
                 "a quorum confirms the leader after the read arrived",
@@ -162,6 +168,14 @@ class ReadChecker:
         timeout_s = plan.config.election_timeout_s
         delay_s = plan.latency_s + 7 * plan.jitter_s + 2 * timeout_s + (LATE_COPY_S[1] if plan.zombies else 0.0)
         return (max_staleness_s + ISOLATION_TIMEOUTS * timeout_s) / slowest + delay_s
+
+
+def is_confirmed_by(raft: RaftState, witness: Witness) -> bool:
+    """Whether `raft` leads in the term of `witness`, and the two are a quorum."""
+    configuration = raft.configuration
+    expected = Witness(witness.server_id, raft.current_term, configuration.incarnation_of(witness.server_id))
+    are_a_quorum = is_quorum(configuration, (raft.server_id, witness.server_id))
+    return raft.role is Role.LEADER and witness == expected and are_a_quorum
 
 
 def is_among(on_answer: OnAnswer, tokens: list[object]) -> bool:
