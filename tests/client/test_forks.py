@@ -167,6 +167,20 @@ asyncio.run(use())
     assert printed_by(program) == f"{refusal}\nNone\nTrue\n"
 
 
+def test_child_does_not_hang_on_the_garbage_of_grpc():
+    program = """
+import gc
+from tfraft.clusters.remote.cluster import RemoteCluster
+async def use_grpc():
+    async with RemoteCluster([address]):
+        pass
+gc.disable()
+asyncio.run(use_grpc())
+print(child(lambda: gc.collect() >= 0))
+"""
+    assert printed_by(program) == "True\n"
+
+
 def test_grpc_after_a_fork_is_refused_with_an_error():
     """Its threads do not exist in the child: a call would wait forever."""
     program = """

@@ -4,6 +4,7 @@
 faults on any of them. `wire` encodes and decodes messages, without I/O.
 """
 
+import gc
 import os
 import sys
 
@@ -47,6 +48,8 @@ def _after_fork() -> None:
     global _is_grpc_broken, _is_grpc_lost
     _is_grpc_lost = _is_grpc_lost or "grpc" in sys.modules
     _is_grpc_broken = _is_grpc_broken or _is_grpc_used
+    if _is_grpc_used:
+        gc.freeze()  # Collecting the parent's last channel would wait forever for one of its threads.
 
 
 if hasattr(os, "register_at_fork"):
