@@ -102,7 +102,7 @@ def test_retry_of_a_transaction_returns_all_results():
 
 
 def test_blocking_client_retries_without_asyncio():
-    leader = Leader(*["lost"] * 6)
+    leader = Leader(*["lost"] * 1000)
 
     async def connect(known):
         network, server = MemoryNetwork(), MemoryServer()
@@ -111,13 +111,14 @@ def test_blocking_client_retries_without_asyncio():
         cluster = ClusterClient(network.connect, {"n1": "n1"})
         return cluster, cluster.close
 
-    with Client(ForkSafeConnection(connect), SETTINGS) as client:
+    with Client(ForkSafeConnection(connect), SETTINGS.with_timeout(1.0)) as client:
         with pytest.raises(OutcomeUnknown) as of_call:
             client.sadd("colours", "red")
         with pytest.raises(OutcomeUnknown) as of_block, client.pipeline() as pipeline:
             pipeline.sadd("colours", "green")
         with pytest.raises(OutcomeUnknown) as of_transaction, client.transaction() as transaction:
             transaction.sadd("colours", "blue")
+        leader.fates.clear()
         assert [raised.value.retry(5.0) for raised in (of_call, of_block, of_transaction)] == [1, 1, [1]]
         with ThreadPoolExecutor(1) as threads:
             assert threads.submit(of_call.value.retry, 5.0).result() == 1

@@ -106,7 +106,7 @@ def test_transaction_is_discarded_if_one_of_its_commands_adds_data(site):
     _, client = start(site, *MEMORY_LIMIT)
     client.set("a", 1)
     overfill(client)
-    with pytest.raises(redis.exceptions.ExecAbortError, match="because of: OOM command not allowed"):
+    with pytest.raises(redis.exceptions.OutOfMemoryError, match="SET b 1"):
         client.pipeline().delete("a").set("b", 1).execute()
     assert client.pipeline().get("a").delete("a").execute() == [b"1", 1]
 
