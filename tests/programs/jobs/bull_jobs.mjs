@@ -4,7 +4,8 @@ import { connection, done, produce, report, require } from "./common.mjs";
 
 const Queue = require("bull");
 
-const queue = new Queue("bull", { redis: connection }).on("error", report);
+const redis = { ...connection, failoverDetector: false };
+const queue = new Queue("bull", { redis }).on("error", report);
 if (process.argv[2] === "work") {
   queue.process(done);
 } else {
