@@ -167,6 +167,32 @@ asyncio.run(use())
     assert printed_by(program) == f"{refusal}\nNone\nTrue\n"
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="needs __cxa_atexit")
+def test_program_with_an_open_client_ends_without_a_crash():
+    """A timer of the loop is due while the process lingers after the end of the interpreter."""
+    program = """
+import ctypes
+async def set_timer():
+    asyncio.get_running_loop().call_later(0.5, int)
+libc = ctypes.CDLL(None)
+libc.__cxa_atexit(libc.sleep, ctypes.c_void_p(1), None)
+tfraft.client.background.BackgroundLoop().run(set_timer)
+"""
+    assert printed_by(program) == ""
+
+
+def test_exit_handler_can_use_the_client():
+    program = """
+import atexit
+def last():
+    print(late.incr("n"))
+    late.close()
+atexit.register(last)
+late = connect(address)
+"""
+    assert printed_by(program) == "1\n"
+
+
 def test_child_does_not_hang_on_the_garbage_of_grpc():
     program = """
 import gc

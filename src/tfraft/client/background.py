@@ -1,6 +1,7 @@
 """An event loop on a background thread, for programs without asyncio."""
 
 import asyncio
+import atexit
 import os
 import socket
 import sys
@@ -105,6 +106,8 @@ class BackgroundLoop:
         )
         self._thread.start()
         self._started.wait()
+        self._resume: threading.Event | None = None
+        atexit.register(self._pause)
 
     def run(self, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
         """Run `work` on the loop and return its result. Raises `Unavailable` after `close`, and in a forked child.
@@ -118,12 +121,17 @@ class BackgroundLoop:
             if self._closed:
                 raise Unavailable("the client is closed")
             handover = _Handover(self._tasks, work)
+        if self._resume is not None:
+            self._resume.set()
         return handover.result()
 
     def close(self, last: Callable[[], Coroutine[Any, Any, None]] | None = None) -> None:
         """Run `last`, wait for active tasks, then end the loop and its thread. Can be called twice."""
         with self._lock:
             was_closed, self._closed = self._closed, True
+        atexit.unregister(self._pause)
+        if self._resume is not None:
+            self._resume.set()
         if not was_closed:
             try:
                 if last is not None:
@@ -131,6 +139,22 @@ class BackgroundLoop:
             finally:
                 self._tasks.loop.call_soon_threadsafe(self._end.set)
         self._thread.join()
+
+    def _pause(self) -> None:
+        """Hold the thread when the program ends: a callback of uvloop would crash an interpreter that is shutting down.
+
+        The loop is not closed, since a later exit handler may still use it."""
+        if self._process_id != os.getpid() or self._closed:
+            return
+        paused, resume = threading.Event(), threading.Event()
+
+        def hold() -> None:
+            paused.set()
+            resume.wait()
+
+        self._resume = resume
+        self._tasks.loop.call_soon_threadsafe(hold)
+        paused.wait(_CLOSE_TIMEOUT_S)
 
     def _run_loop(self, loop_factory: Callable[[], asyncio.AbstractEventLoop] | None) -> None:
         with asyncio.Runner(loop_factory=loop_factory) as runner:
