@@ -152,6 +152,14 @@ def test_address_change_of_a_node_is_replicated() -> None:
     story(scenario)
 
 
+def test_blocking_pop_returns_null_at_once() -> None:
+    async def scenario(cluster: MemoryCluster, browser: Browser) -> None:
+        heard = await browser.post("/v1/commands", {"command": ["BLPOP", "none", "0"]})
+        assert (heard.status, heard.document["reply"]) == (200, None)
+
+    story(scenario)
+
+
 def test_errors_contain_the_reason_and_a_remedy() -> None:
     async def scenario(cluster: MemoryCluster, browser: Browser) -> None:
         wrong = [
@@ -161,7 +169,6 @@ def test_errors_contain_the_reason_and_a_remedy() -> None:
             (await browser.post("/v1/commands", {"command": []}), 400, "length >= 1"),
             (await browser.post("/v1/commands", b"{"), 400, "truncated"),
             (await browser.post("/v1/commands", {"command": ["FLY"]}), 422, "FLY"),
-            (await browser.post("/v1/commands", {"command": ["BLPOP", "none", "0"]}), 422, "do not wait"),
             (await browser.post("/v1/commands", b" " * (1024 * 1024 + 1)), 413, "1,048,576"),
             (await browser.post("/v1/nodes/n9:update", {"address": "x"}), 404, "the nodes are n1 n2 n3"),
             (await browser.post("/v1/nodes/n1:update", {"address": "n2"}), 409, "n2 is already the address of n2"),

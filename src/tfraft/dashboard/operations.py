@@ -96,12 +96,10 @@ async def _command(call: OperationCall) -> doc.ReplyDocument:
         )
     began = time.perf_counter()
     words = [word.encode("utf-8", "surrogatepass") for word in call.body.command]
-    # If the client left while its request waited, the next item would be lost.
+    # BLPOP returns at once: if the HTTP client left while it waited, the next item would be lost.
     cluster, would_wait = call.cluster, timeout_of(words) is not None
     execute = cluster.client.execute if would_wait and isinstance(cluster, StoreCommands) else cluster.execute
     reply = parse(await execute(words, consistency=consistency, max_staleness_s=max_staleness_s or 0.0))
-    if reply is None and would_wait:
-        raise RequestRefused(422, "there is no item", "HTTP requests do not wait: use the prompt or a Redis client")
     if isinstance(reply, ErrorReply):
         raise RequestRefused(422, "the store refuses the command", f"{reply.code} {reply.message}")
     value, is_base64 = plain(reply)
