@@ -20,9 +20,9 @@ from tfraft.objects.runner import MethodRunner
 from tfraft.store import codec, replies
 from tfraft.store.database import Database
 from tfraft.store.envelope import CommandEnvelope
-from tfraft.store.scripting.effects import Effects, apply_effects
+from tfraft.store.scripting.effects import ScriptEffects, apply_effects
 from tfraft.store.scripting.finding import has_script, is_script, replace_scripts
-from tfraft.store.scripting.runner import Result, ScriptLimits, ScriptRunner, ScriptStopped
+from tfraft.store.scripting.runner import ScriptLimits, ScriptResult, ScriptRunner, ScriptStopped
 from tfraft.store.store import Store
 
 logger = logging.getLogger(__name__)
@@ -129,7 +129,7 @@ class _Request:
             return apply_effects(database, self._effects[number])
         runner = self._methods if self.scripts[number][0].upper().startswith(b"EVALMETHOD") else self._runner
         if self._runner.clock() > self._ends_at:
-            return self._record(number, Result(b"", _TOO_LATE, Effects()))
+            return self._record(number, ScriptResult(b"", _TOO_LATE, ScriptEffects()))
         try:
             return self._record(number, runner.run(database, self.scripts[number], self._shortage))
         except ScriptStopped as stopped:
@@ -141,10 +141,10 @@ class _Request:
         self._warn(f"{runner.noun} {runner.sha.decode()} ({start!r}) was stopped, and has changed nothing: {reason}")
         self.is_spoiled = not self._is_query
         reply = replies.error(f"ERR the {runner.noun} was stopped, and has changed nothing: {reason}".encode())
-        self._effects[number] = Effects().as_command(runner.sha, reply)
+        self._effects[number] = ScriptEffects().as_command(runner.sha, reply)
         return reply
 
-    def _record(self, number: bytes, result: Result) -> bytes:
+    def _record(self, number: bytes, result: ScriptResult) -> bytes:
         if not self._is_query:
             effects = result.effects.as_command(result.sha, result.reply)
             size_bytes = _WORD_BYTES * len(effects) + sum(map(len, effects)) - _FRAME_BYTES

@@ -26,8 +26,8 @@ from tfraft.store import codec, registry, replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
-from tfraft.store.scripting.effects import Effects
-from tfraft.store.scripting.runner import Result, ScriptStopped
+from tfraft.store.scripting.effects import ScriptEffects
+from tfraft.store.scripting.runner import ScriptResult, ScriptStopped
 
 T = TypeVar("T")
 
@@ -65,12 +65,12 @@ class MethodRunner:
         if self._types.setdefault(declared.name.encode(), declared) is not declared:
             raise SettingError(f"two classes have the name {declared.name}: give one of them another, with name=")
 
-    def run(self, database: Database, args: list[bytes], shortage: bytes = b"") -> Result:
+    def run(self, database: Database, args: list[bytes], shortage: bytes = b"") -> ScriptResult:
         """Execute a command with the flag `runs_method` on a draft. Raises ScriptStopped.
 
         `shortage` is the error for methods that do not free space, if there is no room."""
         self.sha, self.text = b".".join(args[1:3])[:100].decode(errors="replace").encode(), b""
-        effects = Effects()
+        effects = ScriptEffects()
         try:
             declared, method = self._find(database, args)
             self.text = declared.cls.__module__.encode()
@@ -82,7 +82,7 @@ class MethodRunner:
             reply = replies.error(b"RAISED " + encode_error(error, ""))
         if effects.size_bytes > self._effect_bytes:
             raise ScriptStopped(f"it writes more than {self._effect_bytes:,} bytes (script_effect_bytes)")
-        return Result(self.sha, reply, effects)
+        return ScriptResult(self.sha, reply, effects)
 
     def _find(self, database: Database, args: list[bytes]) -> tuple[ObjectType, MethodSignature]:
         """The class and the method of a call. Raises CommandFailed if this server cannot run it."""
@@ -111,7 +111,7 @@ class MethodCall:
     declared: ObjectType
     method: MethodSignature
     args: list[bytes]
-    effects: Effects
+    effects: ScriptEffects
     shortage: bytes
     within_time_limit: Callable[[Callable[[], Any]], Any]
 

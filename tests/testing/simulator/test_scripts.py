@@ -7,7 +7,7 @@ import pytest
 from tfraft.node import scripts
 from tfraft.node.drafts import Draft, DraftStage
 from tfraft.store.scripting import runner
-from tfraft.store.scripting.effects import Effects
+from tfraft.store.scripting.effects import ScriptEffects
 from tfraft.testing.simulator.plan import Workload, draw_plan, with_upgrades
 from tfraft.testing.simulator.seeds import LINEARIZABILITY, run_plan
 from tfraft.testing.simulator.trace import Trace
@@ -57,6 +57,6 @@ def test_draft_that_keeps_the_writes_of_a_stopped_script_is_detected(monkeypatch
 
 def test_stopped_script_whose_writes_are_logged_is_detected(monkeypatch):
     latest = []
-    monkeypatch.setattr(runner, "Effects", lambda: latest.append(Effects()) or latest[-1])
-    monkeypatch.setattr(scripts, "Effects", lambda: latest[-1])
+    monkeypatch.setattr(runner, "ScriptEffects", lambda: latest.append(ScriptEffects()) or latest[-1])
+    monkeypatch.setattr(scripts, "ScriptEffects", lambda: latest[-1])
     assert broken_rule_when_crowded() == "a stopped script changed nothing"

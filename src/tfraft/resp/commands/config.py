@@ -202,7 +202,7 @@ def value_of(server: ServerState, name: str) -> str:
     return str(OWN[name](server)) if name in OWN else server.remembered.get(name, REMEMBERED[name])
 
 
-class Draft:
+class ConfigChange:
     """New settings for a server. They take effect with `keep`, after all are validated."""
 
     def __init__(self, server: ServerState) -> None:
@@ -213,8 +213,8 @@ class Draft:
         self.for_cluster: list[bytes] = []
         """The names and values to store in the cluster."""
 
-    def change(self, name: str, text: str) -> str | None:
-        """Change a setting in the draft. Returns an error message if that is not possible."""
+    def set(self, name: str, text: str) -> str | None:
+        """Change a setting in the change. Returns an error message if that is not possible."""
         if name in CHANGEABLE:
             changed = CHANGEABLE[name].changed(self._limits, text)
             if isinstance(changed, str):
@@ -301,21 +301,21 @@ def set_(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     If there is an error, none of them changes."""
     if len(args) % 2:
         raise BadSyntax
-    draft = Draft(client.server)
+    change = ConfigChange(client.server)
     seen: set[str] = set()
     for word, value in zip(args[2::2], args[3::2], strict=True):
         shown = word.decode(errors="replace").lower()
         name = ALIASES.get(shown, shown)
         if name not in OWN and name not in REMEMBERED:
             raise CommandFailed(b"ERR Unknown option or number of arguments for CONFIG SET - '%b'" % word)
-        fault = "duplicate parameter" if name in seen else draft.change(name, value.decode(errors="replace"))
+        fault = "duplicate parameter" if name in seen else change.set(name, value.decode(errors="replace"))
         if fault is not None:
             raise CommandFailed(_FAILED % (word, fault.encode()))
         seen.add(name)
-    draft.keep()
-    if not draft.for_cluster:
+    change.keep()
+    if not change.for_cluster:
         return replies.OK
-    store = partial(_store_in_cluster, client, draft.for_cluster)
+    store = partial(_store_in_cluster, client, change.for_cluster)
 
     def in_transaction() -> bytes:
         store(lambda reply: None)

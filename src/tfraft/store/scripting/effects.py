@@ -31,7 +31,7 @@ _COMPRESSED: Final = b"\x78"
 """The first byte of the format of zlib, and of no command."""
 
 
-class Effects:
+class ScriptEffects:
     """What one script has done so far."""
 
     __slots__ = ("_checksum", "_commands", "_read_keys", "messages", "size_bytes")

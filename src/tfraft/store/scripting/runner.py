@@ -12,7 +12,7 @@ from tfraft.store.draft import MEMBER_BYTES
 from tfraft.store.failures import CommandFailed
 from tfraft.store.libraries import Library, encode_library
 from tfraft.store.scripting.calls import FORBIDDEN, ONLY_READS, WRONG_COUNT, Own, ScriptCalls
-from tfraft.store.scripting.effects import Effects
+from tfraft.store.scripting.effects import ScriptEffects
 from tfraft.store.scripting.functions import parse_function_call, parse_installation
 from tfraft.store.scripting.runtime import LuaFunction, OutOfMemory, Runtime, reply_of
 from tfraft.store.scripting.shebang import Flags, parse_shebang
@@ -33,12 +33,12 @@ class ScriptLimits:
 
 
 @record
-class Result:
+class ScriptResult:
     """The outcome of a script."""
 
     sha: bytes
     reply: bytes
-    effects: Effects
+    effects: ScriptEffects
 
 
 class ScriptStopped(Exception):
@@ -67,19 +67,19 @@ class ScriptRunner(ScriptCalls):
         self._libraries: dict[bytes, tuple[bytes, dict[bytes, LuaFunction]]] = {}
         """The code and the functions of each library that the interpreter has loaded."""
 
-    def run(self, database: Database, args: list[bytes], shortage: bytes = b"") -> Result:
+    def run(self, database: Database, args: list[bytes], shortage: bytes = b"") -> ScriptResult:
         """Execute a command with the flag `runs_lua` on a draft. Raises ScriptStopped.
 
         `shortage` is the error for commands that add data, if there is no room for them."""
         self.sha = self.text = b""
-        self._database, self._effects, self._shortage, self._added_bytes = database, Effects(), shortage, 0
+        self._database, self._effects, self._shortage, self._added_bytes = database, ScriptEffects(), shortage, 0
         self._deadline, self._timeout = self.clock() + self.limits.time_s, ""
         draws = database.shared.first.draws
         try:
             reply = self._reply_to(args)
             if self.failure is not None:
                 raise self.failure
-            return Result(self.sha, reply, self._effects)
+            return ScriptResult(self.sha, reply, self._effects)
         finally:
             database.shared.first.draws = draws  # The other servers execute only the writes.
             self._free_memory()
