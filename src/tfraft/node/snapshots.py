@@ -219,6 +219,8 @@ class SnapshotTaker:
             on_taken(outcome)
 
     def _write_next(self, writer: SnapshotWriter, *collected: bytes) -> None:
+        """Generate one piece. Write it with those `collected` in earlier turns, or collect it, too."""
+
         def on_written(error: TfRaftError | None) -> None:
             if writer is not self._writer:
                 return

@@ -299,7 +299,7 @@ class LeaderQueue:
         task.add_done_callback(self._batch_done)
 
     def _with_witness(self, request: ClientCall) -> ClientCall:
-        """On a slow network, this server vouches for the leader, which may then answer a read without heartbeats."""
+        """On a slow network, add this server's term to a read: the leader may then need no heartbeats for it."""
         if not self._overlap.is_on or type(request) is not ClientQuery:
             return request
         raft = self._raft

@@ -7,9 +7,10 @@ Measured for a SET of 100 bytes in a pipeline of 16: 0.16 µs for parsing and 0.
 parsing in Python.
 
 A short request that arrives alone needs neither: if all its line ends are where its header says, it is split there.
-With 50 clients, that saves an eighth of all instructions for a GET. A longer one is cut by the lengths in its headers,
-whereas the check reads each byte twice. In a pipeline, an argument of 10,000 bytes or more goes to `StrictReader` for
-the same reason.
+With 50 clients, that saves an eighth of all instructions for a GET.
+
+The check reads each byte twice, so long values avoid it, too. A long request that arrives alone is split by the lengths
+in its headers. In a pipeline, an argument of 10,000 bytes or more goes to `StrictReader`, which skips it by its length.
 """
 
 import re
@@ -33,10 +34,10 @@ _ORDINARY = re.compile(rb"\*[1-9][0-9]{0,3}\r\n").match
 _SEAM_BYTES: Final = 16  # Longer than the start of a header that _SUSPECT must match.
 _WORDS: Final = {bytes}
 _HEADER_OF: Final = [b"*%d" % count for count in range(SHORT_REQUEST_WORDS + 1)]
+_LENGTH_OF: Final = [b"$%d" % length for length in range(SHORT_REQUEST_BYTES)]
 _COUNT_IN: Final = {header + b"\r\n": count for count, header in enumerate(_HEADER_OF)}
 _FIRST_WORD_AT: Final = len(b"*3\r\n")
 _BULK_HEADER = re.compile(rb"\$(0|[1-9][0-9]{0,6})\r\n").match
-_LENGTH_OF: Final = [b"$%d" % length for length in range(SHORT_REQUEST_BYTES)]
 
 
 class RequestReader:

@@ -171,7 +171,7 @@ class ReadChecker:
 
 
 def is_confirmed_by(raft: RaftState, witness: Witness) -> bool:
-    """Whether `raft` leads in the term of `witness`, and the two are a quorum."""
+    """Whether `raft` leads in the term of `witness`, and the two are a quorum. Independent of the core's rule."""
     configuration = raft.configuration
     expected = Witness(witness.server_id, raft.current_term, configuration.incarnation_of(witness.server_id))
     are_a_quorum = is_quorum(configuration, (raft.server_id, witness.server_id))
