@@ -214,7 +214,7 @@ class ConfigChange:
         """The names and values to store in the cluster."""
 
     def set(self, name: str, text: str) -> str | None:
-        """Change a setting in the change. Returns an error message if that is not possible."""
+        """Note the new value of a setting. Returns an error message if that is not possible."""
         if name in CHANGEABLE:
             changed = CHANGEABLE[name].changed(self._limits, text)
             if isinstance(changed, str):
