@@ -5,6 +5,7 @@
     StateManager    stores term, vote and log durably
     SnapshotStore   stores the latest snapshot durably
     StateMachine    the application that the cluster replicates
+    NodeLoop        tells the time and runs callbacks
 
 All methods are called on the node's event loop, and all callbacks must be called there, exactly once. That may be
 before the method that accepts the callback returns.
@@ -12,7 +13,7 @@ before the method that accepts the callback returns.
 
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
-from typing import Final, Protocol, runtime_checkable
+from typing import Any, Final, Protocol, runtime_checkable
 
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import ServerId
@@ -24,6 +25,26 @@ from tfraft.errors import TfRaftError
 OnAnswer = Callable[[Answer], None]
 OnReply = Callable[[Reply], None]
 OnSaved = Callable[[TfRaftError | None], None]
+
+
+class ScheduledCall(Protocol):
+    """A callback that a `NodeLoop` has yet to run."""
+
+    def cancel(self) -> None:
+        """Prevent it from running."""
+
+
+class NodeLoop(Protocol):
+    """The part of asyncio's event loop that a node may use. The simulator and slow motion have loops of their own."""
+
+    def time(self) -> float:
+        """The time of a monotonic clock, in seconds."""
+
+    def call_soon(self, callback: Callable[..., object], /, *args: Any) -> object:
+        """Run `callback` in the next iteration."""
+
+    def call_at(self, when: float, callback: Callable[..., object], /, *args: Any) -> ScheduledCall:
+        """Run `callback` when `time` reaches `when`."""
 
 
 class Handler(Protocol):

@@ -1,6 +1,5 @@
 """Applies committed entries to the state machine, with the sessions of its clients (§6.3), and answers the clients."""
 
-import asyncio
 import logging
 from collections.abc import Callable, Iterator
 from itertools import repeat
@@ -15,7 +14,7 @@ from tfraft.node.counters import Histogram, Sample
 from tfraft.node.fingerprints import Fingerprints
 from tfraft.node.settings import NodeSettings
 from tfraft.node.slow_log import SlowLog
-from tfraft.ports import OnAnswer
+from tfraft.ports import NodeLoop, OnAnswer
 from tfraft.record import record
 from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.session import RAISED, Outcome, OutcomeKind
@@ -96,7 +95,7 @@ class Applier:
         settings: NodeSettings,
         clock: LogClock,
         request: Callable[[ClientRequest, OnAnswer], None],
-        loop: asyncio.AbstractEventLoop,
+        loop: NodeLoop,
         slow_log: SlowLog,
     ) -> None:
         self._slow_log = slow_log

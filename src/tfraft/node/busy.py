@@ -7,7 +7,6 @@ the conversion of a reply, or garbage collection. A node that is frozen, or wait
 and is never busy.
 """
 
-import asyncio
 from collections.abc import Callable
 from math import inf
 from typing import Final
@@ -15,6 +14,7 @@ from typing import Final
 from tfraft.core.messages import Busy
 from tfraft.core.raft import Raft
 from tfraft.node.cluster_version import ClusterVersion
+from tfraft.ports import NodeLoop, ScheduledCall
 
 BEAT_S: Final = 0.025
 """The interval between two beats, and between two calls of `notice`."""
@@ -29,12 +29,12 @@ FIRST_VERSION: Final = 3
 class BusyWatch:
     """Watches the event loop of one node, from `start` to `stop`."""
 
-    def __init__(self, raft: Raft, version: ClusterVersion, loop: asyncio.AbstractEventLoop) -> None:
+    def __init__(self, raft: Raft, version: ClusterVersion, loop: NodeLoop) -> None:
         self._raft = raft
         self._version = version
         self._loop = loop
         self._processor_time: Callable[[], float] = lambda: 0.0
-        self._timer: asyncio.Handle | None = None
+        self._timer: ScheduledCall | None = None
         self._beat_at = self._used_at_beat_s = self._used_at_notice_s = 0.0
         self._notice_at = -inf
         self.waited_s = 0.0

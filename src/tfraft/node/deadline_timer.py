@@ -1,7 +1,8 @@
 """The timer of a node. After a delay, the node reads its messages before a timeout takes effect."""
 
-import asyncio
 from collections.abc import Callable
+
+from tfraft.ports import NodeLoop, ScheduledCall
 
 READ_GRACE_S = 0.01
 """After a delay, the time for reading pending messages before the election timer may expire."""
@@ -13,11 +14,11 @@ class DeadlineTimer:
     If it fires more than `late_s` late, the process was suspended or overloaded, and a heartbeat may be waiting in its
     socket. In that case, `on_due` is delayed by `READ_GRACE_S`."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, late_s: float, on_due: Callable[[float], None]) -> None:
+    def __init__(self, loop: NodeLoop, late_s: float, on_due: Callable[[float], None]) -> None:
         self._loop = loop
         self._late_s = late_s
         self._on_due = on_due
-        self._timer: asyncio.Handle | None = None
+        self._timer: ScheduledCall | None = None
         self.at = float("inf")
         """The time at which the timer fires; infinity if it is not set."""
         self._was_late = False

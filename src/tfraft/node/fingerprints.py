@@ -5,11 +5,11 @@ then for an index that is divisible by a large power of two: the more entries ar
 power. So servers that start at different times, or are slower, still have fingerprints at common indexes.
 """
 
-import asyncio
 from collections.abc import Generator, Iterator
 from typing import Final
 
 from tfraft.core.effects import Committed
+from tfraft.ports import NodeLoop
 from tfraft.store.sessions import Sessions
 
 KEPT_FINGERPRINTS: Final = 8
@@ -22,7 +22,7 @@ PAUSE_TIMES: Final = 100
 class Fingerprints:
     """The fingerprints of one server, by index. Marks are multiples of `every`, a power of two."""
 
-    def __init__(self, sessions: Sessions, loop: asyncio.AbstractEventLoop, every: int) -> None:
+    def __init__(self, sessions: Sessions, loop: NodeLoop, every: int) -> None:
         self._sessions = sessions
         self._loop = loop
         self._every = every

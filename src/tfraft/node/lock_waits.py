@@ -7,13 +7,12 @@ The reply has the token and the value of the owner; the token is 0 if there is n
 only the next one. Holders and observers wait while the token stays the same.
 """
 
-import asyncio
 from dataclasses import dataclass
 from itertools import count
 from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.ports import OnAnswer
+from tfraft.ports import NodeLoop, OnAnswer, ScheduledCall
 from tfraft.store import codec, replies
 from tfraft.store.changes import ChangeRecords
 from tfraft.store.commands.fenced_locks import Ownership, owner_of
@@ -26,13 +25,13 @@ OWNER: Final = codec.encode([b"TF.OWNER", *[b""] * 4])[:-8]
 @dataclass(slots=True)
 class _WatchedLock:
     token: int
-    queries: dict[int, tuple[range, OnAnswer, asyncio.TimerHandle]]
+    queries: dict[int, tuple[range, OnAnswer, ScheduledCall]]
 
 
 class LockWaits:
     """The held queries of one node."""
 
-    def __init__(self, store: Store, loop: asyncio.AbstractEventLoop) -> None:
+    def __init__(self, store: Store, loop: NodeLoop) -> None:
         self._store = store
         self._loop = loop
         self._numbers = count()
@@ -49,7 +48,8 @@ class LockWaits:
             self._store.feed.listeners.append(self._on_changes)
         lock = self.locks.setdefault(key, _WatchedLock(owner.token, {}))
         number = next(self._numbers)
-        lock.queries[number] = tokens, on_answer, self._loop.call_later(wait_s, self._answer, key, [number])
+        timer = self._loop.call_at(self._loop.time() + wait_s, self._answer, key, [number])
+        lock.queries[number] = tokens, on_answer, timer
 
     def end_all(self) -> None:
         """Answer all queries now."""

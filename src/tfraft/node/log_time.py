@@ -4,13 +4,12 @@ Log time normally advances with each entry. An expired key is removed on every s
 is late enough; no server uses its own clock.
 """
 
-import asyncio
 from collections.abc import Callable
 from typing import Final
 
 from tfraft.core.requests import Answer, ClientRequest
 from tfraft.node.clock import LogClock
-from tfraft.ports import OnAnswer
+from tfraft.ports import NodeLoop, OnAnswer, ScheduledCall
 from tfraft.store.sessions import Sessions
 
 PAUSE_S: Final = 0.1
@@ -31,14 +30,14 @@ class LogTime:
         self,
         machine: Sessions,
         clock: LogClock,
-        loop: asyncio.AbstractEventLoop,
+        loop: NodeLoop,
         request: Callable[[ClientRequest, OnAnswer], None],
     ) -> None:
         self._machine = machine
         self._clock = clock
         self._loop = loop
         self._request = request
-        self._timer: asyncio.Handle | None = None
+        self._timer: ScheduledCall | None = None
         self._deadline_ms: int | None = None
         """The deadline for which the timer is set."""
         self._in_flight = False

@@ -11,8 +11,8 @@ inputs that arrive before it runs are processed as one batch. Each turn works in
 5. Apply the committed entries, and answer their clients.
 6. Answer the reads that the state machine can now serve, then all other finished requests.
 
-A turn never waits for the network, and uses callbacks instead of tasks. It needs only `time`, `call_soon` and `call_at`
-of the event loop, so that the same node also runs on the simulator's loop.
+A turn never waits for the network, and uses callbacks instead of tasks. Of the event loop, it needs only a
+`NodeLoop`, so that the same node also runs in the simulator.
 """
 
 import asyncio
@@ -71,6 +71,7 @@ from tfraft.node.waits import HELD_QUERIES, Waits
 from tfraft.node.watches import POLL, Watches
 from tfraft.node.work_clock import WorkClock
 from tfraft.ports import (
+    NodeLoop,
     OnAnswer,
     OnReply,
     OnSnapshot,
@@ -107,7 +108,7 @@ class RaftNode:
         machine: Sessions,
         config: RaftConfig,
         rng: Random,
-        loop: asyncio.AbstractEventLoop,
+        loop: NodeLoop,
         observe: OnEvent | None = None,
         wall_clock: Callable[[], float] = time.time,
         *,
@@ -176,7 +177,7 @@ class RaftNode:
         rng: Random | None = None,
         observe: OnEvent | None = None,
         repair: bool = False,
-        loop: asyncio.AbstractEventLoop | None = None,
+        loop: NodeLoop | None = None,
     ) -> Self:
         """Start a server from the data in `state` and `snapshots`. It then accepts connections at `server.address`.
 

@@ -3,14 +3,13 @@
 `core.repair` decides which servers have a vote meanwhile, and when the repair is complete.
 """
 
-import asyncio
 from collections.abc import Callable
 
 from tfraft.core.state import RaftState
 from tfraft.errors import StorageFailed
 from tfraft.node.event_reporter import EventReporter
 from tfraft.node.status import EventKind
-from tfraft.ports import StateManager
+from tfraft.ports import NodeLoop, ScheduledCall, StateManager
 
 
 class RepairMonitor:
@@ -21,7 +20,7 @@ class RepairMonitor:
         raft: RaftState,
         state: StateManager,
         events: EventReporter,
-        loop: asyncio.AbstractEventLoop,
+        loop: NodeLoop,
         patience_s: float,
         fail: Callable[[StorageFailed], None],
     ) -> None:
@@ -31,7 +30,7 @@ class RepairMonitor:
         self._loop = loop
         self._patience_s = patience_s
         self._fail = fail
-        self._timer: asyncio.TimerHandle | None = None
+        self._timer: ScheduledCall | None = None
 
     def start(self, damage: str) -> None:
         """Report `damage`, if there is any, and start the timeout for a leader to repair it."""

@@ -8,7 +8,6 @@ every write of a client. Instead, with three servers and an interval of 100,000 
 servers are 33,333 entries apart. The servers need no messages to agree on this.
 """
 
-import asyncio
 from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import replace
@@ -24,7 +23,7 @@ from tfraft.core.raft import Raft
 from tfraft.core.snapshot import moving
 from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, SnapshotNotWritten, TfRaftError, Unavailable
 from tfraft.node.settings import DEFAULT_SNAPSHOT_LOG_BYTES, NodeSettings
-from tfraft.ports import PIECE_BYTES, OnSnapshot, SnapshotStore, SnapshotWriter
+from tfraft.ports import PIECE_BYTES, NodeLoop, OnSnapshot, SnapshotStore, SnapshotWriter
 from tfraft.record import record
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
@@ -280,7 +279,7 @@ class SnapshotReceiver:
         self,
         store: SnapshotStore,
         raft: Raft,
-        loop: asyncio.AbstractEventLoop,
+        loop: NodeLoop,
         on_progress: Callable[[], None],
         on_refused: Callable[[str], None],
         on_error: Callable[[TfRaftError], None],

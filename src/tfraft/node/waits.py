@@ -9,7 +9,6 @@ The reply is 0 as soon as the ticket has been served or dismissed, and 1 if it s
 dismisses the waiters of clients that have disconnected or do not ask, before an item is taken for them.
 """
 
-import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
@@ -23,7 +22,7 @@ from tfraft.node.applying import Read
 from tfraft.node.cluster_version import ClusterVersion
 from tfraft.node.lock_waits import OWNER, LockWaits
 from tfraft.node.watches import POLL
-from tfraft.ports import OnAnswer
+from tfraft.ports import NodeLoop, OnAnswer, ScheduledCall
 from tfraft.store import codec, replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.changes import ChangeRecords
@@ -65,7 +64,7 @@ class WaitingAnswer:
 @dataclass(slots=True)
 class _Held:
     on_answer: OnAnswer
-    timer: asyncio.TimerHandle
+    timer: ScheduledCall
 
 
 class Waits:
@@ -76,7 +75,7 @@ class Waits:
         machine: object,
         raft: Raft,
         version: ClusterVersion,
-        loop: asyncio.AbstractEventLoop,
+        loop: NodeLoop,
         request: Callable[[ClientRequest, OnAnswer], None],
     ) -> None:
         self._store = machine if isinstance(machine, Store) else Store()
@@ -122,7 +121,7 @@ class Waits:
         if not self._held:
             self._store.feed.listeners.append(self._on_changes)
         self._unasked_since.pop(ticket, None)
-        self._held[ticket] = _Held(on_answer, self._loop.call_later(wait_s, self._answer, ticket))
+        self._held[ticket] = _Held(on_answer, self._loop.call_at(self._loop.time() + wait_s, self._answer, ticket))
 
     def _answer(self, ticket: bytes) -> None:
         held = self._held.pop(ticket)

@@ -16,7 +16,6 @@ starting with 0; otherwise it is -1. The reply is an array:
     position   for the next poll; -1 after the last page
 """
 
-import asyncio
 from collections import deque
 from dataclasses import dataclass
 from functools import partial
@@ -29,7 +28,7 @@ from tfraft.errors import CommandError
 from tfraft.node.applying import Read
 from tfraft.node.cluster_version import ClusterVersion
 from tfraft.node.settings import NodeSettings
-from tfraft.ports import OnAnswer
+from tfraft.ports import NodeLoop, OnAnswer, ScheduledCall
 from tfraft.store import codec, replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.changes import ChangeRecords
@@ -58,7 +57,7 @@ class _Poll:
     position: int
     ends_at: float
     on_answer: OnAnswer
-    timer: asyncio.TimerHandle | None = None
+    timer: ScheduledCall | None = None
 
 
 class _WaitingPolls:
@@ -112,7 +111,7 @@ class Watches:
         settings: NodeSettings,
         raft: Raft,
         version: ClusterVersion,
-        loop: asyncio.AbstractEventLoop,
+        loop: NodeLoop,
     ) -> None:
         self._raft, self._version, self._loop = raft, version, loop
         self._store = store = machine if isinstance(machine, Store) else Store()

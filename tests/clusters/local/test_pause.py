@@ -10,7 +10,7 @@ from tfraft.clusters.cluster import Cluster, NodeState
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.clusters.local.slow_motion import ScaledClock, ScaledLoop
-from tfraft.errors import SettingError
+from tfraft.errors import LockNotAcquired, SettingError
 
 
 def make(kind: str) -> MemoryCluster | TcpCluster:
@@ -100,6 +100,24 @@ def test_blocking_the_whole_process_causes_no_election(slow_motion) -> None:
                 await asyncio.sleep(0.05)  # Timeouts that have expired take effect.
                 await cluster.set("a", "1")
             assert leader_of(cluster) == office
+
+    run(story())
+
+
+def test_blocking_command_waits_in_a_cluster_that_can_be_paused() -> None:
+    async def story() -> None:
+        async with make("memory") as cluster:
+            assert await cluster.as_client().blpop(["jobs"], 0.05) is None
+
+    run(story())
+
+
+def test_client_waits_for_a_lock_in_a_cluster_that_can_be_paused() -> None:
+    async def story() -> None:
+        async with make("memory") as cluster, cluster.as_client().lock("report"):
+            with pytest.raises(LockNotAcquired):
+                async with cluster.as_client().lock("report", wait_s=0.5):
+                    pass
 
     run(story())
 

@@ -10,7 +10,7 @@ from collections.abc import AsyncGenerator, Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
 from random import Random
-from typing import Any, cast
+from typing import cast
 
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
@@ -187,7 +187,7 @@ class MemoryNodes(Nodes):
             state = RecordingStateManager(state, self._histories.setdefault(server_id, DiskHistory()))
             self._loops[server_id] = ScaledLoop(self._clock)
             links.set_travel_time(self._clock.travel_s)
-        loop = cast(Any, self._loops.get(server_id))
+        loop = self._loops.get(server_id)
         state = self._slow_disks[server_id] = SlowDisk(state, loop)
         await self.break_links(server_id, faults)
         self._nodes[server_id] = await RaftNode.create(

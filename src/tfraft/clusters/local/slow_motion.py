@@ -7,7 +7,7 @@ enough.
 import asyncio
 from collections.abc import Callable
 from math import inf
-from typing import Any, Final
+from typing import Final
 
 from tfraft.errors import SettingError
 
@@ -74,10 +74,6 @@ class ScaledLoop:
     def time(self) -> float:
         """The time of the nodes' clock."""
         return self._clock.time()
-
-    def create_future(self) -> "asyncio.Future[Any]":
-        """A future of the real event loop."""
-        return self._loop.create_future()
 
     def call_soon(self, callback: Callable[..., object], *args: object) -> None:
         """Run `callback` in the next turn, or when the node is no longer paused."""
