@@ -115,6 +115,34 @@ def test_a_refused_write_whose_answer_is_lost_is_not_executed_after_a_later_one(
     run(scenario())
 
 
+def test_a_delayed_first_copy_of_a_refused_write_is_not_executed_after_a_later_one():
+    async def scenario():
+        async with three_nodes() as (network, nodes), AsyncExitStack() as stack:
+            leader, delayed = nodes["a"], []
+
+            def connect(server, address):
+                connection = network.connect(server, address)
+
+                async def request(request, timeout_s):
+                    if isinstance(request, ClientBatch) and not delayed:
+                        delayed.append(request)
+                        return Answer(AnswerStatus.TIMEOUT)
+                    return await connection.request(request, timeout_s)
+
+                return SimpleNamespace(request=request, close=connection.close)
+
+            gateway = NodeGateway(nodes["b"], connect, 20.0, asyncio.get_running_loop())
+            stack.push_async_callback(gateway.close)
+            await ask(gateway, request_of("SET k old"))
+            leader.limits.shortage = Shortage("memory", "it is full")
+            await asyncio.gather(*(ask(gateway._writes, request_of(line)) for line in ("SET k new", "DEL k")))
+            leader.limits.shortage = None
+            await ask(leader, delayed[0])
+            assert (await ask(leader, ClientQuery(codec.encode([b"GET", b"k"])))).response == b"_\r\n"
+
+    run(scenario())
+
+
 def test_a_cluster_of_version_3_logs_no_command_in_order():
     async def scenario():
         async with three_nodes(version=3) as (network, nodes):

@@ -44,12 +44,21 @@ SessionRow = tuple[int, int, int, int, list[tuple[int, OutcomeKind, bytes, str]]
 class Session:
     """The session of one client. It stores the outcomes from `lowest_unanswered` on. Times are log time."""
 
-    __slots__ = ("_outcomes", "_stored_bytes", "generation", "last_used_ms", "lowest_unanswered", "timeout_ms")
+    __slots__ = (
+        "_highest",
+        "_outcomes",
+        "_stored_bytes",
+        "generation",
+        "last_used_ms",
+        "lowest_unanswered",
+        "timeout_ms",
+    )
 
     def __init__(self, timeout_ms: int, last_used_ms: int, generation: int) -> None:
         self.timeout_ms = timeout_ms
         self.last_used_ms = last_used_ms
         self.lowest_unanswered = 0
+        self._highest = 0
         self.generation = generation
         self._outcomes: dict[int, Outcome] = {}
         self._stored_bytes = 0
@@ -58,6 +67,7 @@ class Session:
         """A copy that can be changed independently."""
         copy = Session(self.timeout_ms, self.last_used_ms, generation)
         copy.lowest_unanswered = self.lowest_unanswered
+        copy._highest = self._highest
         copy._outcomes = self._outcomes.copy()
         copy._stored_bytes = self._stored_bytes
         return copy
@@ -79,12 +89,13 @@ class Session:
         return stored
 
     def is_past(self, sequence_num: int) -> bool:
-        """Whether a request with a higher number has been executed, and is not confirmed yet."""
-        return max(self._outcomes, default=0) > sequence_num
+        """Whether a request with a higher number than this one, which is not confirmed, has been executed."""
+        return self._highest > sequence_num
 
     def store(self, sequence_num: int, outcome: Outcome) -> None:
         """Store the outcome of a request, for when it is repeated."""
         self._outcomes[sequence_num] = outcome
+        self._highest = max(self._highest, sequence_num)
         self._stored_bytes += _size(outcome)
 
     def forget_below(self, lowest_unanswered: int) -> None:

@@ -51,9 +51,9 @@ def test_the_lowest_unanswered_number_increases_only_without_a_request_in_progre
     session = OpenedSession().session
     second = write(b"b")
     first = session.request_for(write(b"a"))
-    assert session.request_for(second) == ClientRequest(b"b", 5, 2, 1)
+    assert session.request_for(second) == ClientRequest(b"b", 5, 2, 1, in_order=True)
     session.answered(first)
-    assert session.request_for(write(b"c")) == ClientRequest(b"c", 5, 3, 1)
+    assert session.request_for(write(b"c")) == ClientRequest(b"c", 5, 3, 1, in_order=True)
     session.renew()
     assert session.request_for(second) == ClientRequest(b"b", 5, 2, 2, in_order=True)
 
@@ -85,7 +85,7 @@ def test_an_expired_session_is_replaced():
     assert not opened.session.renew()
     opened.registrations[1](Answer(AnswerStatus.OK, b"9"))
     assert opened.session.renew()
-    assert opened.session.request_for(refused) == ClientRequest(b"a", 9, 1, 1)
+    assert opened.session.request_for(refused) == ClientRequest(b"a", 9, 1, 1, in_order=True)
     assert opened.session.request_for(unanswered) == request
 
 
@@ -114,7 +114,7 @@ def test_a_write_is_sent_in_a_new_session_when_the_old_one_has_expired():
             lab.answer("b", Answer(AnswerStatus.SESSION_EXPIRED))
             assert await lab.sent("b", 1) == (RegisterClient(),)
             lab.answer("b", Answer(AnswerStatus.OK, b"77"), 1)
-            assert await lab.sent("b", 2) == (ClientRequest(b"1", 77, 1, 1),)
+            assert await lab.sent("b", 2) == (ClientRequest(b"1", 77, 1, 1, in_order=True),)
 
     run(scenario())
 

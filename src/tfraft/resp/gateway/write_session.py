@@ -8,8 +8,8 @@ The state machine stores the responses from `lowest_unanswered` on, at most 1,02
 requests until that number rises. No later write may then overtake a refused one. So the number rises only while no
 request is in flight: everything after a refused request is refused too, and all of it is queued again in order first.
 
-A leader may also refuse a write, for example at the memory limit, and execute the next one. If that answer is lost,
-both are sent again. Repetitions are marked `in_order`, so that the first write is not executed after the second.
+A leader may also refuse a write, for example at the memory limit, and execute the next one. Another copy of the
+first may still arrive: a repetition, or an attempt that was delayed. It is refused, as all writes are `in_order`.
 """
 
 from collections import OrderedDict
@@ -169,9 +169,8 @@ class WriteSession:
         request, sent = pending.request, pending.in_session
         if type(request) is not ClientRequest or request.client_id:
             return request
-        is_repeated = False
         if sent is not None and sent.client_id == self._client_id:
-            number, is_repeated = sent.sequence_num, True
+            number = sent.sequence_num
         elif sent is not None and pending.maybe_executed:
             return sent  # Its session has expired. In this one, it could be executed a second time.
         else:
@@ -181,7 +180,7 @@ class WriteSession:
             if self._next - self._lowest >= MAX_UNANSWERED:
                 self.must_pause = True
             pending.session = self
-        pending.in_session = ClientRequest(request.command, self._client_id, number, self._lowest, is_repeated)
+        pending.in_session = ClientRequest(request.command, self._client_id, number, self._lowest, True)
         return pending.in_session
 
     def answered(self, request: ClientRequest, response: bytes = b"") -> None:
