@@ -7,7 +7,6 @@ import pytest
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
 from tests.support.script_lab import Leader
 from tfraft.core.requests import ClientQuery, ClientRequest
-from tfraft.resp.reading_scripts import cannot_write
 from tfraft.resp.script_commands import answer_script
 from tfraft.store import codec
 from tfraft.store.commands import scripts
@@ -76,40 +75,6 @@ async def test_the_error_of_eval_without_lupa_explains_how_to_install_it(monkeyp
 GET = "return redis.call('GET', KEYS[1])"
 
 
-@pytest.mark.parametrize(
-    "script",
-    [
-        "return 1",
-        GET,
-        'return {redis.pcall ( "hlen", KEYS[1]), redis.call("time")}',
-        "redis.log(redis.LOG_NOTICE, 'x') return redis.status_reply(redis.sha1hex(''))",
-        "#!lua flags=no-writes\nreturn redis.call(ARGV[1])",
-    ],
-)
-def test_a_script_that_names_only_reads_cannot_write(script):
-    assert cannot_write(script.encode())
-
-
-@pytest.mark.parametrize(
-    "script",
-    [
-        UNLOCK,
-        "return redis.call(ARGV[1])",
-        "return redis.call('GET' .. 'DEL', 'a')",
-        "return redis.call('PUBLISH', 'a', 'b')",
-        "return redis.call('SORT', 'a', ARGV[1], 'b')",
-        "local call = redis.call return call('DEL', 'a')",
-        "return redis['call']('DEL', 'a')",
-        "return _G['red' .. 'is'].call('DEL', 'a')",
-        "return loadstring(ARGV[1])()",
-        "#!lua\nreturn 1",
-        "#!python\nreturn 1",
-    ],
-)
-def test_any_other_script_may_write(script):
-    assert not cannot_write(script.encode())
-
-
 @pytest.mark.parametrize("call", [("EVAL", GET), ("EVALSHA", sha_of(GET))])
 @on_both_loops
 async def test_a_stored_script_that_cannot_write_is_a_query(call):
@@ -146,14 +111,26 @@ async def test_a_script_that_cannot_write_does_not_delay_the_writes_around_it():
 
 
 @pytest.mark.parametrize(("other", "reply", "kind"), [("EXISTS a", 1, ClientQuery), ("INCR a", 2, ClientRequest)])
+@pytest.mark.parametrize("call", [("EVAL", GET), ("EVALSHA", sha_of(GET))])
 @on_both_loops
-async def test_a_transaction_with_a_script_that_cannot_write_is_a_query_if_the_rest_only_reads(other, reply, kind):
+async def test_a_transaction_with_a_script_that_cannot_write_is_a_query_if_the_rest_only_reads(
+    call, other, reply, kind
+):
     async with lab() as one:
         client = await one.client()
         await client.replies_to(requests("SELECT 2\nSET a 1") + request("SCRIPT", "LOAD", GET))
-        seen = await client.replies_to(requests(f"MULTI\nEVALSHA {sha_of(GET)} 1 a\n{other}\nEXEC"))
+        seen = await client.replies_to(requests("MULTI") + request(*call, "1", "a") + requests(f"{other}\nEXEC"))
         assert seen.endswith(b"*2\r\n$1\r\n1\r\n:%d\r\n" % reply)
         assert type(one.gateway.asked[-1]) is kind
+
+
+@on_both_loops
+async def test_a_transaction_is_repeated_as_a_write_to_store_its_script():
+    async with lab() as one:
+        client = await one.client()
+        seen = await client.replies_to(requests("MULTI") + request("EVAL", GET, "1", "a") + requests("EXEC"))
+        assert seen.endswith(b"*1\r\n$-1\r\n")
+        assert [type(asked) for asked in one.gateway.asked] == [ClientQuery, ClientRequest]
 
 
 @on_both_loops

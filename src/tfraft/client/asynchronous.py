@@ -57,7 +57,7 @@ class AsyncClient(AwaitedScans):
             reply = WaitingCall(self.cluster, call, words, command, timeout_s).reply()
             return await convert_reply(reply, lambda reply: read(result_in(reply)), call.timeout_s)
         if command.writes:
-            reply = self.cluster.apply(command.encoded, call.left_s)
+            reply = self.cluster.write(command, call.left_s)
             return await convert_reply(reply, lambda reply: read(result_in(reply)), call.timeout_s)
         return read(
             result_in(await self.cluster.query(command.encoded, call.left_s, call.consistency, call.max_staleness_s))

@@ -27,6 +27,9 @@ class EncodedCommand:
 
     encoded: bytes
     writes: bool
+    scripts: tuple[bytes, ...] = ()
+    """If it writes only by calling scripts, which may turn out to be reads: the SHA-1 or the function of each call,
+    and nothing for an EVAL."""
 
 
 def prepare(args: Sequence[bytes]) -> EncodedCommand:
@@ -37,7 +40,8 @@ def prepare(args: Sequence[bytes]) -> EncodedCommand:
     common = COMMON_COMMANDS.get(words[0].upper())
     if common is not None and len(words) - 1 in common[0] and _is_within_limits(words):
         return EncodedCommand(encode(words), common[1])
-    return EncodedCommand(encode(words), _check_with_store(words))
+    writes = _check_with_store(words)
+    return EncodedCommand(encode(words), writes, _script_in(words) if writes else ())
 
 
 def _is_within_limits(words: list[bytes]) -> bool:
@@ -62,6 +66,16 @@ def _check_with_store(words: list[bytes]) -> bool:
     return command.is_write(words)
 
 
+def _script_in(words: list[bytes]) -> tuple[bytes, ...]:
+    """See `EncodedCommand.scripts`."""
+    from tfraft.store.reading_scripts import cannot_write  # See `command_table.py`.
+
+    name = words[0].upper()
+    if name == b"EVAL":
+        return (b"",) if cannot_write(words[1]) else ()
+    return (words[1],) if name in (b"EVALSHA", b"FCALL") else ()
+
+
 def transaction(
     watched: Iterable[tuple[bytes, int]], commands: list[bytes], fence: Sequence[bytes] = ()
 ) -> list[bytes]:
@@ -80,11 +94,11 @@ def values_in(reply: bytes) -> list[Any] | None:
     return values
 
 
-def prepare_transaction(words: list[bytes], *, writes: bool) -> EncodedCommand:
+def prepare_transaction(words: list[bytes], *, writes: bool, scripts: tuple[bytes, ...] = ()) -> EncodedCommand:
     """Encode a transaction, whose commands were already checked. Raises CommandError if it is too long."""
     encoded = encode(words)
     if len(encoded) > MAX_COMMAND_BYTES:
         raise CommandError(
             f"a transaction can have at most {MAX_COMMAND_BYTES:,} bytes, but this one has {len(encoded):,}"
         )
-    return EncodedCommand(encoded, writes)
+    return EncodedCommand(encoded, writes, scripts)

@@ -56,7 +56,9 @@ class Pipeline(CommandQueue):
     async def _results_of(self, commands: list[EncodedCommand], timeout_s: float) -> list[Any]:
         encoded = [command.encoded for command in commands]
         if commands[0].writes:
-            results = await self._cluster.apply_all(encoded, timeout_s)
+            deadline = Deadline(timeout_s)
+            results = await self._cluster.reading_scripts.try_as_queries(commands, timeout_s)
+            results += await self._cluster.apply_all(encoded[len(results) :], max(0.0, deadline.left_s))
         else:
             call = self._call
             results = await self._cluster.query_all(encoded, timeout_s, call.consistency, call.max_staleness_s)

@@ -21,8 +21,9 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final
 
-from tfraft.client.encoded_command import prepare
+from tfraft.client.encoded_command import EncodedCommand, prepare
 from tfraft.client.leader_search import Deadline, LeaderSearch, is_foreign
+from tfraft.client.reading_scripts import ReadingScripts
 from tfraft.client.retry import (
     DEFINITE,
     NO_ANSWER,
@@ -89,6 +90,7 @@ class ClusterClient:
         """Called when `close` begins. They can still use `apply_in_background`."""
         self.has_waiters = False
         """Whether the cluster is known to let this client wait without polling (see `waiting.py`)."""
+        self.reading_scripts = ReadingScripts(self.query_all)
 
     @property
     def is_of_this_process(self) -> bool:
@@ -145,8 +147,17 @@ class ClusterClient:
         errors of `apply` and `query`."""
         command = prepare(args)
         if command.writes:
-            return await self.apply(command.encoded, timeout_s)
+            return await self.write(command, timeout_s)
         return await self.query(command.encoded, timeout_s, consistency, max_staleness_s)
+
+    def write(self, command: EncodedCommand, timeout_s: float) -> Coroutine[Any, Any, bytes]:
+        """Like `apply`, for a command of the store. Scripts that cannot write take no entry."""
+        return self._call_scripts(command, timeout_s) if command.scripts else self.apply(command.encoded, timeout_s)
+
+    async def _call_scripts(self, command: EncodedCommand, timeout_s: float) -> bytes:
+        deadline = Deadline(timeout_s)
+        results = await self.reading_scripts.try_as_queries([command], timeout_s)
+        return result_or_raise(results[0]) if results else await self.apply(command.encoded, max(0.0, deadline.left_s))
 
     async def apply(self, command: bytes, timeout_s: float = 10.0) -> bytes:
         """Replicate `command`, execute it exactly once, and return the response of the state machine.

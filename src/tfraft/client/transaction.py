@@ -8,6 +8,7 @@ A transaction is one entry of the log, and is executed exactly once.
 """
 
 from collections.abc import Sequence
+from itertools import chain
 from typing import Any
 
 from tfraft.client.command_queue import AsyncQueue, BlockingQueue, CommandQueue, set_results
@@ -74,8 +75,9 @@ class Transaction(CommandQueue):
         commands = [command.encoded for command in self._commands]
         if self._once is not None:
             return await Once(self._cluster, self._once, commands, self._watched, fence).execute(self._call.left_s)
-        writes = any(command.writes for command in self._commands)
-        request = prepare_transaction(transaction(self._watched, commands, fence), writes=writes)
+        writes = [command.scripts for command in self._commands if command.writes]
+        scripts = tuple(chain.from_iterable(writes)) if all(writes) else ()
+        request = prepare_transaction(transaction(self._watched, commands, fence), writes=bool(writes), scripts=scripts)
         return await convert_reply(self._send_command(request), values_in)
 
     def _clear(self) -> None:
@@ -84,7 +86,7 @@ class Transaction(CommandQueue):
 
     async def _send_command(self, command: EncodedCommand) -> bytes:
         if command.writes:
-            return await self._cluster.apply(command.encoded, self._call.left_s)
+            return await self._cluster.write(command, self._call.left_s)
         return await self._cluster.query(command.encoded, self._call.left_s)
 
 

@@ -9,7 +9,7 @@ from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCo
 from tfraft.resp.commands.registry import find
 from tfraft.resp.lookups import LIKE_GET, keys_looked_up, keys_missed
 from tfraft.resp.pipelined_writes import execute_run
-from tfraft.resp.reading_scripts import as_read, is_between_writes, send_as_read
+from tfraft.resp.reading_scripts import is_between_writes, seems_to_read, send_as_query
 from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction, ServerState
 from tfraft.resp.store_commands import args_for_store
 from tfraft.resp.tracking import CACHING, OPT_IN, Tracking, keys_read_by
@@ -18,6 +18,7 @@ from tfraft.store.command import Command
 from tfraft.store.growth import OUT_OF_MEMORY, adds_data
 from tfraft.store.registry import COMMANDS, MAX_COMMAND_BYTES
 from tfraft.store.registry import find as find_in_store
+from tfraft.store.selection import in_database
 
 _OF_ANOTHER_PROTOCOL = (b"POST", b"HOST:")
 _GET = COMMANDS[b"GET"]
@@ -53,8 +54,12 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     if client.replies.open_watches and client.replies.open_reads:
         return False
     writes = command.writes and (command.is_read is None or command.is_write(args))
-    if writes and command.is_read and (read := as_read(client, command, args)) and not is_between_writes(client):
-        return send_as_read(client, command, args, read)
+    if writes and command.is_read and seems_to_read(client, args) and not is_between_writes(client):
+        if client.replies.open_writes:
+            return False
+        client.record_command(command.name, args)
+        send_as_query(client, codec.encode(in_database(client.database, args)), client.slot())
+        return True
     if writes and client.replies.open_reads:
         return False
     if writes and client.unprocessed and client.tracking is None and execute_run(client, args):
@@ -146,6 +151,8 @@ def _ask_cluster(client: ClientState, order: Order, ask: ClusterReply) -> None:
     request = ask.request
     if order is Order.FREE:
         client.server.gateway.request(request, slot.on_answer)
+    elif isinstance(request, ClientRequest) and ask.seems_to_read and not client.replies.open_writes:
+        send_as_query(client, request.command, slot)
     elif isinstance(request, ClientQuery):
         client.send_read(request.query, slot)
     else:
@@ -168,11 +175,11 @@ def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes
         if command.name == CACHING and client.tracking is not None and client.tracking.choice == OPT_IN:
             client.tracking.is_chosen = True
     else:
-        # EVAL and FCALL may have to be repeated as writes, which is impossible for a part of a transaction.
-        read = as_read(client, command, args) if command.name == "EVALSHA" else None
-        sent = args_for_store(command, read or args, client.in_resp2, transaction.database)
+        sent = args_for_store(command, args, client.in_resp2, transaction.database)
         queued = QueuedCommand(codec.encode(sent))
-        writes = read is None and command.is_write(args)
+        writes = command.is_write(args)
+        if writes and command.is_read and seems_to_read(client, args):
+            writes, transaction.may_write = False, True
         if writes and _lacks_memory(client, queued.encoded):
             _refuse(client, args, replies.error(b"OOM " + OUT_OF_MEMORY.encode()))
             return

@@ -32,8 +32,8 @@ _OK: Final = AnswerStatus.OK
 _USUAL: Final = frozenset(b"+:$")
 """First bytes of replies that are no errors and are the same in RESP2 and RESP3."""
 _ERROR: Final = ord("-")
-_SCRIPT_CALLS: Final = ("EVAL", "EVALSHA", "FCALL")
-"""These are sent as reads if their script cannot write (see `reading_scripts`), but repeated as writes."""
+_SCRIPT_CALLS: Final = ("EVAL", "EVALSHA", "FCALL", "EXEC")
+"""These are sent as reads if their scripts cannot write (see `reading_scripts`), but repeated as writes."""
 
 Then = Callable[[bytes], bytes]
 

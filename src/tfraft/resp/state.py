@@ -196,6 +196,7 @@ class QueuedTransaction:
         "has_script",
         "is_aborted",
         "lookups",
+        "may_write",
         "only_reads",
         "read_keys",
         "size_bytes",
@@ -207,8 +208,10 @@ class QueuedTransaction:
         self.commands: list[QueuedCommand] = []
         self.is_aborted = False
         self.only_reads = True
+        self.may_write = False
+        """Whether it has a script that only seems to read (see `reading_scripts`)."""
         self.changes_data = False
-        """Whether CLIENT PAUSE WRITE delays it. A script that cannot write still goes through the log."""
+        """Whether CLIENT PAUSE WRITE delays it."""
         self.lookups: list[tuple[str, int, list[bytes]]] = []
         """The name, the database and the keys of each read, for the statistics."""
         self.has_script = False

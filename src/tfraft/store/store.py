@@ -27,6 +27,7 @@ from tfraft.store.draft import draft_of
 from tfraft.store.failures import CommandFailed
 from tfraft.store.fingerprint import Fingerprint, members_of
 from tfraft.store.numbers import MAX_INTEGER
+from tfraft.store.reading_scripts import may_write, with_reading_calls
 from tfraft.store.registry import COMMANDS, is_read, newest_version, resolve, version_needed
 from tfraft.store.scripting.finding import FIRST_VERSION, has_script
 from tfraft.store.selection import selected
@@ -146,6 +147,8 @@ class Store:
         if isinstance(found, bytes):
             return found
         if found.writes and found.is_write(args):
+            if shared.version >= FIRST_VERSION and is_read(codec.decode(read := with_reading_calls(shared, query))):
+                return self.query_at(read, now_ms)
             return replies.error(b"ERR %b writes, and a query may only read" % found.name.encode())
         if found.keys is None and self.query_script and shared.version >= FIRST_VERSION and has_script(args):
             return self.query_script(query, now_ms)
@@ -206,6 +209,10 @@ class Store:
         """The flags of the function with this name, such as `no-writes`; empty if there is none."""
         found = self._shared.libraries.by_function.get(name.lower())
         return [] if found is None else found[1].flags
+
+    def may_write(self, args: list[bytes]) -> bool:
+        """False if a command with arguments calls a script or a function that cannot write, or that does not exist."""
+        return may_write(self._shared, args)
 
     @staticmethod
     def is_read(args: list[bytes]) -> bool:

@@ -82,7 +82,8 @@ def execute(client: ClientState, request: ClientRequest) -> Result:
     if client.tracking is not None:
         tracked, reads = client.server.tracked, client.tracking.wants_reads
         tracked.add(client, transaction.read_keys if reads else ())
-        mark = tracked.mark(client, writes=not transaction.only_reads, reads=reads and transaction.has_script)
+        writes = transaction.may_write or not transaction.only_reads
+        mark = tracked.mark(client, writes=writes, reads=reads and transaction.has_script)
     commands = [queued.encoded for queued in transaction.commands if queued.encoded]
     then = partial(_reply, client, transaction, NIL_ARRAY if client.in_resp2 else replies.NIL)
     if not commands and not watched and not request.client_id:
@@ -90,10 +91,11 @@ def execute(client: ClientState, request: ClientRequest) -> Result:
         # The reply needs its place first, or what the client publishes to itself would precede it.
         return DelayedReply(lambda fill: fill(answer()), answer)
     encoded = codec.encode(words_of(watched, commands))
-    if transaction.only_reads and not request.client_id and not mark:
+    seems_to_read = transaction.only_reads and not request.client_id and not mark
+    if seems_to_read and not transaction.may_write:
         return ClusterReply(ClientQuery(encoded), then)
     in_log = ClientRequest(encoded, request.client_id, request.sequence_num, request.lowest_unanswered)
-    return ClusterReply(in_log, then, mark=mark)
+    return ClusterReply(in_log, then, mark=mark, seems_to_read=seems_to_read)
 
 
 def _reply(client: ClientState, transaction: QueuedTransaction, nil: bytes, reply: bytes) -> bytes:

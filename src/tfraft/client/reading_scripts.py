@@ -1,0 +1,40 @@
+"""Tries calls of scripts as queries, so that those that cannot write take no entry (see `store/reading_scripts.py`)."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from itertools import takewhile
+from typing import Final
+
+from tfraft.client.encoded_command import EncodedCommand
+from tfraft.client.retry import Result
+
+MAX_REMEMBERED: Final = 4096
+"""Maximum number of calls that are remembered as writes."""
+
+
+def is_refused_write(reply: Result) -> bool:
+    """Whether this is the reply to a query that has to be a write."""
+    return isinstance(reply, bytes) and reply.startswith(b"-") and reply.endswith(b" a query may only read\r\n")
+
+
+class ReadingScripts:
+    """Remembers which scripts and functions of a cluster write, so that each is tried as a query only once."""
+
+    def __init__(self, query_all: Callable[[Sequence[bytes], float], Awaitable[list[Result]]]) -> None:
+        self._query_all = query_all
+        self._writing: set[tuple[bytes, ...]] = set()
+
+    async def try_as_queries(self, commands: Sequence[EncodedCommand], timeout_s: float) -> list[Result]:
+        """The results of the writes at the start of `commands` that turn out to be reads. The others have no effect."""
+        tried = list(takewhile(lambda command: command.scripts and command.scripts not in self._writing, commands))
+        if not tried:
+            return []
+        results = await self._query_all([command.encoded for command in tried], timeout_s)
+        if len(self._writing) >= MAX_REMEMBERED:
+            self._writing.clear()
+        # An EVAL that cannot write is refused only until its script is stored.
+        self._writing.update(
+            command.scripts
+            for command, result in zip(tried, results, strict=True)
+            if is_refused_write(result) and any(command.scripts)
+        )
+        return list(takewhile(lambda result: not is_refused_write(result), results))
