@@ -135,16 +135,47 @@ def test_history_has_all_changes_after_its_oldest_revision(store, run, swap_afte
     if swap_after:
         fill(store, swap_after)
         run("SWAPDB 0 1")
-    fill(store, 2_000)
+    fill(store, 8_000)
     oldest = store.feed.oldest_revision
     assert groups_after(store, oldest - 1) is None
-    assert 400 < len(groups_after(store, oldest)) == store.first_database.revision - oldest < 1_000
+    assert 3_000 < len(groups_after(store, oldest)) == store.first_database.revision - oldest < 5_000
+
+
+@pytest.mark.parametrize("revision", [0, 255, 256, 257, 700, 999])
+@pytest.mark.parametrize("count", [1, 256, 600])
+def test_packed_and_recent_records_continue_each_other(store, revision, count):
+    fill(store, 1_000)
+    keys = [b"other:%d" % number for number in range(1_000)]
+    assert store.feed.after(revision, count).keys() == keys[revision : revision + count]
+
+
+def test_packed_records_keep_their_contents(store, run):
+    for line in ("HSET h f 1", "EXPIRE h 10", "DEL h", "SET s " + "x" * 2_000):
+        run(line)
+    before = groups_after(store)
+    fill(store, 1_000)
+    assert groups_after(store)[: len(before)] == before
+
+
+def test_snapshot_with_the_same_revision_keeps_a_packed_history(store):
+    fill(store, 256)
+    store.feed.publish()
+    store.restore(list(store.snapshot()))
+    assert len(groups_after(store)) == 256
+
+
+def test_swap_in_the_turn_before_packing_ends_the_history(store, run):
+    fill(store, 256)
+    run("SWAPDB 0 1")
+    store.feed.publish()
+    assert (groups_after(store, 255), groups_after(store, store.first_database.revision)) == (None, [])
 
 
 def test_transaction_beyond_the_limit_of_the_history_is_delivered(store, run):
-    run("MSET " + " ".join(f"k{number} 1" for number in range(2_000)))
+    run("MSET " + " ".join(f"k{number} 1" for number in range(8_000)))
     store.feed.publish()
-    assert [len(group) for group in groups_after(store)] == [2_000]
+    store.feed.publish()
+    assert [len(group) for group in groups_after(store)] == [8_000]
 
 
 def test_large_strings_displace_only_each_other(store, run):

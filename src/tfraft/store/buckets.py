@@ -2,7 +2,7 @@
 
 from bisect import bisect_right
 from collections.abc import Iterator
-from itertools import accumulate
+from itertools import accumulate, islice
 from typing import Final
 
 from tfraft.store.types.chunked_value import ChunkedValue
@@ -10,6 +10,8 @@ from tfraft.store.types.moments import Moments
 from tfraft.store.types.values import HashValue, SetValue, Value
 
 BUCKETS: Final = 1 << 14
+GROUP_BITS: Final = 7
+"""Keys are counted per group of 128 buckets: summing 128 numbers takes 1 µs, and a write changes only one of them."""
 
 NO_DEADLINES: Final[dict[bytes, int]] = {}
 """Shared by all buckets without deadlines, and never modified, so that keys without a deadline need no extra memory."""
@@ -100,6 +102,14 @@ def free_members(members: HashValue | SetValue) -> Iterator[None]:
         for _ in range(min(FREED_AT_ONCE, len(members))):
             members.popitem()
         yield
+
+
+def key_at(number: int, buckets: list[Bucket], sizes: list[int]) -> bytes:
+    """The key with this position in the order of the buckets, given the number of keys in each group of them."""
+    group, number = row_of(number, sizes)
+    in_group = [buckets[place] for place in range(group << GROUP_BITS, (group + 1) << GROUP_BITS)]
+    row, number = row_of(number, [len(bucket.values) for bucket in in_group])
+    return next(islice(in_group[row].values, number, None))
 
 
 def row_of(number: int, sizes: list[int]) -> tuple[int, int]:

@@ -7,7 +7,8 @@ records, which are not part of the state. A record has these fields:
     group      increases with each command of a client, which may be a whole transaction or script
     database   its number
     key        empty for events of the whole database
-    content    the new string, the class of any other new value, None if the key is gone, or NOTE
+    content    the new string, or its number if it is large (see `hold`); the name of the type of any other new value,
+               as `str`; None if the key is gone; or NOTE
     event      its name in keyspace notifications; empty if it has none
 
 A NOTE changes no value. It is the second event of one change, as `expire` after `set`, or concerns only a deadline or
@@ -16,20 +17,21 @@ a consumer group.
 After each turn, the node calls `publish`, which passes the new records to the listeners. They then remain as the
 *history*, until it exceeds its limit. Replaying the log fills the history again, and installing a snapshot empties it.
 
-All fields of all records are in one flat list: that is the cheapest way to append, adds no work for the garbage
-collector, and lets readers search the keys with a slice.
+The fields of the latest records are in one flat list: that is the cheapest way to append, and lets readers search the
+keys with a slice. Older records are packed as MessagePack, a few hundred at a time. Keeping their objects instead would
+add a tenth to the time of a SET, since they have left the processor's cache when they are freed.
 """
 
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Iterator
-from operator import length_hint
+from itertools import islice
+from operator import itemgetter
 from typing import Any, Final, TypeAlias
 
-from tfraft.store.types.chunked_value import ChunkedValue
-from tfraft.store.types.values import HashValue, SetValue
+import msgspec
 
-NOTE: Final = ""
+NOTE: Final = False
 FLUSHED: Final = b"flushdb"
 """The event of removing all keys of a database."""
 REPLACED: Final = b"replaced"
@@ -40,27 +42,15 @@ READ: Final = b"read"
 
 LARGE_BYTES: Final = 1024
 """Strings of this size have a limit of their own. Otherwise, a few calls of SETBIT would displace the whole history."""
-_RECORD_BYTES: Final = 200
-"""The approximate memory for a record, in addition to its key and its string."""
-_COUNTED_AT_ONCE: Final = 256
+_PACKED_AT_ONCE: Final = 256
 _WIDTH: Final = 6
 _GROUP: Final = 1
 _KEY: Final = 3
-_CONTENT: Final = 4
+_pack: Final = msgspec.msgpack.Encoder().encode
+_unpack: Final = msgspec.msgpack.Decoder(list).decode
 
 OnChange = Callable[[bytes | None], None]
-
-
-class LargeString:
-    """A large string in a record. `value` becomes None when the history has no room for it any more."""
-
-    __slots__ = ("value",)
-
-    def __init__(self, value: bytes) -> None:
-        self.value: bytes | None = value
-
-
-NewContent: TypeAlias = bytes | LargeString | type[HashValue | SetValue | ChunkedValue] | str | None
+NewContent: TypeAlias = bytes | int | str | None
 ChangeRecord: TypeAlias = tuple[int, int, int, bytes, NewContent, bytes]
 
 
@@ -111,12 +101,12 @@ class ChangeFeed:
         self._limit_bytes = 0
         self._offset = 0
         """The difference between `revision` and `changes`."""
-        self._start = self._counted = self._published = 0
-        """Positions in `_fields`: where the history starts, and where the counted and the published records end."""
-        self._parts: deque[tuple[int, int]] = deque()
-        """The number of fields and the memory of each counted part. Parts end between turns."""
-        self._large: deque[tuple[LargeString, int]] = deque()
-        self._size_bytes = self._large_bytes = 0
+        self._start = self._published = 0
+        """Positions in `_fields`: where the history starts, and where the published records end."""
+        self._parts: deque[tuple[int, bytes]] = deque()
+        """The packed records before `_fields`, each part with the `changes` of its last one. No group is split."""
+        self._large: dict[int, bytes] = {}
+        self._oldest_large = self._size_bytes = self._large_bytes = 0
 
     def keep(self, limit_bytes: int, revision: int, changes: int) -> None:
         """Keep the records from now on, in about this much memory, and as much again for large strings."""
@@ -137,16 +127,19 @@ class ChangeFeed:
 
             self.record = record
 
-    def hold(self, value: bytes) -> LargeString:
-        """The content for the record of a large string. The oldest ones are released to make room for it."""
+    def hold(self, value: bytes) -> int:
+        """Keep a large string, and return its number. The oldest ones are released to make room for it."""
         while self._large and self._large_bytes + len(value) > self._limit_bytes:
-            oldest, size_bytes = self._large.popleft()
-            oldest.value = None
-            self._large_bytes -= size_bytes
-        held = LargeString(value)
-        self._large.append((held, len(value)))
+            self._large_bytes -= len(self._large.pop(self._oldest_large))
+            self._oldest_large += 1
+        number = self._oldest_large + len(self._large)
+        self._large[number] = value
         self._large_bytes += len(value)
-        return held
+        return number
+
+    def large_string(self, number: int) -> bytes | None:
+        """The string for which `hold` has returned this number; None if it has been released."""
+        return self._large.get(number)
 
     def replaced(self, revision: int, changes: int) -> None:
         """Record that any key may have changed. The history ends if the first database has a new revision."""
@@ -155,54 +148,60 @@ class ChangeFeed:
         self.record((changes, self.group, 0, b"", NOTE, REPLACED))
 
     def _last_changes(self) -> int:
-        return self._fields[-_WIDTH] if len(self._fields) > self._start else self.oldest_revision - self._offset
+        if len(self._fields) > self._start:
+            return int(self._fields[-_WIDTH])
+        return self._parts[-1][0] if self._parts else self.oldest_revision - self._offset
 
     def _restart(self, revision: int, changes: int) -> None:
         self.oldest_revision, self._offset, self._start = revision, revision - changes, len(self._fields)
+        self._parts.clear()
+        self._size_bytes = 0
 
     def publish(self) -> None:
-        """Pass the new records to the listeners, and remove the oldest ones if there are too many."""
+        """Pass the new records to the listeners. Those of earlier calls, which most watches have read, are packed."""
+        if self._published >= _PACKED_AT_ONCE * _WIDTH:
+            self._pack_published()
         fields, start = self._fields, self._published
         self._published = len(fields)
         if start < len(fields) and self.listeners:
             records = ChangeRecords(fields[start:])
             for listener in self.listeners.copy():
                 listener(records)
-        if len(fields) - self._counted >= _COUNTED_AT_ONCE * _WIDTH:
-            self._count()
 
-    def _count(self) -> None:
-        fields, start = self._fields, self._counted
-        keys, contents = fields[start + _KEY :: _WIDTH], fields[start + _CONTENT :: _WIDTH]
-        size_bytes = len(keys) * _RECORD_BYTES + sum(map(len, keys)) + sum(map(length_hint, contents))
-        if self._size_bytes > self._limit_bytes:  # Without the new part: a large transaction must reach its watchers.
-            self._trim()
-        self._parts.append((len(keys) * _WIDTH, size_bytes))
-        self._size_bytes += size_bytes
-        self._counted = self._published = len(fields)
-
-    def _trim(self) -> None:
-        """Remove an eighth more than necessary, since the rest of the list has to move each time."""
-        count = 0
-        while self._size_bytes > self._limit_bytes * 7 // 8:
-            fields, size_bytes = self._parts.popleft()
-            count += fields
-            self._size_bytes -= size_bytes
-        if count > self._start:
-            self.oldest_revision = self._fields[count - _WIDTH] + self._offset
-        self._start = max(self._start - count, 0)
-        del self._fields[:count]
+    def _pack_published(self) -> None:
+        """Move the published records to a new part, and remove the oldest parts if the history is too large."""
+        # The new part does not count: a large transaction must reach its watchers.
+        while self._size_bytes > self._limit_bytes:
+            changes, packed = self._parts.popleft()
+            self.oldest_revision = changes + self._offset
+            self._size_bytes -= len(packed)
+        if fields := self._fields[self._start : self._published]:
+            self._parts.append((fields[-_WIDTH], _pack(fields)))
+            self._size_bytes += len(self._parts[-1][1])
+        del self._fields[: self._published]
+        self._start, self._published = max(self._start - self._published, 0), 0
 
     def after(self, revision: int, count: int) -> ChangeRecords:
         """The first `count` records after a revision that is not older than `oldest_revision`, and the rest of the
         last one's group."""
-        fields = self._fields
-        places = range(self._start, len(fields), _WIDTH)
-        rest = places[bisect_right(places, revision - self._offset, key=fields.__getitem__) :]
-        if len(rest) > count:
-            last_group = fields[rest[count - 1] + _GROUP]
-            count = bisect_right(rest, last_group, key=lambda place: fields[place + _GROUP])
-        return ChangeRecords(fields[rest.start : rest.start + count * _WIDTH])
+        changes = revision - self._offset
+        found: list[Any] = []
+        for fields, start in self._runs_after(changes):
+            places = range(start, len(fields), _WIDTH)
+            rest = places[bisect_right(places, changes, key=fields.__getitem__) :]
+            missing = count - len(found) // _WIDTH
+            if len(rest) >= missing:
+                groups = range(rest.start + _GROUP, len(fields), _WIDTH)
+                missing = bisect_right(groups, fields[groups[missing - 1]], key=fields.__getitem__)
+                return ChangeRecords(found + fields[rest.start : rest.start + missing * _WIDTH])
+            found += fields[rest.start :]
+        return ChangeRecords(found)
+
+    def _runs_after(self, changes: int) -> Iterator[tuple[list[Any], int]]:
+        """The lists of fields that may have later records, each with the position at which the history starts."""
+        for _, packed in islice(self._parts, bisect_right(self._parts, changes, key=itemgetter(0)), None):
+            yield _unpack(packed), 0
+        yield self._fields, self._start
 
     def revision_at(self, records: ChangeRecords) -> int:
         """The revision after these records of the history, of which there must be some."""

@@ -14,9 +14,9 @@ which may be the leader, answers no requests.
 
 from array import array
 from collections import deque
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from hashlib import blake2b
-from itertools import chain, islice, repeat
+from itertools import chain, repeat
 from struct import Struct
 from typing import Final
 from zlib import crc32
@@ -25,16 +25,17 @@ from tfraft.store.buckets import (
     BUCKETS,
     EMPTY,
     FREED_AT_ONCE,
+    GROUP_BITS,
     NO_DEADLINES,
     Bucket,
     Frozen,
     free_flushed,
     free_members,
+    key_at,
     places_in,
-    row_of,
 )
 from tfraft.store.changes import FLUSHED, LARGE_BYTES, NOTE, NewContent
-from tfraft.store.deadlines import Deadlines, Item
+from tfraft.store.deadlines import Deadlines, is_current
 from tfraft.store.shared import Shared
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import ExpiringHashValue
@@ -44,8 +45,6 @@ from tfraft.store.types.stream_value import StreamValue, awaited_in
 from tfraft.store.types.values import HashValue, SetValue, Value
 
 _MASK: Final = BUCKETS - 1
-_GROUP_BITS: Final = 7
-"""Keys are counted per group of 128 buckets: summing 128 numbers takes 1 µs, and a write changes only one of them."""
 
 _SWAPS: Final = -1
 _SWAP_BITS: Final = 40
@@ -104,7 +103,7 @@ class Database:
         self._used = bytearray(BUCKETS)
         # 1 for each bucket that contains keys, and the number of keys per group of buckets.
         self._filled = bytearray(BUCKETS)
-        self._sizes = [0] * (BUCKETS >> _GROUP_BITS)
+        self._sizes = [0] * (BUCKETS >> GROUP_BITS)
         self._moments = Moments()
         self._deadlines = Deadlines()
         self._sum_of_deadlines_ms = 0
@@ -187,6 +186,25 @@ class Database:
                 self.note(key, b"expire")
             self._set_deadline(place, key, deadline_ms, b"expired")
 
+    def put_strings(self, keys: Iterable[bytes], values: Iterable[bytes]) -> None:
+        """Like `put` for each pair, as commands of their own, in the first database. It takes a fifth less time."""
+        buckets, versions, feed = self._buckets, self._versions, self.shared.feed
+        record, changes, group, is_usual = feed.record, self.changes, feed.group, not (self._is_frozen or self.expiring)
+        for key, value in zip(keys, values, strict=True):
+            group += 1
+            place = crc32(key) & _MASK
+            bucket = buckets[place]
+            is_free = is_usual or (bucket is not self._frozen[place] and key not in bucket.deadlines)
+            if is_free and type(bucket.values.get(key)) is bytes and len(value) < LARGE_BYTES:
+                bucket.values[key] = value
+                versions[place] = changes = changes + 1
+                record((changes, group, 0, key, value, b"set"))
+            else:
+                self.changes, feed.group = changes, group
+                self.put(key, value)
+                changes = self.changes
+        self.changes, feed.group = changes, group
+
     def create(self, key: bytes, value: ChunkedValue, event: bytes = b"") -> None:
         """Set `key` to a new list, sorted set or stream, which replaces any earlier value and its deadline.
 
@@ -221,7 +239,7 @@ class Database:
         if isinstance(value, bytes):
             content: NewContent = value if len(value) < LARGE_BYTES else feed.hold(value)
         else:
-            content = None if value is None else type(value)
+            content = None if value is None else value.type_name.decode()
         feed.record((shared.first.changes, feed.group, self.number, key, content, event))
 
     def call_waiting(self, key: bytes, *, is_new: bool = True) -> None:
@@ -291,7 +309,7 @@ class Database:
             return None
         bucket = self._own(place)
         value = bucket.values.pop(key)
-        self._sizes[place >> _GROUP_BITS] -= 1
+        self._sizes[place >> GROUP_BITS] -= 1
         if not bucket.values:
             self._filled[place] = 0
         self._versions[place] = self.changes = self.changes + 1
@@ -371,9 +389,9 @@ class Database:
         """The earliest deadline of any key or field; None if there is none."""
         of_field = None if self._field_deadlines is None else self._field_deadlines.first(self.get)
         while self.expiring and (first := self._deadlines.first()) is not None:
-            if self._is_current(first):
+            if is_current(first, self._buckets):
                 return first[0] if of_field is None else min(first[0], of_field[0])
-            self._look_again(first[1])
+            self._deadlines.update(first[1], self._buckets)
         return None if of_field is None else of_field[0]
 
     def average_left_ms(self) -> int:
@@ -391,9 +409,9 @@ class Database:
                 return True
             # Expire only for current items: outdated ones differ between servers, and the order of removal determines
             # the versions.
-            if self._is_current(first):
+            if is_current(first, self._buckets):
                 self._expire(first[1])
-            self._look_again(first[1])
+            self._deadlines.update(first[1], self._buckets)
         return self._field_deadlines is not None and self._expire_fields(self._field_deadlines)
 
     def may_have_deadlines(self) -> bool:
@@ -411,14 +429,7 @@ class Database:
 
     def any_key(self) -> bytes | None:
         """A random key, all with the same probability; None if there are no keys."""
-        count = len(self)
-        if not count:
-            return None
-        group, number = row_of(self.chance(count), self._sizes)
-        first = group << _GROUP_BITS
-        buckets = [self._buckets[place] for place in range(first, first + (1 << _GROUP_BITS))]
-        row, number = row_of(number, [len(bucket.values) for bucket in buckets])
-        return next(islice(buckets[row].values, number, None))
+        return key_at(self.chance(len(self)), self._buckets, self._sizes) if len(self) else None
 
     def version_of(self, key: bytes) -> int:
         """A number that increases whenever `key` changes. It may also increase when another key changes."""
@@ -494,7 +505,7 @@ class Database:
             size = len(self._buckets[place].values)
             freed += size
             self._buckets[place] = EMPTY
-            self._sizes[place >> _GROUP_BITS] -= size
+            self._sizes[place >> GROUP_BITS] -= size
             if freed >= FREED_AT_ONCE:
                 freed = 0
                 yield
@@ -508,7 +519,7 @@ class Database:
             self.free(value.dissolve() if isinstance(value, ChunkedValue) else free_members(value))
 
     def _count_new_key(self, place: int, key: bytes) -> None:
-        self._sizes[place >> _GROUP_BITS] += 1
+        self._sizes[place >> GROUP_BITS] += 1
         self._filled[place] = 1
         if self.shared.feed.notes_new_keys:
             self.note(key, b"new")
@@ -543,11 +554,6 @@ class Database:
         self._sum_of_deadlines_ms -= bucket.deadlines.pop(key)
         self.expiring -= 1
 
-    def _is_current(self, item: Item) -> bool:
-        """Whether `item` is the earliest deadline of its bucket, and not an outdated one."""
-        deadline_ms, place = item
-        return min(self._buckets[place].deadlines.values(), default=None) == deadline_ms
-
     def _expire(self, place: int) -> None:
         expired = [key for key, deadline_ms in self._buckets[place].deadlines.items() if deadline_ms <= self.time_ms]
         for key in expired:
@@ -573,13 +579,6 @@ class Database:
         if first is None:
             self._field_deadlines = None
         return False
-
-    def _look_again(self, place: int) -> None:
-        """Update the item of the bucket at `place` to its earliest deadline, if any."""
-        self._deadlines.drop(place)
-        deadlines = self._buckets[place].deadlines
-        if deadlines:
-            self._deadlines.add(min(deadlines.values()), place)
 
 
 _CONTENTS: Final = frozenset(Database.__slots__) - {

@@ -8,6 +8,8 @@ its bucket has no earlier deadline; the caller must look into the bucket.
 from heapq import heapify, heappop, heappush
 from typing import Final
 
+from tfraft.store.buckets import Bucket
+
 Item = tuple[int, int]
 """A deadline, in milliseconds since 1970, and the position of a bucket."""
 
@@ -52,3 +54,15 @@ class Deadlines:
     def drop(self, place: int) -> None:
         """Invalidate the item of the bucket at `place`."""
         del self._counts[place]
+
+    def update(self, place: int, buckets: list[Bucket]) -> None:
+        """Set the item of the bucket at `place` to its earliest deadline, if any."""
+        self.drop(place)
+        if deadlines := buckets[place].deadlines:
+            self.add(min(deadlines.values()), place)
+
+
+def is_current(item: Item, buckets: list[Bucket]) -> bool:
+    """Whether `item` is the earliest deadline of its bucket, and not an outdated one."""
+    deadline_ms, place = item
+    return min(buckets[place].deadlines.values(), default=None) == deadline_ms

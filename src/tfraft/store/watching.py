@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from tfraft.record import record
 from tfraft.store import replies
-from tfraft.store.changes import FLUSHED, ChangeFeed, ChangeRecord, LargeString
+from tfraft.store.changes import FLUSHED, NOTE, ChangeFeed, ChangeRecord
 from tfraft.store.database import Database
 from tfraft.store.glob import read_glob
 from tfraft.store.types.values import MAX_KEY_BYTES, type_name
@@ -95,7 +95,7 @@ def _last_changes(group: Iterator[ChangeRecord], pattern: KeyPattern) -> list[Ch
     last: dict[bytes | None, ChangeRecord] = {}
     for each in group:
         key, content, event = each[3:]
-        if isinstance(content, str) or event in _ONLY_DEADLINES:
+        if content is NOTE or event in _ONLY_DEADLINES:
             continue
         if event == FLUSHED:
             last = {None: each}
@@ -108,14 +108,12 @@ def _last_changes(group: Iterator[ChangeRecord], pattern: KeyPattern) -> list[Ch
 def _encoded(feed: ChangeFeed, change: ChangeRecord) -> bytes:
     changes, _, _, key, content, event = change
     revision = feed.revision_of(changes)
-    if isinstance(content, LargeString):
-        if content.value is None:
-            raise _ValueLost
-        content = content.value
+    if isinstance(content, int) and (content := feed.large_string(content)) is None:
+        raise _ValueLost
     if isinstance(content, bytes):
         return _row(revision, b"changed", key, b"string", content)
-    if isinstance(content, type):
-        return _row(revision, b"changed", key, content.type_name, None)
+    if isinstance(content, str):
+        return _row(revision, b"changed", key, content.encode(), None)
     kind = b"reset" if event == FLUSHED else b"expired" if event.endswith(b"expired") else b"deleted"
     return _row(revision, kind, key, b"none", None)
 

@@ -111,15 +111,14 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
     Nearly all writes of a busy cluster pass through here, on every server. Common commands avoid all other calls."""
     answers = []
     left, version, ready = MAX_EACH_BYTES, database.shared.version, database.shared.waiters.ready
-    words_in, find, feed = codec.words_in, COMMANDS.get, database.shared.feed  # Saves 2 % of a pipelined SET.
+    find, feed = COMMANDS.get, database.shared.feed  # Saves 2 % of a pipelined write.
     database.executed += len(args) - 2  # The TF.EACH itself was counted as one.
-    for encoded in args[1:]:
+    commands = _decode_each(args[1:])
+    if _put_plain_strings(database, commands):
+        return codec.encode([replies.OK] * len(commands))
+    for encoded, words in zip(args[1:], commands, strict=True):
         database.draws = 0
         feed.group += 1
-        try:
-            words = words_in(encoded)
-        except msgspec.MsgspecError:
-            words = []
         found = find(words[0]) if words else None
         if (
             found is not None
@@ -140,6 +139,29 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
             answer = _TOO_MUCH
         answers.append(answer)
     return codec.encode(answers)
+
+
+def _decode_each(commands: list[bytes]) -> list[list[bytes]]:
+    """The words of each command; none if it cannot be decoded."""
+    try:
+        return list(map(codec.words_in, commands))
+    except msgspec.MsgspecError:
+        return [[]] if len(commands) == 1 else [_decode_each([command])[0] for command in commands]
+
+
+def _put_plain_strings(database: Database, commands: list[list[bytes]]) -> bool:
+    """If all commands are SETs without options, execute them together. Returns whether it did."""
+    shared = database.shared
+    # A draft counts the memory of each write, and a waiter must be served after the command that replaces its stream.
+    if commands[0][:1] != [b"SET"] or database.number or type(database) is not Database or shared.waiters.queues:
+        return False
+    if set(map(len, commands)) != {3}:
+        return False
+    names, keys, values = zip(*commands, strict=True)
+    if names.count(b"SET") < len(names):
+        return False
+    database.put_strings(keys, values)
+    return True
 
 
 def _execute_one(database: Database, encoded: bytes, words: list[bytes]) -> bytes:

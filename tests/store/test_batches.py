@@ -1,0 +1,45 @@
+"""A batch of plain SETs is executed in a faster way than other commands, with the same results."""
+
+import pytest
+
+from tfraft.store import Store, codec
+from tfraft.store.transactions import replies_in, together
+
+SETS = ["SET a 1", "SET new 2", "SET a 3", "SET h 4", "SET b " + "x" * 2_000, "SET b 5", "SET s 6", "SET a 7"]
+
+
+def encoded(line):
+    return codec.encode(line.encode().split())
+
+
+def outcome(before, lines, *, as_batch, during_snapshot):
+    """The replies, the state, the history, and a snapshot that may have begun before `lines`."""
+    store = Store()
+    store.feed.keep(100_000, 0, 0)
+    for line in ("MSET a 0 b 0", "HSET h f 1", "XGROUP CREATE s g $ MKSTREAM", *before):
+        store.apply(encoded(line))
+    pieces = store.snapshot()
+    first = [next(pieces)] if during_snapshot else []
+    commands = list(map(encoded, lines))
+    replies = replies_in(store.apply(together(commands))) if as_batch else list(map(store.apply, commands))
+    store.apply(encoded("SET last 1"))
+    records = list(store.feed.after(0, 100))
+    groups = sorted({record[1] for record in records})
+    history = [(record[0], groups.index(record[1]), *record[2:]) for record in records]
+    return replies, store.digest(), history, [*first, *pieces]
+
+
+@pytest.mark.parametrize("during_snapshot", [False, True])
+@pytest.mark.parametrize("before", [[], ["EXPIRE a 10"], ["TF.BLOCK XREADGROUP GROUP g c BLOCK 0 STREAMS s > t 1 >=1"]])
+@pytest.mark.parametrize("more", [[], ["SET a 8 NX"], ["APPEND a 9"]])
+def test_batch_has_the_effects_of_its_commands(before, more, during_snapshot):
+    in_batch, alone = (
+        outcome(before, SETS + more, as_batch=as_batch, during_snapshot=during_snapshot) for as_batch in (True, False)
+    )
+    assert in_batch == alone
+
+
+def test_batch_on_a_draft_leaves_the_store_unchanged(store, run):
+    run("SET a 0")
+    store.draft(0).apply(together(list(map(encoded, SETS))))
+    assert run("GET a") == b"$1\r\n0\r\n"
