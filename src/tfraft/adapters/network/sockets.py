@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Final, Protocol
 
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
-from tfraft.adapters.network.access.tls_listener import TlsListener, listen_at_all_addresses
+from tfraft.adapters.network.access.tls_listener import BACKLOG, TlsListener, listen_at_all_addresses
 from tfraft.errors import AddressUnavailable, SettingError
 
 KEEPALIVE_IDLE_S: Final = 2
@@ -37,6 +37,11 @@ async def listen(
             actual_port = sockets[0].getsockname()[1]
             return TlsListener(sockets, factory, guard.tls_context), actual_port
         server = await asyncio.get_running_loop().create_server(factory, host, port)
+        # With the argument `backlog`, asyncio would also accept that many at once, and could run out of files.
+        for listening in server.sockets:
+            with socket.fromfd(listening.fileno(), listening.family, listening.type) as duplicate:
+                duplicate.setblocking(False)  # A default timeout would have changed this for both.
+                duplicate.listen(BACKLOG)
     except OSError as error:
         # asyncio replaces the system's message with its own, which repeats the address.
         is_system_error = error.errno is not None and error.errno > 0

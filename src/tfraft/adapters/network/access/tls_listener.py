@@ -23,7 +23,9 @@ MAX_HANDSHAKES: Final = 1_000
 """Maximum number of simultaneous handshakes."""
 _PAUSE_S: Final = 1.0
 """Pause after an error in `accept`, such as a lack of file descriptors."""
-_BACKLOG: Final = 100
+BACKLOG: Final = 4096
+"""Maximum number of connections that wait to be accepted. The system drops further ones, also those of other servers,
+which then take a second longer. After a change of leaders, all clients connect at once."""
 
 
 class TlsListener:
@@ -110,7 +112,7 @@ def listen_at_all_addresses(host: str, port: int) -> list[socket.socket]:
     sockets: list[socket.socket] = []
     try:
         for family, *_, address in addresses:
-            sock = socket.create_server((str(address[0]), port), family=family, backlog=_BACKLOG)
+            sock = socket.create_server((str(address[0]), port), family=family, backlog=BACKLOG)
             sockets.append(sock)
             sock.setblocking(False)
             port = sock.getsockname()[1]
