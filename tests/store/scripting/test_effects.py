@@ -201,6 +201,7 @@ def test_an_endless_script_is_stopped_and_changes_nothing(hasty, loop):
         "for i = 1, 999 do redis.call('SADD', 's', i) end for i = 1, 1e6 do redis.call('COPY', 's', i) end",
         "while true do redis.call('RPUSH', 'l', unpack({1, 2, 3, 4, 5, 6, 7, 8, 9})) end",
         "while true do redis.call('PUBLISH', '', '') end",
+        "local s, t = ('x'):rep(5e4), {} for i = 1, 500 do t[i] = s end redis.pcall('EXISTS', unpack(t))",
     ],
 )
 def test_a_script_that_needs_too_much_memory_is_stopped_and_changes_nothing(script):
