@@ -63,6 +63,7 @@ def test_more_scripts_can_be_examined_than_are_remembered():
         'return {redis.pcall ( "hlen", KEYS[1]), redis.call("time")}',
         "redis.log(redis.LOG_NOTICE, 'x') return redis.status_reply(redis.sha1hex(''))",
         "#!lua flags=no-writes\nreturn redis.call(ARGV[1])",
+        "local rcall = redis.call;\nreturn {rcall('LLEN', 'a'), rcall('ZCARD', 'b')}",
     ],
 )
 def test_a_script_that_names_only_reads_cannot_write(script):
@@ -78,6 +79,11 @@ def test_a_script_that_names_only_reads_cannot_write(script):
         "return redis.call('PUBLISH', 'a', 'b')",
         "return redis.call('SORT', 'a', ARGV[1], 'b')",
         "local call = redis.call return call('DEL', 'a')",
+        "local call = redis.call local other = call return other('DEL', 'a')",
+        "local removed = redis.call\n('DEL', 'a')",
+        "local done = redis.call'FLUSHALL'",
+        "local done = redis.call[[FLUSHALL]]",
+        "local done = redis.call --\n('FLUSHALL')",
         "return redis['call']('DEL', 'a')",
         "return _G['red' .. 'is'].call('DEL', 'a')",
         "return loadstring(ARGV[1])()",

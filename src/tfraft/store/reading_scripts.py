@@ -24,6 +24,8 @@ _WAY_TO_COMMANDS: Final = re.compile(
     rb"|\b(redis|_G|getfenv|load|loadstring)\b"
 )
 """Matches wherever a script could reach the table `redis`. A match in a comment or a string errs on the safe side."""
+_ALIAS: Final = re.compile(rb"\blocal\s+(\w+)\s*=\s*redis\.p?call\b(?=\s*[\w;])")
+"""Matches `local rcall = redis.call` at the end of a statement."""
 
 _known: Final[dict[bytes, bool]] = {}
 """The results of `cannot_write`, by SHA-1."""
@@ -46,6 +48,8 @@ def _names_only_reads(text: bytes) -> bool:
         return False
     if flags.is_declared:
         return not flags.may_write
+    if aliases := set(_ALIAS.findall(code)):
+        code = re.sub(rb"\w+", lambda word: b"redis.call" if word[0] in aliases else word[0], _ALIAS.sub(b"", code))
     return all(use["harmless"] or (use["name"] and _is_read(use["name"])) for use in _WAY_TO_COMMANDS.finditer(code))
 
 
