@@ -271,6 +271,16 @@ async def test_wait_returns_when_enough_servers_have_the_log_or_after_the_timeou
 
 
 @on_both_loops
+async def test_wait_without_a_timeout_ends_when_the_server_no_longer_leads() -> None:
+    async with lab() as one:
+        client = await one.client()
+        client.send(requests("WAIT 2 0"))
+        await eventually(lambda: one.server.state.statistics.calls["WAIT"] == 1)
+        one.gateway.lose_leader()
+        await client.expect(b":1\r\n")
+
+
+@on_both_loops
 async def test_client_kill_closes_the_connection_and_gets_a_reply() -> None:
     async with lab() as one:
         killer, victim = await one.client(), await one.client()

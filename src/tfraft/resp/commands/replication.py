@@ -44,8 +44,6 @@ def wait(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     count = holders(status, index)
     if count >= wanted or client.transaction is not None:
         return replies.integer(count)
-    if not status.peers and not timeout_ms:
-        return replies.integer(count)  # The number would never rise here, and the command would wait forever.
     deadline_s = client.server.loop.time() + timeout_ms / 1000 if timeout_ms else None
     start = partial(_look, client, index, wanted, deadline_s)
     return DelayedReply(start, lambda: replies.integer(holders(client.server.gateway.status(), index)))
@@ -74,9 +72,10 @@ def waitaof(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
 def _look(
     client: ClientState, index: int, wanted: int, deadline_s: float | None, fill: Callable[[bytes], None]
 ) -> None:
-    count = holders(client.server.gateway.status(), index)
-    loop = client.server.loop
-    is_over = deadline_s is not None and loop.time() >= deadline_s
+    status, loop = client.server.gateway.status(), client.server.loop
+    count = holders(status, index)
+    # The number rises only at a leader. Elsewhere, a command without a timeout would wait forever.
+    is_over = not status.peers if deadline_s is None else loop.time() >= deadline_s
     if count >= wanted or is_over or client.is_closing:
         fill(replies.integer(count))
     else:
