@@ -3,7 +3,7 @@
 
 local lib, python = ...
 local collectgarbage, raw_error, raw_next, rawget, type = collectgarbage, error, next, rawget, type
-local raw_getmetatable = debug.getmetatable
+local raw_getmetatable, used_kib = debug.getmetatable, gcinfo
 local globals, must_stop = lib.globals, python.must_stop
 
 collectgarbage("restart")
@@ -17,7 +17,7 @@ local skipped = 0
 -- The other files call this whenever one of their counters has reached `limits.instructions`.
 function lib.exhaust()
   lib.moves, lib.coroutine_instructions, skipped = 0, 0, skipped + 1
-  if skipped >= ASK_EVERY or lib.is_exhausted or collectgarbage("count") > LARGE_KIB then
+  if skipped >= ASK_EVERY or lib.is_exhausted or used_kib() > LARGE_KIB then
     skipped = 0
     if must_stop() then
       lib.is_exhausted = true

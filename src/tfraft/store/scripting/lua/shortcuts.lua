@@ -4,75 +4,94 @@
 -- raises errors. Both fill tables in the same order, because that decides the order of their keys.
 
 local lib = ...
-local byte, concat, find, format, match, sub =
-  string.byte, table.concat, string.find, string.format, string.match, string.sub
+local concat, find, match, sub = table.concat, string.find, string.match, string.sub
 local next, select, tonumber, type = next, select, tonumber, type
 
-local MAX_DEPTH, INFINITY = 100, math.huge
-local QUOTE, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT = byte('",[]{}', 1, 6)
+local MAX_DEPTH, INFINITY, MAX_NAMES, MAX_NAME_BYTES = 100, math.huge, 1000, 40
 local VALUES = { ["true"] = true, ["false"] = false, null = lib.null }
 local WORDS = { [true] = "true", [false] = "false", [lib.null] = "null" }
+local CLOSING = { ["["] = "]", ["{"] = "}" }
 
 local cjson = debug.getmetatable(lib.globals.cjson).__index
 local general_decode, general_encode, general_parse = cjson.decode, cjson.encode, lib.parse
 
--- The value at `at` in JSON without escape sequences, and the position after it.
-local function decode(text, at, depth)
-  local first = byte(text, at)
-  if first == QUOTE then
-    return match(text, '^"([^"\\%z]*)"()', at)
-  elseif first ~= OPEN_ARRAY and first ~= OPEN_OBJECT then
-    local word, after = match(text, "^(%-?%d+%.?%d*)()", at)
-    if word then
-      return tonumber(word), after
-    end
-    word, after = match(text, "^(%l+)()", at)
-    return VALUES[word], after
-  end
-  local values, key, close = {}, 0, first == OPEN_ARRAY and CLOSE_ARRAY or CLOSE_OBJECT
-  if byte(text, at + 1) == close then
-    return values, at + 2
-  end
+-- The table that ends with `close` and has its first member at `at`, in JSON without backslashes and zero bytes. Also
+-- returns the character after it, and the position after that. Calls take most of the time, so each does all it can.
+local function decode(text, at, close, depth)
+  local values, key, start, value, first, after = {}, 0, at
   repeat
-    if first == OPEN_ARRAY then
-      key, at = key + 1, match(text, "^ ?()", at + 1)
+    if close == "]" then
+      key, first, at = key + 1, match(text, "^ ?(.)()", at)
     else
-      key, at = match(text, '^ ?"([^"\\%z]*)": ?()', at + 1)
+      key, first, at = match(text, '^ ?"([^"]*)": ?(.)()', at)
     end
-    if not key or depth > MAX_DEPTH then
-      return nil
+    if first == '"' then
+      value, after, at = match(text, '^([^"]*)"(.)()', at)
+    elseif CLOSING[first] and depth < MAX_DEPTH then
+      value, after, at = decode(text, at, CLOSING[first], depth + 1)
+    elseif not first or first == close then
+      return sub(text, start, start) == close and values or nil, sub(text, start + 1, start + 1), start + 2
+    else
+      local word, rest
+      word, after, rest = match(text, "^(%-?%d+%.?%d*)(.)()", at - 1)
+      if word then
+        value, at = tonumber(word), rest
+      else
+        word, after, at = match(text, "^(%l+)(.)()", at - 1)
+        value = VALUES[word]
+      end
     end
-    local value, after = decode(text, at, depth + 1)
     if value == nil then
       return nil
     end
-    values[key], at = value, after
-  until byte(text, at) ~= COMMA
-  return byte(text, at) == close and values or nil, at + 1
+    values[key] = value
+  until after ~= ","
+  return after == close and values or nil, sub(text, at, at), at + 1
 end
 
 local function quoted(text)
   return match(text, '^[^%c"\\/]*()') > #text and '"' .. text .. '"' or general_encode(text)
 end
 
--- JSON for a value whose tables have either only strings as keys, or the numbers from 1 on, in order.
-local function encode(value, depth)
-  local kind = type(value)
-  if kind == "string" then
-    return quoted(value)
-  elseif kind == "number" then
-    return -INFINITY < value and value < INFINITY and format("%.14g", value) or nil
-  elseif kind ~= "table" or depth > MAX_DEPTH then
-    return WORDS[value]
+-- The text before the value of a member, for the names that were used recently; nil unless the key is a string.
+local names, name_count = {}, 0
+
+local function new_name(key)
+  local text = type(key) == "string" and quoted(key) .. ":" or nil
+  if text and #text <= MAX_NAME_BYTES then
+    if name_count == MAX_NAMES then
+      names, name_count = {}, 0
+    end
+    names[key], name_count = text, name_count + 1
   end
-  local parts, count, is_array = {}, 0, next(value) == 1
-  for key, member in next, value do
+  return text
+end
+
+-- JSON for a table that has either only strings as keys, or the numbers from 1 on, in order. So must those in it.
+local function encode(values, depth)
+  local parts, count, is_array = {}, 0, false
+  for key, value in next, values do
     count = count + 1
-    local text = (is_array and key == count or not is_array and type(key) == "string") and encode(member, depth + 1)
-    if not text then
+    is_array = is_array or count == 1 and key == 1
+    local kind, name, text = type(value)
+    if is_array then
+      name = key == count and ""
+    else
+      name = names[key] or new_name(key)
+    end
+    if kind == "string" then
+      text = quoted(value)
+    elseif kind == "number" then
+      text = -INFINITY < value and value < INFINITY and value -- It gets 14 digits, as in cjson.
+    elseif kind == "table" then
+      text = depth < MAX_DEPTH and encode(value, depth + 1)
+    else
+      text = WORDS[value]
+    end
+    if not (name and text) then
       return nil
     end
-    parts[count] = is_array and text or quoted(key) .. ":" .. text
+    parts[count] = name .. text
   end
   return is_array and "[" .. concat(parts, ",") .. "]" or "{" .. concat(parts, ",") .. "}"
 end
@@ -89,17 +108,19 @@ for name, setting in next, cjson do
 end
 
 function cjson.decode(...)
-  if has_defaults and select("#", ...) == 1 and type((...)) == "string" then
-    local value, after = decode((...), 1, 1)
-    if value ~= nil and after > #(...) then
-      return value
+  local text = ...
+  local close = has_defaults and select("#", ...) == 1 and type(text) == "string" and CLOSING[sub(text, 1, 1)]
+  if close and not find(text, "\\", 1, true) and not find(text, "\0", 1, true) then
+    local values, after = decode(text, 2, close, 1)
+    if values and after == "" then
+      return values
     end
   end
   return general_decode(...)
 end
 
 function cjson.encode(...)
-  return has_defaults and select("#", ...) == 1 and encode((...), 1) or general_encode(...)
+  return has_defaults and select("#", ...) == 1 and type((...)) == "table" and encode((...), 1) or general_encode(...)
 end
 
 -- The table for a reply that has only strings and nils, in RESP2.
