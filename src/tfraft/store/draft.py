@@ -83,6 +83,9 @@ class DraftDatabase(Database):
         self._count(key, None)
         return Database.take(self, key, event)
 
+    def note(self, key: bytes, event: bytes) -> None:
+        """The feed would discard the record."""
+
     def _record(self, key: bytes, value: Value | None, event: bytes) -> None:
         """The feed would discard the record."""
 
@@ -93,13 +96,9 @@ class DraftDatabase(Database):
         if before is value:
             return
         if value is not None:
-            self.shared.held_bytes += _size_of(value)
+            self.shared.held_bytes += MEMBER_BYTES + len(value) * (1 if type(value) is bytes else MEMBER_BYTES)
         if before is not None and before is not self._frozen[place].values.get(key):
-            self.shared.held_bytes -= _size_of(before)
-
-
-def _size_of(value: Value) -> int:
-    return MEMBER_BYTES + len(value) * (1 if isinstance(value, bytes) else MEMBER_BYTES)
+            self.shared.held_bytes -= MEMBER_BYTES + len(before) * (1 if type(before) is bytes else MEMBER_BYTES)
 
 
 def draft_of(real: Shared, time_ms: int) -> Shared:

@@ -162,7 +162,7 @@ def shortest_double(number: float) -> bytes:
 
 def parse_double(text: bytes) -> float | None:
     """The nearest double; None if `text` is not a number, or is out of range."""
-    if _PLAIN.fullmatch(text):
+    if (text.isdigit() and len(text) < 19) or _PLAIN.fullmatch(text):
         return float(text)
     found = _FLOAT.fullmatch(text)
     if found is None:

@@ -211,7 +211,7 @@ def hlen(database: Database, args: list[bytes]) -> bytes:
 def hgetall(database: Database, args: list[bytes]) -> bytes:
     """Return all fields of a hash with their values."""
     fields = hash_at(database, args[1])
-    return b"%%%d\r\n%b" % (len(fields), b"".join(map(replies.bulk, chain.from_iterable(fields.items()))))
+    return b"%%%d\r\n%b" % (len(fields), replies.joined_bulks(chain.from_iterable(fields.items())))
 
 
 @command("HKEYS hash", since=1, arity=2, flags="readonly", example="user")

@@ -66,7 +66,7 @@ def _is_left(side: bytes) -> bool:
 )
 def lpush(database: Database, args: list[bytes]) -> bytes:
     """Add items one after another at the beginning of a list. Returns its new length."""
-    return _push(database, args[1], args[2:], at_left=True)
+    return replies.integer(_push(database, args[1], args[2:], at_left=True))
 
 
 @command(
@@ -79,7 +79,7 @@ def lpush(database: Database, args: list[bytes]) -> bytes:
 )
 def rpush(database: Database, args: list[bytes]) -> bytes:
     """Add items at the end of a list. Returns its new length."""
-    return _push(database, args[1], args[2:], at_left=False)
+    return replies.integer(_push(database, args[1], args[2:], at_left=False))
 
 
 @command(
@@ -98,19 +98,19 @@ def rpushx(database: Database, args: list[bytes]) -> bytes:
     return replies.integer(0) if database.get(args[1]) is None else rpush(database, args)
 
 
-def _push(database: Database, key: bytes, items: list[bytes], at_left: bool) -> bytes:
+def _push(database: Database, key: bytes, items: list[bytes], at_left: bool) -> int:
     """Add items one after another at one end of a list, which is created if necessary. Returns the new length."""
-    present = database.for_change(key)
-    value = present if isinstance(present, ListValue) else empty_if_missing(present, ListValue)
+    value, event = database.for_change(key), b"lpush" if at_left else b"rpush"
+    if value is None:
+        database.create(key, ListValue(items[::-1] if at_left else items), event)
+        return len(items)
+    if not isinstance(value, ListValue):
+        raise WrongType
     add = value.items.append_left if at_left else value.items.append
     for item in items:
         add(item)
-    event = b"lpush" if at_left else b"rpush"
-    if present is None:
-        database.create(key, value, event)
-    else:
-        database.put_back(key, value, event)
-    return replies.integer(value.items.size)
+    database.put_back(key, value, event)
+    return value.items.size
 
 
 @command(
@@ -230,11 +230,11 @@ def rpoplpush(database: Database, args: list[bytes]) -> bytes:
 
 def _move(database: Database, source: bytes, destination: bytes, from_left: bool, to_left: bool) -> bytes:
     """Move an item between the ends of two lists, which may be the same. Returns it, or nil if there is none."""
-    if database.get(source) is None:
+    value = database.for_change(source)
+    if value is None:
         return replies.NIL  # As in Redis, even if the destination has another type.
-    if not isinstance(database.get(destination), _LIST_OR_NONE):
+    if not (isinstance(value, ListValue) and isinstance(database.get(destination), _LIST_OR_NONE)):
         raise WrongType
-    value = _list_for_change(database, source)
     item = value.items.pop_left() if from_left else value.items.pop()
     if source != destination:
         _put_back(database, source, value, b"")
@@ -372,11 +372,9 @@ def lrem(database: Database, args: list[bytes]) -> bytes:
     it is 0. Returns their number."""
     _, key, number, item = args
     count = _to_count_from_either_end(database, number)
-    present = _list_at(database, key)
-    most, removed = abs(count) or MAX_INTEGER, 0
-    if item in present.items:
-        value = _list_for_change(database, key)
-        removed = value.items.remove(item, most, from_end=count < 0)
+    value, most = _list_for_change(database, key), abs(count) or MAX_INTEGER
+    removed = value.items.remove(item, most, count < 0)
+    if removed:
         _put_back(database, key, value, b"lrem")
     if database.shared.deliveries.holders:
         database.shared.deliveries.forget_members((database.number, key), {item: most - removed})

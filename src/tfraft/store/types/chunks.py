@@ -38,7 +38,9 @@ class Chunks(Generic[T]):
         """The number of items. Reading it takes a tenth of the time of `len`."""
         self._ends: list[int] | None = None
         """The number of items up to the end of each chunk; None if it has to be computed again."""
-        if items:
+        if type(items) is list and 0 < len(items) <= MAX_ITEMS:  # Four times as fast as `extend`.
+            self._chunks, self.size = [self._new_chunk(items)], len(items)
+        elif items:
             self.extend(items)
 
     def __len__(self) -> int:
@@ -87,7 +89,10 @@ class Chunks(Generic[T]):
         chunks = self._chunks
         if not chunks or len(chunks[-1]) >= MAX_ITEMS:
             chunks.append(self._new_chunk(()))
-        self._own(len(chunks) - 1).append(item)
+        chunk = chunks[-1]
+        if chunk.owner is not self._owner:
+            chunk = self._own(-1)
+        chunk.append(item)
         self.size += 1
         self._ends = None
 
@@ -164,28 +169,30 @@ class Chunks(Generic[T]):
         for chunk in reversed(self._chunks) if from_end else self._chunks:
             start -= len(chunk) if from_end else 0
             if item in chunk:  # Most chunks do not contain it, and this is the fastest way to find out.
-                places = [start + place for place, each in enumerate(chunk) if each == item]
+                places = [start + place for place in _places_of(item, chunk)]
                 yield from reversed(places) if from_end else places
             start += 0 if from_end else len(chunk)
 
     def remove(self, item: T, most: int, from_end: bool = False) -> int:
         """Remove the first items that are equal to `item`, or the last ones if `from_end`, but at most `most`.
 
-        Returns how many were removed."""
-        left = most
-        count = len(self._chunks)
-        for number in range(count - 1, -1, -1) if from_end else range(count):
-            found = self._chunks[number].count(item) if left else 0
+        `most` must be positive. Returns how many were removed."""
+        left, chunks = most, self._chunks
+        for number in range(len(chunks) - 1, -1, -1) if from_end else range(len(chunks)):
+            found = chunks[number].count(item)
             if found == 1:  # As for the ID of a job. Several times as fast.
                 self._own(number).remove(item)
                 left -= 1
             elif found:
                 chunk = self._own(number)
-                places = [place for place, each in enumerate(chunk) if each == item]
-                removed = set(places[-left:] if from_end else places[:left])
-                chunk[:] = [each for place, each in enumerate(chunk) if place not in removed]
-                left -= len(removed)
-        self._chunks = [*filter(None, self._chunks)]
+                places = _places_of(item, chunk)
+                for place in reversed(places[-left:] if from_end else places[:left]):
+                    del chunk[place]
+                left = max(left - found, 0)
+            if not left:
+                break
+        if not all(chunks):
+            self._chunks = [*filter(None, chunks)]
         self.size -= most - left
         self._ends = None
         return most - left
@@ -194,10 +201,11 @@ class Chunks(Generic[T]):
 
     def add(self, item: T) -> None:
         """Add `item` to a sorted sequence, in its order."""
-        if not self._chunks:
+        chunks: Any = self._chunks
+        if not chunks or chunks[-1][-1] < item:  # Queues add increasing scores, which need no search.
             self.append(item)
             return
-        chunk = min(self._chunk_of(item), len(self._chunks) - 1)
+        chunk = self._chunk_of(item)
         items: Any = self._own(chunk)
         insort(items, item)
         self._added_to(chunk)
@@ -331,6 +339,10 @@ class Chunks(Generic[T]):
         if self._ends is None:
             self._ends = list(accumulate(map(len, self._chunks)))
         return self._ends
+
+
+def _places_of(item: T, chunk: list[T]) -> list[int]:
+    return [place for place, each in enumerate(chunk) if each == item]
 
 
 def release(pieces: list[list[T]]) -> Iterator[None]:

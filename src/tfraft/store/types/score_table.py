@@ -63,7 +63,7 @@ class ScoreTable(Mapping[bytes, float]):
         part[member] = score
         if before is None:
             self._size += 1
-            if self._size > _LARGE:
+            if self._size > _LARGE and len(self._parts) == 1:
                 self._divide()
         return before
 
@@ -99,8 +99,6 @@ class ScoreTable(Mapping[bytes, float]):
         return self._parts[number]
 
     def _divide(self) -> None:
-        if len(self._parts) > 1:
-            return
         parts: list[dict[bytes, float]] = [{} for _ in range(PARTS)]
         for member, score in self._parts[0].items():
             parts[crc32(member) >> SHIFT][member] = score
