@@ -78,19 +78,42 @@ async def test_the_quorum_is_missing_without_a_leader():
         assert (await client.replies_to(requests("SENTINEL CKQUORUM mymaster"))).startswith(b"-NOQUORUM")
 
 
+class KnownAddresses:
+    """Answers each question about addresses at once."""
+
+    def __init__(self, known):
+        self.known = known
+
+    def look_up(self, servers, on_addresses):
+        on_addresses(self.known)
+
+
+B, C = {"b": "10.0.0.2:7002"}, {"c": "10.0.0.3:7003"}
+
+
+@pytest.mark.parametrize(
+    ("checks", "message"),
+    [
+        pytest.param([("a", {}), ("c", C)], "127.0.0.1 {port} 10.0.0.3 7003", id="usual"),
+        pytest.param([("b", B), ("c", {}), ("c", C)], "10.0.0.2 7002 10.0.0.3 7003", id="new leader answers late"),
+        pytest.param([("b", {}), ("b", B), ("c", C)], "10.0.0.2 7002 10.0.0.3 7003", id="old leader answers late"),
+        pytest.param([("b", {}), ("c", C)], "127.0.0.1 {port} 10.0.0.3 7003", id="old leader never answers"),
+    ],
+)
 @on_both_loops
-async def test_subscribers_receive_a_message_when_the_leader_has_changed():
+async def test_subscribers_receive_a_message_when_the_leader_has_changed(checks, message):
     async with lab() as one:
-        with_addresses(one)
         client = await one.client()
         await client.ask(
             requests("SUBSCRIBE +switch-master"), b"*3\r\n$9\r\nsubscribe\r\n$14\r\n+switch-master\r\n:1\r\n"
         )
         watch = LeaderWatch(one.server.state)
-        watch.check()
-        one.gateway.current = replace(STATUS, role="follower", leader_id="c", peers=[])
-        watch.check()
-        text = b"mymaster 127.0.0.1 %d 10.0.0.3 7003" % one.server.port
+        for leader, known in checks:
+            one.gateway.current = replace(STATUS, leader_id=leader, peers=[])
+            one.server.state.redis_addresses = KnownAddresses(known)
+            watch.check()
+        one.gateway.current = STATUS
+        text = f"mymaster {message.format(port=one.server.port)}".encode()
         await client.expect(b"*3\r\n$7\r\nmessage\r\n$14\r\n+switch-master\r\n$%d\r\n%b\r\n" % (len(text), text))
 
 

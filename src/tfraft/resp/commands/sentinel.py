@@ -182,30 +182,38 @@ class LeaderWatch:
     def __init__(self, server: ServerState) -> None:
         self._server = server
         self._leader: ServerId | None = None
-        self._address: str = ""
+        """The leader that subscribers know: the first one, or that of the last message."""
+        self._address = ""
+        """Its address; empty until it has answered."""
 
     def check(self) -> None:
-        """Send a message if there is another leader than at the last call."""
+        """Send a message if there is another leader. If that does not tell its address, the next call asks again."""
         status = self._server.gateway.status()
-        if status.leader_id is None or status.leader_id == self._leader:
+        self._leader = self._leader or status.leader_id
+        if status.leader_id is None or (status.leader_id == self._leader and self._address):
             return
-        self._leader = status.leader_id
         if status.leader_id == status.server_id:
-            self._switch(f"{self._server.advertised.host}:{self._server.advertised.port}")
+            self._switch(status.leader_id, self._own_address)
             return
         others = {**status.voters, **status.learners}
         others.pop(status.server_id, None)
-        self._server.redis_addresses.look_up(others, partial(self._on_addresses, status.leader_id))
+        self._server.redis_addresses.look_up(others, self._on_addresses)
 
-    def _on_addresses(self, leader: ServerId, known: Mapping[ServerId, str]) -> None:
-        if leader in known:
-            self._switch(known[leader])
+    @property
+    def _own_address(self) -> str:
+        return f"{self._server.advertised.host}:{self._server.advertised.port}"
 
-    def _switch(self, address: str) -> None:
-        before, self._address = self._address, address
-        if before and before != address:
+    def _on_addresses(self, known: Mapping[ServerId, str]) -> None:
+        leader = self._server.gateway.status().leader_id
+        if leader is not None and leader in known:
+            self._switch(leader, known[leader])
+
+    def _switch(self, leader: ServerId, address: str) -> None:
+        if leader != self._leader:
+            before = self._address or self._own_address  # Without the leader's address, this server has named itself.
             words = (self._server.advertised.master, *_host_and_port(before), *_host_and_port(address))
             self._server.subscribers.publish(SubscriptionKind.CHANNEL, SWITCHED, " ".join(words).encode())
+        self._leader, self._address = leader, address
 
 
 def _host_and_port(address: str) -> tuple[str, str]:
