@@ -4,7 +4,7 @@ import { connection, done, produce, report, require } from "./common.mjs";
 
 const Queue = require("bull");
 
-const redis = { ...connection, failoverDetector: false };
+const redis = { ...connection, failoverDetector: false, socketTimeout: 8000 };
 const queue = new Queue("bull", { redis }).on("error", report);
 if (process.argv[2] === "work") {
   queue.process(done);
