@@ -3,7 +3,7 @@
 from tests.support.node_lab import Lab
 from tfraft.core.messages import Busy
 from tfraft.core.state import Role
-from tfraft.node.busy import BEAT_S, REPEAT_S
+from tfraft.node.busy import BEAT_S, LATE_S, REPEAT_S
 from tfraft.node.settings import NodeSettings
 
 
@@ -30,19 +30,26 @@ class Watched:
 
 def test_node_that_computes_without_a_break_sends_a_notice():
     node = Watched()
-    assert node.block(0.0625) == Busy(1, "a", node.lab.loop.now)
+    assert node.block(0.08) == Busy(1, "a", node.lab.loop.now)
 
 
 def test_node_that_is_fully_loaded_with_short_requests_sends_no_notice():
     node = Watched()
     for _ in range(20):
-        assert node.block(1.5 * BEAT_S) is None
+        assert node.block(BEAT_S + LATE_S / 2) is None
         node.lab.loop.pause(node.lab.loop.now)
+
+
+def test_other_thread_waits_until_the_node_can_be_busy():
+    node = Watched()
+    node.block(0.03)
+    assert node.block(node.watch.pause_s() - 0.001) is None
+    assert node.block(0.002) is not None
 
 
 def test_notices_are_repeated_at_intervals():
     node = Watched()
-    assert [node.block(0.6 * REPEAT_S) is not None for _ in range(5)] == [True, False, True, False, True]
+    assert [node.block(0.8 * REPEAT_S) is not None for _ in range(5)] == [True, False, True, False, True]
 
 
 def test_node_that_waits_sends_no_notice():

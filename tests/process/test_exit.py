@@ -13,9 +13,10 @@ PROGRAM = """
 import asyncio, atexit, threading
 from tests.support.hosted import Hosted
 from tfraft.clusters.server import busy_notices
+from tfraft.node import busy
 
 atexit.register(lambda: print([thread.name for thread in threading.enumerate()].count("busy notices")))
-busy_notices.BEAT_S, busy_notices.JOIN_TIMEOUT_S = 2.0, 60.0  # The thread outlives the node.
+busy.LATE_S, busy_notices.JOIN_TIMEOUT_S = 2.0, 60.0  # The thread outlives the node.
 
 async def main():
     async with Hosted("n1"):

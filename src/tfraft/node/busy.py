@@ -16,10 +16,10 @@ from tfraft.core.raft import Raft
 from tfraft.node.cluster_version import ClusterVersion
 from tfraft.ports import NodeLoop, ScheduledCall
 
-BEAT_S: Final = 0.025
-"""The interval between two beats, and between two calls of `notice`."""
-BUSY_S: Final = 2 * BEAT_S
-"""The processor time without a beat after which a node is busy. Any number of short requests takes less."""
+BEAT_S: Final = 0.05
+"""The interval between two beats, each of which costs about 0.1 ms. It is halved for short election timeouts."""
+LATE_S: Final = 0.025
+"""A node is busy when its beat is late by this much processor time. Any number of short requests takes less."""
 REPEAT_S: Final = 0.1
 """The interval between two notices."""
 FIRST_VERSION: Final = 3
@@ -33,6 +33,7 @@ class BusyWatch:
         self._raft = raft
         self._version = version
         self._loop = loop
+        self._beat_s = BEAT_S if raft.state.config.election_timeout_s >= 10 * BEAT_S else BEAT_S / 2
         self._processor_time: Callable[[], float] = lambda: 0.0
         self._timer: ScheduledCall | None = None
         self._beat_at = self._used_at_beat_s = self._used_at_notice_s = 0.0
@@ -67,21 +68,29 @@ class BusyWatch:
     def catch_up(self, now: float) -> None:
         """Postpone the timeouts if the node has been busy since the last beat. Call this before they are checked."""
         used_s = self._processor_time()
-        if used_s - self._used_at_beat_s >= BUSY_S:
+        if self._until_busy_s(used_s) <= 0:
             # Some time always counts, so that timeouts also expire during a series of long commands.
-            self._raft.was_busy(max(now - self._beat_at - BEAT_S, 0.0), now)
+            self._raft.was_busy(max(now - self._beat_at - self._beat_s, 0.0), now)
         self._beat_at, self._used_at_beat_s, self._notice_at = now, used_s, -inf
 
     def notice(self) -> Busy | None:
         """The notice to send to all peers now, if any. Called in another thread, so it only reads single values."""
         now, used_s = self._loop.time(), self._processor_time()
-        is_busy = used_s - self._used_at_beat_s >= BUSY_S and used_s > self._used_at_notice_s
+        is_busy = self._until_busy_s(used_s) <= 0 and used_s > self._used_at_notice_s
         if not (is_busy and self.may_notify) or now - self._notice_at < REPEAT_S:
             return None
         self._notice_at, self._used_at_notice_s = now, used_s
         return Busy(self._raft.state.current_term, self._raft.state.server_id, now)
 
+    def pause_s(self) -> float:
+        """How long the other thread can wait until it calls `notice` again."""
+        until_busy_s = self._until_busy_s(self._processor_time())
+        return max(until_busy_s, LATE_S / 5) if until_busy_s > 0 else LATE_S
+
+    def _until_busy_s(self, used_s: float) -> float:
+        return self._used_at_beat_s + self._beat_s + LATE_S - used_s
+
     def _beat(self) -> None:
         self.catch_up(self._loop.time())
         self.may_notify = self._version.allowed >= FIRST_VERSION
-        self._timer = self._loop.call_at(self._beat_at + BEAT_S, self._beat)
+        self._timer = self._loop.call_at(self._beat_at + self._beat_s, self._beat)

@@ -17,7 +17,6 @@ from tfraft.adapters.network.tcp.peer import TcpPeerConnection
 from tfraft.adapters.network.tcp.server import TcpConnector
 from tfraft.clusters import event_loop
 from tfraft.core.configuration import Configuration, ServerId
-from tfraft.node.busy import BEAT_S
 from tfraft.node.node import RaftNode
 
 JOIN_TIMEOUT_S: Final = 2.0
@@ -60,7 +59,7 @@ class NoticeSender:
                 for (server, _), connection in self._connections.items():
                     if self._links.delivers_to(server):
                         connection.send(notice)
-            await asyncio.sleep(BEAT_S)
+            await asyncio.sleep(watch.pause_s())
         await self._connect_to(set())
         atexit.unregister(self._join)  # It would keep the data of a stopped node in memory.
 

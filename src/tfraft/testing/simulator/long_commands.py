@@ -8,7 +8,6 @@ from typing import Final
 
 from tfraft.core.busy import GRACE_S
 from tfraft.core.configuration import ServerId
-from tfraft.node.busy import BEAT_S
 from tfraft.testing.simulator.network import SimulatedNetwork
 from tfraft.testing.simulator.plan import Plan
 from tfraft.testing.simulator.random_streams import RandomStreams, about, between, pick
@@ -78,7 +77,7 @@ class LongCommands:
         if self._loop.now >= ends_at:
             host.resume()
             return
-        step_s = BEAT_S
+        step_s = host.node.busy.pause_s()
         if (notice := host.node.busy.notice()) is not None:
             for server in host.raft.peers:
                 self._network.send(host.server_id, server, notice)
