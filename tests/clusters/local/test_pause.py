@@ -1,6 +1,7 @@
 """Paused nodes, slow motion, and snapshots on request."""
 
 import asyncio
+import os
 from time import monotonic, sleep
 
 import pytest
@@ -10,6 +11,7 @@ from tfraft.clusters.cluster import Cluster, NodeState
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.clusters.local.slow_motion import ScaledClock, ScaledLoop
+from tfraft.core.config import IN_PROCESS
 from tfraft.errors import LockNotAcquired, SettingError
 
 
@@ -144,5 +146,21 @@ def test_paused_event_loop_runs_its_callbacks_in_order_after_it_resumes() -> Non
         assert done == []
         loop.resume()
         assert done == [1, 2]
+
+    run(story())
+
+
+def test_a_save_that_takes_longer_than_the_election_timeout_causes_no_election(tmp_path, monkeypatch) -> None:
+    def slow_fsync(descriptor: int) -> None:
+        sleep(2 * IN_PROCESS.election_timeout_s)
+
+    async def story() -> None:
+        async with MemoryCluster(3, data=tmp_path, slow_motion=True) as cluster:
+            await cluster.set("a", 1)
+            before = leader_of(cluster)
+            with monkeypatch.context() as patch:
+                patch.setattr(os, "fsync", slow_fsync)
+                await cluster.set("a", 2)
+            assert leader_of(cluster) == before
 
     run(story())

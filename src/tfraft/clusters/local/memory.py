@@ -29,7 +29,7 @@ from tfraft.clusters.local.disk_history import (
 from tfraft.clusters.local.managed_cluster import ManagedCluster
 from tfraft.clusters.local.nodes import EndMode, Nodes
 from tfraft.clusters.local.redis_ports import RedisPorts
-from tfraft.clusters.local.slow_motion import ScaledClock, ScaledLoop
+from tfraft.clusters.local.slow_motion import AwaitedDisk, ScaledClock, ScaledLoop
 from tfraft.clusters.node_storage import create_storage, is_durable
 from tfraft.core.base import Snapshot
 from tfraft.core.config import IN_PROCESS, RaftConfig
@@ -184,6 +184,8 @@ class MemoryNodes(Nodes):
         durable = is_durable(state)
         peers = links.wrap(self._network.connect)
         if self._clock is not None:
+            if durable:
+                state = AwaitedDisk(state, self._clock, self._config.heartbeat_interval_s)
             state = RecordingStateManager(state, self._histories.setdefault(server_id, DiskHistory()))
             self._loops[server_id] = ScaledLoop(self._clock)
             links.set_travel_time(self._clock.travel_s)

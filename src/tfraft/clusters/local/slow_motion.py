@@ -9,7 +9,10 @@ from collections.abc import Callable
 from math import inf
 from typing import Final
 
-from tfraft.errors import SettingError
+from tfraft.adapters.state.state_manager_wrapper import StateManagerWrapper
+from tfraft.core.effects import Save
+from tfraft.errors import SettingError, TfRaftError
+from tfraft.ports import OnSaved, StateManager
 
 SLOWEST: Final = 0.001
 TRAVEL_S: Final = 0.005
@@ -28,7 +31,7 @@ class ScaledClock:
     def __init__(self) -> None:
         self.rate = 1.0
         self._real_s = self._shown_s = 0.0
-        self._timers: set[ScaledTimer] = set()
+        self._timers: set[ScaledTimer | AwaitedDisk] = set()
         self._latest_s = inf
 
     def time(self) -> float:
@@ -45,19 +48,20 @@ class ScaledClock:
         self._shown_s, self._real_s = self.time(), asyncio.get_running_loop().time()
         self.rate = rate
         for timer in tuple(self._timers):
-            timer.wait()
+            if isinstance(timer, ScaledTimer):
+                timer.wait()
 
     @property
     def travel_s(self) -> float:
         """The extra travel time of a message, in real time."""
         return TRAVEL_S * (1 / self.rate - 1)
 
-    def begin(self, timer: "ScaledTimer") -> None:
+    def begin(self, timer: "ScaledTimer | AwaitedDisk") -> None:
         """Keep the clock from running past this timer until it has fired or been cancelled."""
         self._timers.add(timer)
         self._latest_s = min(self._latest_s, timer.due + LATE_S * self.rate)
 
-    def end(self, timer: "ScaledTimer") -> None:
+    def end(self, timer: "ScaledTimer | AwaitedDisk") -> None:
         """Do not wait for this timer any more."""
         self._timers.discard(timer)
         self._latest_s = min((one.due for one in self._timers), default=inf) + LATE_S * self.rate
@@ -134,3 +138,27 @@ class ScaledTimer:
         else:
             self.cancel()
             self._callback()
+
+
+class AwaitedDisk(StateManagerWrapper):
+    """Stops the clock while a save takes longer than `usual_s`, as if it were a late timer.
+
+    Each save rewrites the whole JSON file. With some megabytes in it, saving a vote would take longer than the election
+    timeout, and no leader would ever be elected again."""
+
+    def __init__(self, state: StateManager, clock: ScaledClock, usual_s: float) -> None:
+        super().__init__(state)
+        self._clock = clock
+        self._usual_s = usual_s
+        self.due = inf
+        """The time by which the save in progress should be done."""
+
+    def save(self, save: Save, on_saved: OnSaved) -> None:
+        def on_done(error: TfRaftError | None) -> None:
+            self._clock.time()  # Drops the time that has passed since it was due.
+            self._clock.end(self)
+            on_saved(error)
+
+        self.due = self._clock.time() + self._usual_s
+        self._clock.begin(self)
+        self._state.save(save, on_done)
