@@ -428,7 +428,7 @@ def test_requests_wait_for_a_busy_follower_beyond_their_timeout():
             lab.ask("write", write("1"))
             await eventually(lab.commands)
             lab.gateway._writes._local[0].ends_at = asyncio.get_running_loop().time()
-            lab.gateway._writes._check_timeouts()
+            lab.gateway._writes._check_timeouts(asyncio.get_running_loop().time())
             assert lab.answers == {}
 
     run_steadily(scenario())

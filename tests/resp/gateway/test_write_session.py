@@ -147,7 +147,7 @@ def test_a_write_accepted_as_leader_is_sent_to_the_next_leader_if_its_outcome_st
             await leader_with_a_write(lab)
             lab.follow("c")
             await eventually(lambda: lab.node.raft.state.leader_id == "c")
-            lab.gateway._writes._check_timeouts()
+            lab.gateway._writes._check_timeouts(asyncio.get_running_loop().time())
             assert await lab.numbers("c") == [(1, 1)]
             lab.answer("c", Answer(AnswerStatus.OK, b"x"))
             assert await lab.answered("1") == [Answer(AnswerStatus.OK, b"x")]
@@ -160,7 +160,7 @@ def test_a_paused_process_waits_again_for_answers_before_it_repeats_writes():
         async with follower("b") as lab:
             await leader_with_a_write(lab)
             lab.gateway._writes._local[0].ends_at -= 5
-            lab.gateway._writes._check_timeouts()
+            lab.gateway._writes._check_timeouts(asyncio.get_running_loop().time() - 5)
             assert lab.answers == {}
 
     run(scenario())

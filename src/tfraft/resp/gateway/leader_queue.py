@@ -47,7 +47,9 @@ Register = Callable[[RegisterClient, OnAnswer], None]
 RETRY_INTERVAL_S: Final = 0.01
 """Interval at which the queue checks again for a leader and for expired requests."""
 SUSPENSION_S: Final = 1.0
-"""A timer that fires this much too late shows that the process was suspended."""
+"""A timer that fires this much too late shows that the process was suspended, or busy with a long command."""
+CHECK_INTERVAL_S: Final = 0.5
+"""Interval at which the queue checks for that while this node has requests."""
 BATCH_REQUESTS: Final = 1024
 BATCH_BYTES: Final = 1024 * 1024
 """Limits of a batch: the number of requests, and the bytes of their commands. A single larger request is sent alone."""
@@ -215,7 +217,7 @@ class LeaderQueue:
         pending.state = RequestState.LOCAL
         pending.ends_at = now + self._timeouts.answer_wait_s
         if self._timeout_timer is None:
-            self._timeout_timer = self._loop.call_at(pending.ends_at, self._check_timeouts)
+            self._schedule_check(now)
         self._node.request(self._request_to_send(pending), pending)
         return True
 
@@ -223,13 +225,17 @@ class LeaderQueue:
         """The request to send for `pending`, in the session of this node, if it has one."""
         return pending.without_session() if self._session is None else self._session.request_for(pending)
 
-    def _check_timeouts(self) -> None:
+    def _schedule_check(self, now: float) -> None:
+        due = min(self._local[0].ends_at, now + CHECK_INTERVAL_S)
+        self._timeout_timer = self._loop.call_at(due, self._check_timeouts, due)
+
+    def _check_timeouts(self, due: float) -> None:
         """End requests that this node has had for too long: if it is cut off from the majority, it never learns their
         outcome."""
         self._timeout_timer = None
         now = self._loop.time()
-        # After a suspension of the process, the answers may have arrived. Busy followers will send theirs later.
-        if (self._local and now - self._local[0].ends_at > SUSPENSION_S) or follower_is_busy(self._raft):
+        # After a suspension or a long script, the answers may be on their way. Busy followers will send theirs later.
+        if now - due > SUSPENSION_S or follower_is_busy(self._raft):
             for pending in self._local:
                 pending.ends_at = now + self._timeouts.answer_wait_s
         still_leads = self._raft.role is Role.LEADER and self._local_term == self._raft.current_term
@@ -239,8 +245,8 @@ class LeaderQueue:
                 pending.fail()
             else:  # The next leader may know the outcome.
                 self._handle_answer(pending, Answer(AnswerStatus.TIMEOUT))
-        if self._local:
-            self._timeout_timer = self._loop.call_at(self._local[0].ends_at, self._check_timeouts)
+        if self._local and self._timeout_timer is None:
+            self._schedule_check(now)
 
     # --- Requests to another server ---
 

@@ -1,0 +1,36 @@
+"""The time in which a leader computes does not count as waiting for its answer."""
+
+from types import SimpleNamespace
+
+from tests.resp.test_order_in_a_cluster import request_of, three_nodes
+from tests.support.recorder import run
+from tfraft.core.requests import AnswerStatus
+from tfraft.resp.gateway.leader_queue import LeaderQueue, RequestTimeouts
+
+
+def time_of_timeout(moments):
+    """When a write that is never committed times out, if the event loop runs its timers only at these moments."""
+    clock, timers, answers = SimpleNamespace(now=0.0), [], []
+    loop = SimpleNamespace(time=lambda: clock.now, call_at=lambda when, *call: timers.append((when, *call)))
+
+    async def scenario():
+        async with three_nodes() as (_, nodes):
+            nodes["b"].halt()
+            nodes["c"].halt()
+            queue = LeaderQueue(nodes["a"], None, loop, RequestTimeouts(1.0, 5.0))
+            queue.request(request_of("SET a 1"), lambda answer: answers.append((clock.now, answer.status)))
+            for clock.now in moments:
+                if timers and timers[0][0] <= clock.now:
+                    _, callback, *arguments = timers.pop(0)
+                    callback(*arguments)
+
+    run(scenario())
+    return answers[0]
+
+
+def test_a_write_times_out_after_five_seconds():
+    assert time_of_timeout(step / 2 for step in range(1, 30)) == (5.0, AnswerStatus.TIMEOUT)
+
+
+def test_the_timeout_starts_again_after_a_long_command():
+    assert time_of_timeout(step / 2 for step in range(9, 30)) == (9.5, AnswerStatus.TIMEOUT)
