@@ -46,6 +46,11 @@ def test_a_transaction_with_a_write_is_no_query(store):
     assert is_refused_write(store.query(encoded("TF.EXEC", 0, encoded("EVAL", GET, 0), encoded("DEL", "a"))))
 
 
+@pytest.mark.parametrize(("words", "may_write"), [([b"FCALL", b"get", b"0"], False), ([b"SET", b"a", b"1"], True)])
+def test_the_store_tells_a_sender_whether_to_try_a_query(store, words, may_write):
+    assert store.may_write(words) is may_write
+
+
 def test_before_version_3_no_call_is_a_query(store):
     store.version = 2
     assert is_refused_write(store.query(encoded("EVAL", GET, 0)))
