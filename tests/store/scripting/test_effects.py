@@ -202,6 +202,7 @@ def test_an_endless_script_is_stopped_and_changes_nothing(hasty, loop):
         "while true do redis.call('RPUSH', 'l', unpack({1, 2, 3, 4, 5, 6, 7, 8, 9})) end",
         "while true do redis.call('PUBLISH', '', '') end",
         "local s, t = ('x'):rep(5e4), {} for i = 1, 500 do t[i] = s end redis.pcall('EXISTS', unpack(t))",
+        "local s = ('x'):rep(1e6) redis.call('EXISTS', s, s, s, s, s, s, s, s, s, s)",
     ],
 )
 def test_a_script_that_needs_too_much_memory_is_stopped_and_changes_nothing(script):

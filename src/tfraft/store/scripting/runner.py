@@ -1,7 +1,7 @@
 """Runs scripts on a draft of the store, within limits, and records their effects (see `effects`)."""
 
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Final
 
 from tfraft.errors import PackageMissing
 from tfraft.record import record
@@ -63,7 +63,6 @@ class ScriptRunner(ScriptCalls):
         self.sha = self.text = b""
         """The script that runs, or ran last. A function or a library has its name in place of a SHA-1."""
         self._has_runtime = False
-        self._argument_bytes = 0
         self._compiled: dict[bytes, tuple[Flags, LuaFunction]] = {}
         self._libraries: dict[bytes, tuple[bytes, dict[bytes, LuaFunction]]] = {}
         """The code and the functions of each library that the interpreter has loaded."""
@@ -206,15 +205,6 @@ class ScriptRunner(ScriptCalls):
             raise OutOfMemory
 
     # --- Commands ---
-
-    def _add(self, *arguments: Any) -> None:
-        """Lua stores equal strings once, but each argument is a copy."""
-        size_bytes = sum(len(word) for word in arguments if type(word) is bytes)
-        self._argument_bytes = size_bytes + (self._argument_bytes if self._arguments else 0)
-        if self._argument_bytes > self.limits.memory_bytes:
-            self._fail(OutOfMemory())
-        else:
-            super()._add(*arguments)
 
     def _run(self, command: Command, words: list[bytes]) -> bytes:
         """This runs for each command of each script, so it avoids calls where it can."""

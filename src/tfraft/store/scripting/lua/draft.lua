@@ -1,7 +1,7 @@
 -- What differs for scripts that only the leader runs, on a draft. They need not give the same result everywhere, so
 -- they are limited by time, garbage is collected, and tables are traversed by Lua's own `next`.
 
-local lib, python = ...
+local lib, python, limits = ...
 local collectgarbage, raw_error, raw_next, rawget, type = collectgarbage, error, next, rawget, type
 local raw_getmetatable, used_kib = debug.getmetatable, gcinfo
 local globals, must_stop = lib.globals, python.must_stop
@@ -78,3 +78,39 @@ end
 
 with_error("log", "ERR Invalid debug level.", "ERR Invalid log level.")
 with_error("set_repl", "ERR redis.set_repl() requires two arguments.", "ERR redis.set_repl() requires one argument.")
+
+-- The arguments of commands -------------------------------------------------------------------------------------------
+
+local general_call, python_call, memory_kib, select = redis.call, python.call, limits.memory_kib, select
+local MAX_DIRECT_ARGUMENTS, NO_MEMORY, ERROR = 100, "not enough memory", string.byte("-")
+
+local function size_bytes(...)
+  local words, total = { ... }, 0
+  for place = 1, select("#", ...) do
+    total = total + (type(words[place]) == "string" and #words[place] or 0)
+  end
+  return total
+end
+
+-- Lua stores equal strings once, but Python gets a copy for each argument. None is larger than the memory in use.
+-- The usual case repeats the end of the function in redis.lua, as calling it would add 8 % to a GET.
+function redis.call(...)
+  local count = select("#", ...)
+  if count > MAX_DIRECT_ARGUMENTS or used_kib() * (count + 1) > memory_kib then
+    if size_bytes(...) > memory_kib * 1024 then
+      raw_error(NO_MEMORY, 0)
+    end
+    return (general_call(...))
+  end
+  local value = python_call(...)
+  if value == nil then
+    local reply = python.reply() or raw_error(NO_MEMORY, 0)
+    value = lib.parse(reply)
+    if reply:byte() == ERROR then
+      raw_error(value, 0)
+    end
+  elseif value == true then
+    return { ok = "OK" }
+  end
+  return value
+end
