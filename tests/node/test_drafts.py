@@ -1,12 +1,14 @@
 """The leader holds writes behind a script until it has applied its log, and then logs the effects."""
 
 import gc
+import random
 import tracemalloc
 from dataclasses import replace
+from itertools import count
 
 import pytest
 
-from tests.support.node_lab import CONFIG, Lab, heartbeat
+from tests.support.node_lab import CONFIG, NOW_S, Lab, heartbeat
 from tests.support.script_lab import encoded
 from tfraft.core import raft
 from tfraft.core.messages import AppendEntriesReply
@@ -18,7 +20,8 @@ from tfraft.core.requests import (
 )
 from tfraft.node import drafts
 from tfraft.node.settings import NodeSettings
-from tfraft.store import codec
+from tfraft.store import Store, codec
+from tfraft.store.envelope import CommandEnvelope
 
 INCR = ClientRequest(encoded("INCR", "n"))
 DOUBLE = ClientRequest(
@@ -29,6 +32,7 @@ DOUBLE = ClientRequest(
 @pytest.fixture(autouse=True)
 def long_rounds(monkeypatch):
     monkeypatch.setattr(drafts, "ROUND_S", 1000.0)
+    monkeypatch.setattr(drafts, "HALVED_FROM_S", 1000.0)
 
 
 def leader(**options):
@@ -52,6 +56,15 @@ def commit_all(lab):
     lab.receive(AppendEntriesReply(1, "b", True, match_index=index))
 
 
+def after_a_round(*requests, **options):
+    """A leader that has committed its INCR, and appended the effects of `requests`, or of DOUBLE, from index 3 on."""
+    lab = leader(**options)
+    for request in requests or [DOUBLE]:
+        lab.ask(request)
+    commit_all(lab)
+    return lab
+
+
 def outcomes(lab):
     return [answer.response if answer.status is AnswerStatus.OK else answer.status for answer in lab.answers]
 
@@ -67,10 +80,9 @@ def test_a_script_and_later_writes_wait_for_the_log_and_then_share_a_round():
     assert outcomes(lab) == [b":1\r\n", b":2\r\n", b":3\r\n", b":6\r\n", b":7\r\n", b"7"]
 
 
-def test_a_script_that_arrives_right_after_the_answers_to_a_round_joins_the_next_round():
-    lab = leader()
-    lab.ask(DOUBLE)
-    commit_all(lab)
+def test_a_script_that_arrives_right_after_the_answers_to_a_round_joins_the_next_round(monkeypatch):
+    monkeypatch.setattr(drafts, "KEPT_BYTES", -1)
+    lab = after_a_round()
     lab.ask(DOUBLE)
     lab.node.scripts.publish = lambda words: lab.loop.call_soon(lab.node.request, DOUBLE, lab.answers.append)
     commit_all(lab)
@@ -145,9 +157,8 @@ def test_the_number_of_held_requests_is_limited():
 
 @pytest.mark.parametrize("ending", ["", "redis.call('SET', 'a', ('x'):rep(2000))"], ids=["finished", "stopped"])
 def test_the_memory_of_a_draft_is_freed_without_the_garbage_collector(ending):
-    lab = leader(settings=NodeSettings(script_effect_bytes=1000))
-    lab.ask(DOUBLE)
-    commit_all(lab)
+    lab = after_a_round(settings=NodeSettings(script_effect_bytes=1000))
+    lab.ask(INCR)
     lab.ask(ClientRequest(encoded("EVAL", "redis.call('SETBIT', 'day', 6e7, 1) " + ending, 0)))
     gc.disable()
     tracemalloc.start()
@@ -165,3 +176,109 @@ def test_a_cluster_of_version_2_logs_the_script_itself():
     lab.node.version._unlogged = 2
     lab.ask(DOUBLE)
     assert codec.decode(lab.node.log(3, 3)[0].data)[0] == b"EVAL"
+
+
+# --- Further rounds on the same draft ---
+
+
+def as_script(*words):
+    return ClientRequest(encoded("EVAL", "return redis.call(unpack(ARGV))", 0, *words))
+
+
+def set_time(lab, after_ms):
+    lab.wall_clock_s = lambda _: NOW_S + (after_ms + 0.5) / 1000
+
+
+def test_a_script_runs_while_the_round_before_it_is_being_committed():
+    lab = after_a_round(DOUBLE, INCR)
+    lab.ask(DOUBLE)
+    commit_all(lab)
+    assert outcomes(lab) == [b":1\r\n", b":2\r\n", b":3\r\n", b":6\r\n"]
+
+
+def test_a_further_round_has_its_own_time_also_after_a_stopped_script():
+    lab = after_a_round(as_script("SET", "a", 1, "PX", 100), settings=NodeSettings(script_effect_bytes=1000))
+    set_time(lab, 30)
+    for request in (as_script("SET", "b", "x" * 2000), as_script("PTTL", "a")):
+        lab.ask(request)
+    commit_all(lab)
+    assert outcomes(lab)[-1] == b":70\r\n"
+
+
+def test_a_repeated_script_of_a_session_is_executed_once_also_in_a_further_round():
+    first = replace(DOUBLE, client_id=3, sequence_num=1)
+    lab = leader()
+    for request in (RegisterClient(), first):
+        lab.ask(request)
+    commit_all(lab)
+    for request in (first, DOUBLE):
+        lab.ask(request)
+    commit_all(lab)
+    assert outcomes(lab)[2:] == [b":2\r\n", b":2\r\n", b":4\r\n"]
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda lab: lab.ask(INCR),
+        lambda lab: lab.ask(RegisterClient()),
+        lambda lab: lab.commit(3),
+        lambda lab: set_time(lab, 100),
+    ],
+    ids=["another write", "a session", "an entry is applied", "a key expires"],
+)
+def test_a_script_waits_for_a_new_draft_after_a_change_that_the_old_one_lacks(change):
+    lab = after_a_round(DOUBLE, ClientRequest(encoded("SET", "a", 1, "PX", 100)))
+    change(lab)
+    lab.ask(DOUBLE)
+    assert len(lab.node.drafts.held) == 1
+
+
+def test_a_further_round_does_not_see_a_key_of_the_real_state_that_has_expired():
+    lab = after_a_round(as_script("SET", "a", 1, "PX", 100))
+    commit_all(lab)
+    lab.ask(DOUBLE)
+    set_time(lab, 100)
+    lab.ask(as_script("EXISTS", "a"))
+    commit_all(lab)
+    commit_all(lab)
+    assert outcomes(lab)[-1] == b":0\r\n"
+
+
+@pytest.mark.parametrize(("expiry_ms", "saved_first"), [(1000, 2), (1, 4)])
+def test_a_long_round_sends_its_first_half_ahead_if_the_draft_will_last(monkeypatch, expiry_ms, saved_first):
+    monkeypatch.setattr(drafts, "HALVED_FROM_S", 0.0)
+    lab = after_a_round(as_script("SET", "a", 1, "PX", expiry_ms), DOUBLE, DOUBLE, DOUBLE)
+    assert (len(lab.disk.saves[0][0].entries.data), last_index(lab)) == (saved_first, 6)
+
+
+def test_all_rounds_on_a_draft_share_their_time(monkeypatch):
+    monkeypatch.setattr(drafts, "ROUND_S", 3.5)
+    lab = leader()
+    lab.node.drafts._clock = count().__next__
+    lab.ask(DOUBLE)
+    commit_all(lab)
+    for _ in range(5):
+        lab.ask(DOUBLE)
+    assert 0 < len(lab.node.drafts.held) < 5
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_scripts_in_overlapping_rounds_get_the_replies_of_their_commands(seed):
+    chance, lab, commands, now_ms = random.Random(seed), Lab().lead(), [], 0
+    choices = ["INCR k", "GET k", "PTTL k", "PEXPIRE k 9", "PERSIST k", "RENAME k a", "DBSIZE", "SWAPDB 0 1"]
+    choices += ["HINCRBY h k 1", "HPEXPIRE h 9 FIELDS 1 k", "HLEN h"]
+    lab.node._log_time.is_held = True
+    for _ in range(200):
+        set_time(lab, now_ms := now_ms + chance.choice([0, 0, 1, 3]))
+        words = chance.choice(choices).replace("k", chance.choice("abc")).split()
+        commands.append(encoded(*words))
+        lab.ask(ClientRequest(commands[-1]) if chance.random() < 0.1 else as_script(*words))
+        if chance.random() < 0.3:
+            commit_all(lab)
+    while len(lab.answers) < len(commands):
+        commit_all(lab)
+    store = Store()
+    for command, answer in zip(commands, lab.answers, strict=True):
+        store.advance(CommandEnvelope.decode(lab.node.raft.state.log.entry(answer.index).data).time_ms)
+        assert answer.response.split()[0] == store.apply(command).split()[0]

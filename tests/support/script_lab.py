@@ -36,7 +36,7 @@ class Leader:
         """The command for the log."""
         if not contains_script(command):
             return command
-        prepared = self.scripts.prepare(Draft(self._sessions, 0, ()), CommandEnvelope(0, command))
+        prepared = self.scripts.prepare(Draft(self._sessions, 0), CommandEnvelope(0, command))
         if prepared.on_commit is not None:
             prepared.on_commit()
         return prepared.command

@@ -4,16 +4,17 @@ The effects are right only if the draft has the state in which they will be appl
 
 1. When such a request arrives, the leader holds it and all later writes, until it has applied its whole log.
 2. In one *round*, it executes the held requests in order on one draft, and appends an entry for each of them. Nothing
-   else is appended in between, and all entries have the timestamp of the draft.
-3. It drops the draft. Every server, including the leader, applies the entries after they are committed.
+   else is appended in between, and all entries of the round have the same timestamp.
+3. While these entries are being committed, further rounds continue on the same draft, so that the leader is not idle.
+   That ends as soon as an entry is applied, another one is appended, or anything is due to expire.
+4. It drops the draft. Every server, including the leader, applies the entries after they are committed.
 
 By Log Matching (§3.5), an entry is committed only after exactly the entries that its draft has seen. Reads and
 snapshots never see a draft, and a change of leaders needs no rollback. What needs a draft is up to a `Preparer`.
 """
 
 from collections import deque
-from collections.abc import Callable, Collection
-from dataclasses import replace
+from collections.abc import Callable
 from functools import partial
 from typing import Final, Protocol
 
@@ -29,33 +30,69 @@ from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
 
 ROUND_S: Final = 0.05
-"""After this time, the remaining requests wait for the next round, so that the node can do other work."""
+"""The time for all rounds on one draft. The remaining requests wait for the next, so the node can do other work."""
+HALVED_FROM_S: Final = 0.002
+"""A first round that takes this long leaves half of its requests to the second, which runs while it is committed."""
+KEPT_BYTES: Final = 1024 * 1024
+"""A larger draft is dropped after its round. Its values would count against the memory limit of later scripts."""
+_NEXT_TURN_MS: Final = 2
 
 
 class Draft:
-    """The state in which the next entry will be applied, with the sessions of these clients."""
+    """The state in which the next entry will be applied, from log time `time_ms` on."""
 
-    def __init__(self, real: Sessions, time_ms: int, client_ids: Collection[int]) -> None:
-        self._real, self._time_ms, self._client_ids = real, time_ms, client_ids
-        self.entries: list[bytes] = []
-        """The entries that were appended in this round."""
+    def __init__(self, real: Sessions, time_ms: int) -> None:
+        assert isinstance(real.machine, Store), "only the store has drafts"
+        self._real, self._real_store, self._first_ms = real, real.machine, max(time_ms, real.time_ms)
+        self._real_deadline_ms = real.machine.next_deadline_ms()
+        self._entries: list[CommandEnvelope] = []
+        self._executed = 0
+        """How many of the entries have been executed."""
+        self._time_ms = self._first_ms
         self._build()
+
+    def add(self, entry: CommandEnvelope, *, is_executed: bool) -> None:
+        """Note an entry that is appended to the log. Unless it `is_executed`, that is left to `catch_up`."""
+        self._entries.append(entry)
+        self._executed += is_executed
+
+    def catch_up(self) -> None:
+        """Execute the remaining entries."""
+        for entry in self._entries[self._executed :]:
+            self.execute(entry)
+        self._executed = len(self._entries)
+
+    def can_reach(self, time_ms: int) -> bool:
+        """Whether later entries may have this timestamp. A draft cannot let anything expire once it is built."""
+        self.catch_up()
+        deadlines_ms = self._real_deadline_ms, self.store.next_deadline_ms()
+        return all(deadline_ms is None or deadline_ms > max(time_ms, self._time_ms) for deadline_ms in deadlines_ms)
+
+    def is_small(self) -> bool:
+        """Whether the values that were stored in it have at most `KEPT_BYTES`."""
+        return self.store.first_database.shared.held_bytes <= KEPT_BYTES
 
     def rewind(self) -> None:
-        """Undo all that was executed after the last of `entries`."""
+        """Undo all that was executed after the last entry."""
         self.store.drop_draft()
+        self._time_ms, self._executed = self._first_ms, 0
         self._build()
+        self.catch_up()
 
     def _build(self) -> None:
-        assert isinstance(self._real.machine, Store), "only the store has drafts"
-        self.store = self._real.machine.draft(self._time_ms)
-        self._sessions = self._real.draft(self.store, self._time_ms, self._client_ids)
-        for entry in self.entries:
-            self._sessions.apply(entry)
+        self.store = self._real_store.draft(self._first_ms)
+        self._sessions: dict[int, Sessions] = {}
 
     def execute(self, entry: CommandEnvelope) -> None:
         """Apply an entry. As in the log, a request that its session has already executed is not executed again."""
-        self._sessions.apply(entry.encode())
+        if entry.time_ms > self._time_ms:
+            self._time_ms = entry.time_ms
+            self.store.advance(entry.time_ms)
+        session = self._sessions.get(entry.client_id)
+        if session is None:
+            session = self._sessions[entry.client_id] = self._real.draft(self.store, self._time_ms, [entry.client_id])
+        session.time_ms = self._time_ms
+        session.apply(entry.encode())
 
 
 @record
@@ -87,6 +124,12 @@ class DraftStage:
         self._others: list[tuple[bytes, OnAnswer, EntryKind]] = []
         self._held_bytes = 0
         self._unprepared = 0
+        self._draft: Draft | None = None
+        """The draft of the last round, if another one may continue on it."""
+        self._draft_position = (0, 0, 0)
+        """The `_position` after that round."""
+        self._left_s = 0.0
+        """What is left of `ROUND_S`."""
 
     def hold(self, request: ClientRequest, on_answer: OnAnswer, prepare: Preparer | None) -> None:
         """Propose `request` after all that are held; with `prepare`, its effects instead."""
@@ -109,7 +152,8 @@ class DraftStage:
         """Whether `advance` would do anything."""
         raft = self._raft.state
         delays_proposals = raft.transfer is not None or not raft.has_vote
-        return raft.role is not Role.LEADER or is_stopping or (self._is_applied() and not delays_proposals)
+        has_state = self._is_applied() or (self._draft is not None and self._draft_position == self._position())
+        return raft.role is not Role.LEADER or is_stopping or (has_state and not delays_proposals)
 
     def advance(self, *, is_stopping: bool = False) -> None:
         """Run a round if that is possible, or refuse all requests if it never will be. Call this before each turn while
@@ -118,12 +162,13 @@ class DraftStage:
         if not self.can_advance(is_stopping=is_stopping):
             return
         if raft.role is not Role.LEADER or is_stopping:
+            self.drop_draft()
             while self.held:
                 raft.settle(self._take()[1], AnswerStatus.NOT_LEADER)
             while self._others:
                 raft.settle(self._others.pop()[1], AnswerStatus.NOT_LEADER)
-        else:
-            self._run_round()
+        elif not self._run_round():
+            return
         for proposal in self._others:
             self._raft.propose(*proposal)
         self._others.clear()
@@ -131,27 +176,56 @@ class DraftStage:
     def _is_applied(self) -> bool:
         return self._raft.state.last_applied == self._raft.state.log.last_index and not self._raft.state.installing
 
-    def _run_round(self) -> None:
-        raft, time_ms, ends_at = self._raft.state, self._now_ms(), self._clock() + ROUND_S
-        draft = Draft(self._sessions, time_ms, {request.client_id for request, _, _ in self.held})
-        while self.held:
-            request, on_answer, prepare = self._take()
-            numbers = request.client_id, request.sequence_num, request.lowest_unanswered, request.in_order
-            entry = CommandEnvelope(time_ms, request.command, *numbers)
-            if prepare is not None:
-                prepared = prepare(draft, entry)
-                entry = replace(entry, command=prepared.command)
-                if prepared.on_commit is not None:
-                    on_answer = partial(_answer, on_answer, prepared.on_commit)
-            elif self._unprepared:
-                draft.execute(entry)
-            draft.entries.append(entry.encode())
-            last_index = raft.log.last_index
-            self._raft.propose(draft.entries[-1], on_answer)
-            is_refused = raft.log.last_index == last_index  # Then the draft has changes that the log lacks.
-            if self._unprepared and (is_refused or overload(raft) or self._clock() > ends_at):
-                break
-        draft.store.drop_draft()
+    def _position(self) -> tuple[int, int, int]:
+        """While this stays the same, so do the state and the log."""
+        raft = self._raft.state
+        return raft.current_term, raft.last_applied, raft.log.last_index
+
+    def _run_round(self) -> bool:
+        """Returns False if the requests have to wait for a new draft after all."""
+        raft, time_ms, began, draft = self._raft.state, self._now_ms(), self._clock(), self._draft
+        left_for_later = 0
+        if self._is_applied():
+            self.drop_draft()
+            draft, self._left_s, left_for_later = Draft(self._sessions, time_ms), ROUND_S, len(self.held) // 2
+        elif draft is None or not draft.can_reach(time_ms):
+            self.drop_draft()
+            return False
+        self._draft, is_open = draft, True
+        while self.held and (is_open or not self._unprepared):
+            is_open &= self._append(draft, time_ms)
+            took_s = self._clock() - began
+            is_open &= took_s <= self._left_s and not overload(raft)
+            if self._unprepared and len(self.held) <= left_for_later and took_s >= HALVED_FROM_S:
+                if draft.is_small() and draft.can_reach(self._now_ms() + _NEXT_TURN_MS) and not self._others:
+                    break
+                left_for_later = 0  # The rest would have to wait for the commit.
+        self._draft_position, self._left_s = self._position(), self._left_s - (self._clock() - began)
+        if not (is_open and draft.is_small()):
+            self.drop_draft()
+        return True
+
+    def _append(self, draft: Draft, time_ms: int) -> bool:
+        """Propose the first request. Returns False if that is refused: the draft then has what the log lacks."""
+        request, on_answer, prepare = self._take()
+        numbers = request.client_id, request.sequence_num, request.lowest_unanswered, request.in_order
+        entry = CommandEnvelope(time_ms, request.command, *numbers)
+        if prepare is not None:
+            draft.catch_up()
+            prepared = prepare(draft, entry)
+            entry = CommandEnvelope(time_ms, prepared.command, *numbers)
+            if prepared.on_commit is not None:
+                on_answer = partial(_answer, on_answer, prepared.on_commit)
+        draft.add(entry, is_executed=prepare is not None)
+        last_index = self._raft.state.log.last_index
+        self._raft.propose(entry.encode(), on_answer)
+        return self._raft.state.log.last_index > last_index
+
+    def drop_draft(self) -> None:
+        """Free the draft of the last round, if it was kept. Call this before entries are applied."""
+        if self._draft is not None:
+            self._draft.store.drop_draft()
+            self._draft = None
 
     def _take(self) -> tuple[ClientRequest, OnAnswer, Preparer | None]:
         request, _, prepare = taken = self.held.popleft()

@@ -400,6 +400,7 @@ class RaftNode:
             compaction.received(effects)
         committed = effects.committed
         if committed is not None:
+            self.drafts.drop_draft()
             unapplied = self._applier.apply(committed)
             if unapplied is not None:
                 self.raft.take_back(unapplied, effects.reads)

@@ -4,7 +4,8 @@ A draft is a second set of databases that share their buckets with the real ones
 so the copy-on-write that protects snapshots (see `database`) protects the real data, too. Creating a draft takes some
 microseconds whatever the size of the store, and to undo its changes, it is simply dropped.
 
-A draft is valid only until the real state changes, and its log time stands still. Its change feed has no records.
+A draft is valid only until the real state changes. Once it is built, its log time may advance only as long as nothing
+expires in it or in the real state. Its change feed has no records.
 """
 
 from collections.abc import Collection
@@ -45,7 +46,7 @@ class DraftDatabase(Database):
 
     @classmethod
     def over(cls, real: Database, time_ms: int) -> "DraftDatabase":
-        """A draft of `real` that can advance to `time_ms`, but no further."""
+        """A draft of `real` in which all can expire that is due by `time_ms`."""
         draft = cls.__new__(cls)
         for name in Database.__slots__:
             setattr(draft, name, getattr(real, name))
@@ -102,7 +103,7 @@ class DraftDatabase(Database):
 
 
 def draft_of(real: Shared, time_ms: int) -> Shared:
-    """A draft of the state, which can advance to `time_ms`, but no further."""
+    """A draft of the state, in which all can expire that is due by `time_ms`."""
     databases: dict[int, Database] = {
         number: DraftDatabase.over(one, time_ms) for number, one in real.databases.items()
     }

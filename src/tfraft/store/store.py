@@ -175,7 +175,7 @@ class Store:
 
     def draft(self, time_ms: int) -> Self:
         """A store with the same state at log time `time_ms`, or the current one if that is later. Changes to it do not
-        affect this one. It is valid until this one changes, and its time must not advance (see `draft`)."""
+        affect this one. It is valid until this one changes, and nothing may expire later (see `draft`)."""
         draft, time_ms = copy(self), max(time_ms, self._shared.first.time_ms)
         draft._shared = draft_of(self._shared, time_ms)
         draft.advance(time_ms)

@@ -50,6 +50,11 @@ def test_leader_that_drafts_before_it_has_applied_its_log_is_detected(monkeypatc
     assert broken_rule_when_crowded() == LINEARIZABILITY
 
 
+def test_round_that_continues_on_a_draft_without_the_latest_entries_is_detected(monkeypatch):
+    monkeypatch.setattr(DraftStage, "_position", lambda stage: stage._raft.state.current_term)
+    assert broken_rule_when_crowded() == LINEARIZABILITY
+
+
 def test_draft_that_keeps_the_writes_of_a_stopped_script_is_detected(monkeypatch):
     monkeypatch.setattr(Draft, "rewind", lambda draft: None)
     assert broken_rule_when_crowded() == LINEARIZABILITY
