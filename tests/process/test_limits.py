@@ -1,8 +1,11 @@
 """A server at its memory or disk limit refuses only what adds data, and accepts it again once there is room."""
 
 import re
+import resource
+import signal
 import subprocess
 from contextlib import ExitStack, suppress
+from functools import partial
 
 import pytest
 import redis
@@ -69,11 +72,7 @@ def fill(client, at_least=1):
 
 def overfill(client):
     """Exceed the limit of 100 MB by so much that no snapshot helps."""
-    client.setrange("large", MIB - 10, "x")
-    transaction = client.pipeline()
-    for number in range(100):
-        transaction.copy("large", f"large {number}").append(f"large {number}", "x")
-    transaction.execute()
+    client.eval("for i = 1, 100 do redis.call('SETRANGE', 'large ' .. i, ARGV[1], 'x') end", 0, MIB)
     eventually(lambda: not accepts(client), "the limit to be reached")
 
 
@@ -100,6 +99,45 @@ def test_full_server_still_expires_keys_and_hands_out_jobs(site):
     eventually(lambda: client.info("stats")["expired_keys"] == 1, "the key to expire")
     assert client.blpop("jobs", 1) == (b"jobs", b"first")
     assert client.brpoplpush("jobs", "active", 1) == b"second"
+
+
+def days(pipeline):
+    """Add commands that would store 750 MB."""
+    for day in range(100):
+        pipeline.setbit(f"day:{day}", 60_000_000, 1)
+    return pipeline
+
+
+def test_pipeline_of_small_commands_with_large_results_stops_at_the_limit(site):
+    _, client = start(site, *MEMORY_LIMIT)
+    results = days(client.pipeline(transaction=False)).execute(raise_on_error=False)
+    assert isinstance(results[-1], redis.exceptions.OutOfMemoryError)
+    assert 1 <= client.dbsize() == results.count(0) <= 10
+
+
+def test_transaction_that_does_not_fit_changes_nothing(site):
+    _, client = start(site, *MEMORY_LIMIT)
+    with pytest.raises(redis.ResponseError, match="maxmemory"):
+        days(client.pipeline().set("a", 1)).execute()
+    eventually(lambda: accepts(client), "room for other keys")
+    assert client.keys() == [b"probe"]
+
+
+def test_limit_of_the_address_space_applies_without_a_setting(site, monkeypatch):
+    limit = partial(resource.setrlimit, resource.RLIMIT_AS, (600 * 10**6, 600 * 10**6))
+    monkeypatch.setattr(subprocess, "Popen", partial(subprocess.Popen, preexec_fn=limit))
+    server, client = start(site)
+    count = days(client.pipeline(transaction=False)).execute(raise_on_error=False).count(0)
+    server.end(signal.SIGKILL)
+    _, client = start(site)
+    assert 10 < client.dbsize() == count < 80
+
+
+def test_copies_of_a_string_count_against_the_limit(site):
+    _, client = start(site, *MEMORY_LIMIT)
+    client.set("large", VALUE)
+    with pytest.raises(redis.exceptions.OutOfMemoryError):
+        all(client.copy("large", number) for number in range(200))
 
 
 def test_transaction_is_discarded_if_one_of_its_commands_adds_data(site):

@@ -22,7 +22,7 @@ class Leader:
 
     def __init__(self, store=None, tick_s=0.0, **settings):
         self.store = store or Store()
-        self.limits = SimpleNamespace(shortage=None)
+        self.limits = SimpleNamespace(shortage=None, has_memory_limit=False, is_over_memory_limit=lambda: False)
         self.log = []
         self.published = []
         self.scripts = Scripts(

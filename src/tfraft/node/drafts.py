@@ -101,6 +101,8 @@ class Prepared:
 
     command: bytes
     on_commit: Callable[[], None] | None = None
+    refusal: str = ""
+    """Why there is no room for the request. It then gets no entry, and has not changed the draft."""
 
 
 class Preparer(Protocol):
@@ -213,6 +215,9 @@ class DraftStage:
         if prepare is not None:
             draft.catch_up()
             prepared = prepare(draft, entry)
+            if prepared.refusal:
+                self._raft.state.settle(on_answer, AnswerStatus.OVERLOADED, prepared.refusal)
+                return False
             entry = CommandEnvelope(time_ms, prepared.command, *numbers)
             if prepared.on_commit is not None:
                 on_answer = partial(_answer, on_answer, prepared.on_commit)

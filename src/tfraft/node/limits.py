@@ -22,11 +22,10 @@ from tfraft.core.state import RaftState, Role
 from tfraft.node.compaction import Compaction
 from tfraft.node.counters import Sample
 from tfraft.node.peers import Peers
-from tfraft.node.shortage import Shortage
+from tfraft.node.shortage import NO_MEMORY, Shortage
 from tfraft.node.snapshots import SnapshotTaker
 from tfraft.record import record
 from tfraft.store import codec
-from tfraft.store.growth import OUT_OF_MEMORY
 from tfraft.store.store import Store
 
 logger = logging.getLogger(__name__)
@@ -89,6 +88,8 @@ class Limits:
         self.gauge: Gauge | None = None
         self.max_memory_bytes = 0
         """The memory limit of the gauge; 0 if there is none."""
+        self.is_near_system_limit: Callable[[], bool] | None = None
+        """Whether the process has used most of the memory that the system allows it; None if that has no limit."""
         self.shortage: Shortage | None = None
         """Why the leader refuses to add data; None if there is room."""
         self._room = Room(UNLIMITED, UNLIMITED, 0)
@@ -120,6 +121,19 @@ class Limits:
         if self._unchecked_bytes >= CHECK_EVERY_BYTES:
             self.check()
         return self.shortage
+
+    @property
+    def has_memory_limit(self) -> bool:
+        """Whether the settings or the system limit the memory of this server."""
+        return self.max_memory_bytes > 0 or self.is_near_system_limit is not None
+
+    def is_over_memory_limit(self) -> bool:
+        """Whether this server uses more than `max_memory_bytes` at this moment, including a draft."""
+        return self.max_memory_bytes > 0 and self.gauge is not None and self.gauge.spare_memory_bytes() < 0
+
+    def may_expand(self) -> bool:
+        """Whether there is memory for another command that may add far more than its size."""
+        return not (self.is_over_memory_limit() or (self.is_near_system_limit and self.is_near_system_limit()))
 
     def samples(self) -> Iterator[Sample]:
         """Whether this server is the reason for refusing writes, per resource."""
@@ -175,7 +189,7 @@ class Limits:
         coming_bytes = log.size_bytes(max(room.index, log.base_index) + 1, log.last_index)
         if room.disk_bytes < 2 * coming_bytes:
             return Shortage("disk", f"the disk of {server} has no room for more data and the next snapshot")
-        return Shortage("memory", OUT_OF_MEMORY) if room.memory_bytes < coming_bytes else None
+        return NO_MEMORY if room.memory_bytes < coming_bytes else None
 
     def _other_voters(self) -> list[ServerId]:
         """The servers that a leader must consider. A learner that is full does not endanger the cluster."""

@@ -15,6 +15,7 @@ _SIZES: Final = Path("/proc/self/statm")
 _PROGRAM: Final = ctypes.CDLL(None)
 _trim: Final = getattr(_PROGRAM, "malloc_trim", None)
 """Only available in glibc."""
+_M_ARENA_MAX: Final = -8
 _MIN_HEAP_BYTES: Final = 1 << 20
 """If the heap of glibc is smaller, another allocator has replaced it."""
 _IN_SMALL_OBJECTS: Final = re.compile(rb"# bytes in allocated blocks *= *([0-9,]+)")
@@ -37,15 +38,35 @@ def trim_heap() -> None:
         _trim(0)
 
 
+def use_one_heap() -> None:
+    """Let all threads that start later share a heap. glibc would reserve 64 MiB of address space for each of them."""
+    if _trim is not None:
+        _PROGRAM.mallopt(_M_ARENA_MAX, 1)
+
+
 def return_free_memory() -> None:
     """Run `trim_heap` in a thread: with a million keys it takes 25 ms."""
     if _trim is not None:
         Thread(target=trim_heap, name="malloc_trim", daemon=True).start()
 
 
+def _pages() -> list[bytes]:
+    """A leader with a memory limit reads this before each script. `read_bytes` would take twice as long."""
+    descriptor = os.open(_SIZES, os.O_RDONLY)
+    try:
+        return os.read(descriptor, 256).split()
+    finally:
+        os.close(descriptor)
+
+
+def mapped_bytes() -> int:
+    """The size of the address space of this process."""
+    return int(_pages()[0]) * _PAGE_BYTES
+
+
 def resident_bytes() -> int:
     """The memory that the operating system has given to this process."""
-    return int(_SIZES.read_bytes().split()[1]) * _PAGE_BYTES
+    return int(_pages()[1]) * _PAGE_BYTES
 
 
 def used_bytes() -> int:
@@ -53,7 +74,7 @@ def used_bytes() -> int:
 
     A page can only be returned when all of it is free. So after every other key was deleted, the process is as large as
     before, but has room for as many new ones."""
-    resident, code = (int(pages) * _PAGE_BYTES for pages in _SIZES.read_bytes().split()[1:3])
+    resident, code = (int(pages) * _PAGE_BYTES for pages in _pages()[1:3])
     in_c, in_python = _used_in_c_heap(), _used_in_python_heap()
     return min(resident, code + in_c + in_python) if in_c >= _MIN_HEAP_BYTES and in_python else resident
 

@@ -83,7 +83,7 @@ from tfraft.ports import (
     StateManager,
 )
 from tfraft.store.envelope import IN_ORDER_SINCE
-from tfraft.store.scripting.finding import FIRST_VERSION, contains_script
+from tfraft.store.scripting.finding import FIRST_VERSION, needs_draft
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
 
@@ -311,9 +311,10 @@ class RaftNode:
                 if (admitted := shortage.admit(request, on_answer, self.version.allowed)) is None:
                     return
                 request, on_answer = admitted
-            needs_draft = self.version.logged >= FIRST_VERSION and contains_script(request.command)
-            if needs_draft or self.drafts.held:
-                self.drafts.hold(request, on_answer, self.scripts.prepare if needs_draft else None)
+            has_drafts = self.version.logged >= FIRST_VERSION
+            is_drafted = has_drafts and needs_draft(request.command, self.limits.has_memory_limit)
+            if is_drafted or self.drafts.held:
+                self.drafts.hold(request, on_answer, self.scripts.prepare if is_drafted else None)
                 return
         self.raft.propose(self._applier.entry_of(request), on_answer)
 

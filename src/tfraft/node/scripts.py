@@ -13,8 +13,10 @@ from typing import Final
 
 from tfraft.core.config import MAX_ENTRY_BYTES
 from tfraft.node.drafts import Draft, Prepared
+from tfraft.node.expansions import Expansions
 from tfraft.node.limits import Limits
 from tfraft.node.settings import NodeSettings
+from tfraft.node.shortage import NO_MEMORY
 from tfraft.node.slow_log import SlowLog
 from tfraft.objects.runner import MethodRunner
 from tfraft.store import codec, replies
@@ -59,9 +61,9 @@ class Scripts:
 
     def prepare(self, draft: Draft, entry: CommandEnvelope) -> Prepared:
         """See `Preparer`."""
-        shortage = self._limits.shortage
-        request = _Request(entry.command, self, b"" if shortage is None else shortage.error)
-        while True:  # Each repetition has one more script whose outcome is known.
+        expansions = Expansions(self._limits.may_expand) if self._limits.has_memory_limit else None
+        request = _Request(entry.command, self, self._shortage_error, expansions)
+        while True:  # Each repetition has one more script whose outcome is known, or one more refused part.
             request.is_spoiled = False
             draft.store.run_scripts_with(partial(self._run_timed, request))
             draft.execute(replace(entry, command=request.command))
@@ -69,18 +71,26 @@ class Scripts:
             if not request.is_spoiled:
                 break
             draft.rewind()
-        return Prepared(request.with_effects(), partial(self._publish, request.messages) if request.messages else None)
+            if expansions is not None and expansions.refuses_all:
+                return Prepared(b"", refusal=NO_MEMORY.reason)
+        command = request.with_effects()
+        return Prepared(command, partial(self._publish, request.messages) if request.messages else None)
+
+    def _shortage_error(self) -> bytes:
+        """The error for the next script if it adds data. The scripts before it may have used up the memory."""
+        shortage = self._limits.shortage or (NO_MEMORY if self._limits.is_over_memory_limit() else None)
+        return b"" if shortage is None else shortage.error
 
     def _run_timed(self, request: "_Request", database: Database, number: bytes) -> bytes | None:
         began = perf_counter()
         reply = request.run(database, number)
-        if (took_s := perf_counter() - began) >= self._slow_log.threshold_s and reply is not None:
+        if (took_s := perf_counter() - began) >= self._slow_log.threshold_s and reply and number in request.scripts:
             self._slow_log.add(codec.encode(request.scripts[number]), took_s)
         return reply
 
     def _answer(self, store: Store, query: bytes, now_ms: int) -> bytes:
         """The reply to a query with scripts. It needs no entry to advance log time: only the draft advances."""
-        request, draft = _Request(query, self, b"", is_query=True), store.draft(now_ms)
+        request, draft = _Request(query, self, bytes, is_query=True), store.draft(now_ms)
         draft.run_scripts_with(request.run)
         reply = draft.apply(request.command)
         draft.drop_draft()
@@ -94,18 +104,31 @@ class Scripts:
 class _Request:
     """The scripts of one request. `command` has a TF.EVAL in place of each."""
 
-    def __init__(self, command: bytes, node: Scripts, shortage: bytes, *, is_query: bool = False) -> None:
+    def __init__(
+        self,
+        command: bytes,
+        node: Scripts,
+        shortage: Callable[[], bytes],
+        expansions: Expansions | None = None,
+        *,
+        is_query: bool = False,
+    ) -> None:
+        self._expansions = expansions
         self._runner = runner = node.runner
         self._methods = node.methods
         self._warn, self._shortage, self._is_query = node.warn, shortage, is_query
         self.scripts: dict[bytes, list[bytes]] = {}
         self._effects: dict[bytes, list[bytes]] = {}
         """The TF.EFFECTS of the scripts that have run, by number."""
+        self._messages: dict[bytes, list[list[bytes]]] = {}
         self.command = replace_scripts(command, self._numbered)
         self.messages: list[list[bytes]] = []
+        """What the scripts in the result of `with_effects` have published."""
         self.is_spoiled = False
-        """Whether the draft may have writes of a script that was stopped."""
+        """Whether the draft may have writes of a script that was stopped, or of a part that was refused."""
         self._room_bytes = MAX_ENTRY_BYTES - len(self.command) - _FRAME_BYTES * len(self.scripts)
+        if expansions is not None:
+            self.command = expansions.take_out(self.command)
         self._ends_at = runner.clock() + LIMITS_PER_REQUEST * runner.limits.time_s
 
     def _numbered(self, args: list[bytes]) -> list[bytes]:
@@ -117,21 +140,30 @@ class _Request:
 
     def with_effects(self) -> bytes:
         """The command for the log."""
-        return replace_scripts(
-            self.command, lambda args: self._effects.get(args[-1], args) if args[0] == b"TF.EVAL" else args
-        )
+        return replace_scripts(self.command, self._for_the_log)
+
+    def _for_the_log(self, args: list[bytes]) -> list[bytes]:
+        if args[0] != b"TF.EVAL":
+            return args
+        number = args[-1]
+        if self._expansions is not None and number in self._expansions.commands:
+            return self._expansions.commands[number][1]
+        self.messages += self._messages.get(number, ())
+        return self._effects.get(number, args)
 
     def run(self, database: Database, number: bytes) -> bytes | None:
         """Execute a TF.EVAL."""
-        if self.is_spoiled or number not in self.scripts:
+        if self.is_spoiled:
             return None
+        if number not in self.scripts:
+            return self._expand(database, number)
         if number in self._effects:
             return apply_effects(database, self._effects[number])
         runner = self._methods if self.scripts[number][0].upper().startswith(b"EVALMETHOD") else self._runner
         if self._runner.clock() > self._ends_at:
             return self._record(number, ScriptResult(b"", _TOO_LATE, ScriptEffects()))
         try:
-            return self._record(number, runner.run(database, self.scripts[number], self._shortage))
+            return self._record(number, runner.run(database, self.scripts[number], self._shortage()))
         except ScriptStopped as stopped:
             reason = str(stopped)
         except Exception as error:
@@ -144,6 +176,14 @@ class _Request:
         self._effects[number] = ScriptEffects().as_command(runner.sha, reply)
         return reply
 
+    def _expand(self, database: Database, number: bytes) -> bytes | None:
+        if self._expansions is None or number not in self._expansions.commands:
+            return None
+        reply = self._expansions.run(database, number)
+        if reply is None:
+            self.command, self.is_spoiled = self._expansions.without_refused(self.command), True
+        return reply
+
     def _record(self, number: bytes, result: ScriptResult) -> bytes:
         if not self._is_query:
             effects = result.effects.as_command(result.sha, result.reply)
@@ -152,5 +192,5 @@ class _Request:
                 raise ScriptStopped(f"its writes and its reply do not fit into an entry of {MAX_ENTRY_BYTES:,} bytes")
             self._room_bytes -= size_bytes
             self._effects[number] = effects
-            self.messages += result.effects.messages
+            self._messages[number] = result.effects.messages
         return result.reply

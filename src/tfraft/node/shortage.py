@@ -2,13 +2,13 @@
 
 from dataclasses import replace
 from functools import partial
-from typing import Literal
+from typing import Final, Literal
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.ports import OnAnswer
 from tfraft.record import record
 from tfraft.store import codec, replies
-from tfraft.store.growth import adds_data
+from tfraft.store.growth import OUT_OF_MEMORY, adds_data
 from tfraft.store.transactions import apart, replies_in, together
 
 
@@ -30,8 +30,7 @@ class Shortage:
         The parts of a TF.EACH belong to different clients. Those that add data are replaced by commands that fail."""
         parts = apart(request.command)
         are_refused = [adds_data(part, version) for part in parts]
-        # A lone command with its TF.CLIENT is refused as a whole, or its session would store the refusal.
-        if all(are_refused) or (are_refused == [False, True] and b"TF.CLIENT" in parts[0][:12]):
+        if is_refused_as_a_whole(parts, are_refused):
             on_answer(Answer(AnswerStatus.OVERLOADED, reason=self.reason))
             return None
         if not any(are_refused):
@@ -50,3 +49,13 @@ class Shortage:
             each = [replies.error(self.error) if reply == unknown else reply for reply in replies_in(answer.response)]
             answer = replace(answer, response=codec.encode(each))
         on_answer(answer)
+
+
+NO_MEMORY: Final = Shortage("memory", OUT_OF_MEMORY)
+
+
+def is_refused_as_a_whole(parts: list[bytes], are_refused: list[bool]) -> bool:
+    """Whether a request of these parts gets a refusal instead of an entry.
+
+    That includes a lone command with its TF.CLIENT, or its session would store the refusal."""
+    return all(are_refused) or (are_refused == [False, True] and b"TF.CLIENT" in parts[0][:12])

@@ -42,6 +42,7 @@ _PUBLIC_FLAGS: Final = {
 """The flags that COMMAND shows. Client libraries depend on them, so they are those of Redis, in the same order."""
 _PRIVATE_FLAGS: Final = {
     "moves": "only moves an item, so it is accepted despite `denyoom`: workers take their jobs this way",
+    "expands": "may add far more than its own size, so a leader with a memory limit tries it on a draft first",
     "may_replicate": "is treated like `write`, although Redis does not show that flag for it",
     "uses_time": "has a reply that depends on log time if one of its keys has a deadline or, for streams, always",
     "runs_lua": "is executed on a draft since cluster version 3, and only its effects enter the log",

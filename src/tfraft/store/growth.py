@@ -2,8 +2,12 @@
 
 The rule is that of Redis: a command adds data if it has the flag `denyoom`, and a transaction if any of its commands
 has. All others pass, including the internal ones that advance log time or confirm deliveries.
+
+Commands with the flag `expands` may add far more than their own size (see `node/expansions.py`).
 """
 
+import re
+from functools import cache
 from typing import Final
 
 from tfraft.errors import CommandError
@@ -34,3 +38,32 @@ def _adds_data(args: list[bytes], version: int, depth_left: int) -> bool:
     if command.wraps is not None:
         return not depth_left or any(_adds_data(inner, version, depth_left - 1) for inner in command.wraps(args))
     return version <= LAST_UNLOGGED_VERSION if command.name in _SCRIPTS else command.adds_data(args)
+
+
+@cache
+def compact_start() -> re.Pattern[bytes]:
+    """Matches the first five bytes of most encoded commands, but never of those that expand, or of TF.…"""
+    names = [name for name, command in registry.COMMANDS.items() if "expands" in command.flags]
+    starts = b"|".join(re.escape(bytes([len(name)]) + name[:2]) for name in names)
+    return re.compile(rb"[\x91-\x9f]\xc4(?!.TF|%b)" % starts, re.DOTALL | re.IGNORECASE)
+
+
+def contains_expanding(command: bytes) -> bool:
+    """Whether an encoded command, or one that it wraps, may add far more than its own size."""
+    try:
+        return not compact_start().match(command) and _contains_expanding(codec.decode(command), registry.MAX_DEPTH)
+    except CommandError:
+        return False
+
+
+def _contains_expanding(args: list[bytes], depth_left: int) -> bool:
+    command = registry.resolve(args)
+    if isinstance(command, bytes) or command.wraps is None:
+        return is_expanding(args)
+    return depth_left > 0 and any(_contains_expanding(inner, depth_left - 1) for inner in command.wraps(args))
+
+
+def is_expanding(args: list[bytes]) -> bool:
+    """Whether the command itself may add far more than its own size."""
+    command = registry.resolve(args)
+    return not isinstance(command, bytes) and "expands" in command.flags and command.is_write(args)

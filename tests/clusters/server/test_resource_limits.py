@@ -3,6 +3,7 @@
 import asyncio
 import logging
 from contextlib import asynccontextmanager
+from math import inf
 
 import pytest
 
@@ -11,7 +12,7 @@ from tests.support.hosted import Hosted
 from tests.support.recorder import eventually
 from tfraft.clusters import health
 from tfraft.clusters.remote.cluster import RemoteCluster
-from tfraft.clusters.server.resource_limits import set_limits
+from tfraft.clusters.server.resource_limits import cgroup_limit_bytes, set_limits
 from tfraft.doctor.facts_from_addresses import FactCollector
 from tfraft.doctor.rules import examine
 from tfraft.errors import Overloaded
@@ -96,3 +97,16 @@ def test_health_and_doctor_name_the_full_server(tmp_path):
             assert (found[0].name, found[0].servers) == ("writes-refused", (follower,))
 
     run(story())
+
+
+@pytest.mark.parametrize(("own", "above", "expected"), [("max", "max", inf), ("700", "900", 700), ("max", "900", 900)])
+def test_the_lowest_limit_of_the_control_groups_applies(tmp_path, own, above, expected):
+    files = {
+        "proc/self/cgroup": "1:cpu:/other\n0::/slice/service",
+        "sys/fs/cgroup/slice/memory.max": above,
+        "sys/fs/cgroup/slice/service/memory.max": own,
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text + "\n")
+    assert cgroup_limit_bytes(tmp_path) == expected

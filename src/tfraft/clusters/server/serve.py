@@ -35,7 +35,7 @@ from tfraft.clusters.server.join import (
 from tfraft.clusters.server.logs import log_event
 from tfraft.clusters.server.node_host import HostSettings, start_node
 from tfraft.clusters.server.objects import import_classes, serve_objects
-from tfraft.clusters.server.resource_limits import set_limits
+from tfraft.clusters.server.resource_limits import save_address_space, set_limits
 from tfraft.clusters.server.server_directory import ServerDirectory, ServerFile
 from tfraft.clusters.server.settings import ServeSettings
 from tfraft.clusters.server.shutdown import STOP_TIMEOUT_S, Lifetime, Shutdown, systemd_watchdog
@@ -66,6 +66,7 @@ async def serve(settings: ServeSettings, run_alongside: RunAlongside = lambda no
     """Run the server, together with `run_alongside`, until a signal stops it or its cluster removes it.
 
     Raises the reason if it cannot start, join, or continue."""
+    save_address_space()
     shutdown = Shutdown()
     guards, classes = Guards.of(settings), import_classes(settings.objects)
     loop = asyncio.get_running_loop()

@@ -36,7 +36,12 @@ def _parse_offset(text: bytes, width: int = 1, unit: int = 1) -> int:
 
 
 @command(
-    "SETBIT key offset value", since=1, arity=4, flags="write denyoom", access="RW access update", example="seen 7 1"
+    "SETBIT key offset value",
+    since=1,
+    arity=4,
+    flags="write denyoom expands",
+    access="RW access update",
+    example="seen 7 1",
 )
 def setbit(database: Database, args: list[bytes]) -> bytes:
     """Set a bit of a string to 0 or 1. Returns its previous value."""
@@ -139,7 +144,7 @@ def _part(value: bytes, start: int, last: int) -> tuple[int, int]:
     "BITOP (AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE) destination key [key …]",
     since=1,
     arity=-4,
-    flags="write denyoom",
+    flags="write denyoom expands",
     keys=KeyPositions(first=2, last=-1, step=1),
     access="OW update, RO access",
     example="OR seen seen",
@@ -257,7 +262,7 @@ def _only_gets(args: list[bytes]) -> bool:
     "[GET type offset | [OVERFLOW (WRAP | SAT | FAIL)] (SET type offset value | INCRBY type offset increment) …]",
     since=1,
     arity=-2,
-    flags="write denyoom",
+    flags="write denyoom expands",
     example="seen INCRBY u8 0 1",
     access=lambda args: "RO access" if _only_gets(args) else "RW access update",
     is_read=_only_gets,

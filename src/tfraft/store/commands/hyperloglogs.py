@@ -47,7 +47,7 @@ def pfcount(database: Database, args: list[bytes]) -> bytes:
     "PFMERGE destination [key …]",
     since=2,
     arity=-2,
-    flags="write denyoom",
+    flags="write denyoom expands",
     keys=ALL_KEYS,
     access="RW access insert, RO access",
     example="total visitors",

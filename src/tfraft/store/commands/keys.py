@@ -119,7 +119,7 @@ def move_key(database: Database, old: bytes, target: Database, new: bytes) -> No
     "COPY source destination [DB destination-db] [REPLACE]",
     since=1,
     arity=-3,
-    flags="write denyoom",
+    flags="write denyoom expands",
     keys=TWO_KEYS,
     access="RO access, OW update",
     example="greeting salute",
@@ -143,7 +143,8 @@ def copy(database: Database, args: list[bytes]) -> bytes:
         return replies.integer(0)
     if target is not database:
         database.shared.is_extended = True
-    copied = value if isinstance(value, bytes) else value.copy()
+    # A shared string would not count against the memory limit, but be loaded from a snapshot once for each key.
+    copied = bytes(memoryview(value)) if isinstance(value, bytes) else value.copy()
     target.put_existing(destination, copied, database.deadline_of(source), b"copy_to")
     return replies.integer(1)
 
@@ -164,7 +165,7 @@ def dump(database: Database, args: list[bytes]) -> bytes:
     "RESTORE key milliseconds value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
     since=2,
     arity=-4,
-    flags="write denyoom",
+    flags="write denyoom expands",
     access="OW update",
     categories="@dangerous @keyspace",
     example="copy 0 payload",

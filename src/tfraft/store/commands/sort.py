@@ -52,7 +52,7 @@ def _source_and_destination(args: list[bytes]) -> list[bytes]:
     "SORT key [BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA] [STORE destination]",
     since=2,
     arity=-2,
-    flags="write denyoom movablekeys",
+    flags="write denyoom expands movablekeys",
     access="RO access, OW update",
     example="tasks ALPHA",
     find_keys=_source_and_destination,

@@ -100,7 +100,7 @@ def zrevrangebylex(database: Database, args: list[bytes]) -> bytes:
     "ZRANGESTORE destination zset start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
     since=2,
     arity=-5,
-    flags="write denyoom",
+    flags="write denyoom expands",
     keys=TWO_KEYS,
     access="OW update, RO access",
     example="best scores 0 2 REV",

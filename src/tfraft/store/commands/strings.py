@@ -415,7 +415,12 @@ def strlen(database: Database, args: list[bytes]) -> bytes:
 
 
 @command(
-    "SETRANGE key offset value", since=1, arity=4, flags="write denyoom", access="RW update", example="greeting 6 there"
+    "SETRANGE key offset value",
+    since=1,
+    arity=4,
+    flags="write denyoom expands",
+    access="RW update",
+    example="greeting 6 there",
 )
 def setrange(database: Database, args: list[bytes]) -> bytes:
     """Overwrite a part of a string. Returns its length.

@@ -2,11 +2,14 @@
 
 import re
 from collections.abc import Callable
+from functools import cache
+from itertools import filterfalse
 from operator import itemgetter
 from typing import Final
 
 from tfraft.errors import CommandError
 from tfraft.store import codec, registry
+from tfraft.store.growth import compact_start, contains_expanding
 from tfraft.store.numbers import parse_integer
 from tfraft.store.selection import IN
 from tfraft.store.transactions import EACH, EXEC
@@ -17,7 +20,7 @@ FIRST_VERSION: Final = 3
 Replace = Callable[[list[bytes]], list[bytes]]
 
 _start_of: Final = itemgetter(slice(5))
-_is_plain: Final = re.compile(rb"[\x91-\x9f]\xc4..[^VCFU]", re.DOTALL | re.IGNORECASE).match
+_PLAIN: Final = rb"[\x91-\x9f]\xc4..[^VCFU]"
 """Matches the start of most encoded commands, by the second letter of their names, but never EVAL…, SCRIPT, FCALL…,
 FUNCTION or TF.…"""
 
@@ -30,18 +33,35 @@ def _may_have_script(command: bytes) -> bool:
     return find(b"eval") >= 0 or find(b"fcall") >= 0 or find(b"\6script") >= 0 or find(b"\10function") >= 0
 
 
+@cache
+def _plain_test(is_also_compact: bool) -> Callable[[bytes], object]:
+    condition = b"(?=%b)" % compact_start().pattern if is_also_compact else b""
+    return re.compile(condition + _PLAIN, re.DOTALL | re.IGNORECASE).match
+
+
 def contains_script(command: bytes) -> bool:
-    """Like `has_script`, for an encoded command. The leader calls this for every write."""
-    if _is_plain(command):
+    """Like `has_script`, for an encoded command."""
+    return needs_draft(command, False)
+
+
+def needs_draft(command: bytes, has_memory_limit: bool) -> bool:
+    """Whether an encoded command contains a script or, with a memory limit, a command that expands.
+
+    The leader calls this for every write."""
+    is_plain = _plain_test(has_memory_limit)
+    if is_plain(command):
         return False
     try:
         args = codec.decode(command)
     except CommandError:
         return False
     # For a batch of SETs, this takes half as long as searching their values.
-    if args[0] == EACH and all(map(_is_plain, dict.fromkeys(map(_start_of, args[1:])))):
+    if args[0] == EACH and all(map(is_plain, dict.fromkeys(map(_start_of, args[1:])))):
         return False
-    return _may_have_script(command) and has_script(args)
+    if _may_have_script(command) and has_script(args):
+        return True
+    parts = args[1:] if args[0] == EACH else [command]
+    return has_memory_limit and any(map(contains_expanding, filterfalse(is_plain, parts)))
 
 
 def is_script(args: list[bytes]) -> bool:
@@ -60,11 +80,19 @@ def has_script(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> bool:
     return not depth_left or any(has_script(inner, depth_left - 1) for inner in command.wraps(args))
 
 
-def replace_scripts(command: bytes, replace: Replace, depth_left: int = registry.MAX_DEPTH) -> bytes:
-    """An encoded command in which each part that may have a script is replaced with the result of `replace`.
+def replace_scripts(command: bytes, replace: Replace) -> bytes:
+    """An encoded command in which each part that may have a script is replaced with the result of `replace`."""
+    return replace_parts(command, replace, _may_have_script)
 
-    The parts are the commands in TF.EACH, TF.EXEC and TF.IN, in order."""
-    if not _may_have_script(command):
+
+def replace_parts(
+    command: bytes, replace: Replace, selects: Callable[[bytes], bool], depth_left: int = registry.MAX_DEPTH
+) -> bytes:
+    """An encoded command in which some parts are replaced with the result of `replace`.
+
+    The parts are the commands in TF.EACH, TF.EXEC and TF.IN, in order. `selects` must be true for a part, and for the
+    commands around it."""
+    if not selects(command):
         return command
     try:
         args = codec.decode(command)
@@ -73,6 +101,7 @@ def replace_scripts(command: bytes, replace: Replace, depth_left: int = registry
     name = args[0].upper()
     if name in (EACH, EXEC) and len(args) > 1 and depth_left:
         start = 1 if name == EACH else 2 + 2 * max(parse_integer(args[1]) or 0, 0)
-        return codec.encode(args[:start] + [replace_scripts(part, replace, depth_left - 1) for part in args[start:]])
+        parts = [replace_parts(part, replace, selects, depth_left - 1) for part in args[start:]]
+        return codec.encode(args[:start] + parts)
     start = 2 if name == IN and len(args) > 2 else 0
     return codec.encode(args[:start] + replace(args[start:]))
