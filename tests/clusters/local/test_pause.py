@@ -150,12 +150,13 @@ def test_paused_event_loop_runs_its_callbacks_in_order_after_it_resumes() -> Non
     run(story())
 
 
-def test_a_save_that_takes_longer_than_the_election_timeout_causes_no_election(tmp_path, monkeypatch) -> None:
+@pytest.mark.parametrize("slow_motion", [False, True])
+def test_a_save_that_takes_longer_than_the_election_timeout_causes_no_election(tmp_path, monkeypatch, slow_motion):
     def slow_fsync(descriptor: int) -> None:
         sleep(2 * IN_PROCESS.election_timeout_s)
 
     async def story() -> None:
-        async with MemoryCluster(3, data=tmp_path, slow_motion=True) as cluster:
+        async with MemoryCluster(3, data=tmp_path, slow_motion=slow_motion) as cluster:
             await cluster.set("a", 1)
             before = leader_of(cluster)
             with monkeypatch.context() as patch:

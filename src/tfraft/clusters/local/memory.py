@@ -154,7 +154,9 @@ class MemoryNodes(Nodes):
         self._machine = machine
         self._on_event = on_event
         self._redis_ports = redis_ports
-        self._clock = clock
+        self._has_slow_motion = clock is not None
+        # Nodes with files need a clock that stops during a slow save, even if it cannot be slowed down.
+        self._clock = ScaledClock() if clock is None and home is not None else clock
         self._loops: dict[ServerId, ScaledLoop] = {}
         self._disks = disks
         self._histories = histories
@@ -186,7 +188,8 @@ class MemoryNodes(Nodes):
         if self._clock is not None:
             if durable:
                 state = AwaitedDisk(state, self._clock, self._config.heartbeat_interval_s)
-            state = RecordingStateManager(state, self._histories.setdefault(server_id, DiskHistory()))
+            if self._has_slow_motion:
+                state = RecordingStateManager(state, self._histories.setdefault(server_id, DiskHistory()))
             self._loops[server_id] = ScaledLoop(self._clock)
             links.set_travel_time(self._clock.travel_s)
         loop = self._loops.get(server_id)
@@ -254,7 +257,7 @@ class MemoryNodes(Nodes):
 
     def _slow_clock(self) -> ScaledClock:
         """The clock that can be slowed down. Raises SettingError if there is none."""
-        if self._clock is None:
+        if self._clock is None or not self._has_slow_motion:
             raise SettingError("to pause a node or to slow down time, create the cluster with slow_motion=True")
         return self._clock
 
