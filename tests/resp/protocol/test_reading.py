@@ -66,6 +66,15 @@ def test_a_long_request_that_arrives_alone_is_parsed_strictly():
             assert read(damaged, []) == read_strictly(damaged)
 
 
+@pytest.mark.parametrize("value", [b"", b"v", b"a\r\n$1\r\nb", b"v" * 1100])
+def test_a_pipeline_after_one_of_alike_requests_is_parsed_strictly(value):
+    first, whole = request("GET", "a") * 2, request("SET", "key", value) * 2
+    for place in {*range(min(40, len(whole))), *range(len(whole) - 20, len(whole) + 1)}:
+        for damage in {*DAMAGE, b"0", b"\r\n", whole[place : place + 1]} - {b"9"}:  # hiredis would wait for more.
+            damaged = first + whole[:place] + damage + whole[place + 1 :]
+            assert read(damaged, [len(first)]) == read_strictly(damaged)
+
+
 def test_an_empty_request_is_ignored() -> None:
     one = request("SET", "key", b"value")
     assert read(one + b"*0\r\n" + one + b"*0\r\n", []) == ([[b"SET", b"key", b"value"]] * 2, None)

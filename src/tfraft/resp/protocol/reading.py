@@ -7,7 +7,8 @@ Measured for a SET of 100 bytes in a pipeline of 16: 0.16 µs for parsing and 0.
 parsing in Python.
 
 A short request that arrives alone needs neither: if all its line ends are where its header says, it is split there.
-With 50 clients, that saves an eighth of all instructions for a GET.
+With 50 clients, that saves an eighth of all instructions for a GET. A pipeline of short requests with equally many
+arguments is split in the same way, in half the time.
 
 The check reads each byte twice, so long values avoid it, too. A long request that arrives alone is split by the lengths
 in its headers. In a pipeline, an argument of 10,000 bytes or more goes to `StrictReader`, which skips it by its length.
@@ -35,6 +36,7 @@ _SEAM_BYTES: Final = 16  # Longer than the start of a header that _SUSPECT must 
 _WORDS: Final = {bytes}
 _HEADER_OF: Final = [b"*%d" % count for count in range(SHORT_REQUEST_WORDS + 1)]
 _LENGTH_OF: Final = [b"$%d" % length for length in range(SHORT_REQUEST_BYTES)]
+_LENGTH_LINES: Final = dict(enumerate(_LENGTH_OF))
 _COUNT_IN: Final = {header + b"\r\n": count for count, header in enumerate(_HEADER_OF)}
 _FIRST_WORD_AT: Final = len(b"*3\r\n")
 _BULK_HEADER = re.compile(rb"\$(0|[1-9][0-9]{0,6})\r\n").match
@@ -43,13 +45,15 @@ _BULK_HEADER = re.compile(rb"\$(0|[1-9][0-9]{0,6})\r\n").match
 class RequestReader:
     """The requests of one connection. No more data may be fed once `failure` is set."""
 
-    __slots__ = ("_began", "_hiredis", "_limits", "_strict", "failure", "is_between_requests")
+    __slots__ = ("_began", "_hiredis", "_is_alike", "_limits", "_strict", "failure", "is_between_requests")
 
     def __init__(self, limits: RespLimits) -> None:
         self._limits = limits
         self._hiredis = _new_hiredis()
         self._strict: StrictReader | None = None
         self._began = bytearray()  # The incomplete request that hiredis holds.
+        self._is_alike = False
+        """Whether the last data were a pipeline of requests with equally many arguments, as the next probably are."""
         self.failure: ProtocolError | ForeignProtocol | None = None
         self.is_between_requests = True
         """Whether no request is incomplete."""
@@ -57,6 +61,8 @@ class RequestReader:
     def feed(self, data: bytes) -> list[list[bytes]]:
         """The requests that `data` completes, each starting with the command name. Includes those before a
         `failure`."""
+        if self._is_alike and self.is_between_requests and (requests := self._alike_requests_in(data)):
+            return requests
         if self.is_between_requests and len(data) < SHORT_REQUEST_BYTES:
             # One line for the header, two for each argument, and an empty rest after the last line end.
             lines = data.split(b"\r\n", 2 * SHORT_REQUEST_WORDS + 1)
@@ -67,7 +73,22 @@ class RequestReader:
                 return [words]
         elif self.is_between_requests and (words := self._only_request_in(data)):
             return [words]
-        return self._parse(data)
+        requests = self._parse(data)
+        are_short = len(data) < len(requests) * SHORT_REQUEST_BYTES
+        self._is_alike = len(requests) > 1 and are_short and len({*map(len, requests)}) == 1
+        return requests
+
+    def _alike_requests_in(self, data: bytes) -> list[list[bytes]]:
+        """The requests, if `data` is exactly several with the same few, short arguments. Otherwise, an empty list."""
+        count, lines = _COUNT_IN.get(data[:_FIRST_WORD_AT], 0), data.split(b"\r\n")
+        step = 2 * count + 1
+        if count and not lines.pop() and lines[::step].count(lines[0]) * step == len(lines) > step:
+            del lines[::step]
+            words = lines[1::2]
+            if lines[::2] == [*map(_LENGTH_LINES.get, map(len, words))] and len(data) <= self._limits.max_request_bytes:
+                return [*map(list, zip(*[iter(words)] * count, strict=True))]
+        self._is_alike = False
+        return []
 
     def _only_request_in(self, data: bytes) -> list[bytes]:
         """The request, if `data` is exactly one with few arguments. Otherwise, an empty list."""
