@@ -5,7 +5,7 @@ import pytest
 from tfraft.store import Store, codec
 from tfraft.store.transactions import replies_in, together
 
-SETS = ["SET a 1", "SET new 2", "SET a 3", "SET h 4", "SET b " + "x" * 2_000, "SET b 5", "SET s 6", "SET a 7"]
+SETS = ["SET a 1", "SET new 2", "SET a 3", "SET h 4", "SET b 8", "SET b 5", "SET s 6", "SET a 7"]
 
 
 def encoded(line):
@@ -23,20 +23,40 @@ def outcome(before, lines, *, as_batch, during_snapshot):
     commands = list(map(encoded, lines))
     replies = replies_in(store.apply(together(commands))) if as_batch else list(map(store.apply, commands))
     store.apply(encoded("SET last 1"))
-    records = list(store.feed.after(0, 100))
+    records = list(store.feed.after(store.feed.oldest_revision, 100))
     groups = sorted({record[1] for record in records})
     history = [(record[0], groups.index(record[1]), *record[2:]) for record in records]
     return replies, store.digest(), history, [*first, *pieces]
 
 
 @pytest.mark.parametrize("during_snapshot", [False, True])
-@pytest.mark.parametrize("before", [[], ["EXPIRE a 10"], ["TF.BLOCK XREADGROUP GROUP g c BLOCK 0 STREAMS s > t 1 >=1"]])
-@pytest.mark.parametrize("more", [[], ["SET a 8 NX"], ["APPEND a 9"]])
+@pytest.mark.parametrize(
+    "before",
+    [[], ["EXPIRE a 10"], ["SWAPDB 0 1"], ["TF.BLOCK XREADGROUP GROUP g c BLOCK 0 STREAMS s > t 1 >=1"]],
+)
+@pytest.mark.parametrize("more", [[], ["SET a 8 NX"], ["APPEND a 9"], ["SET a " + "x" * 2_000]])
 def test_batch_has_the_effects_of_its_commands(before, more, during_snapshot):
     in_batch, alone = (
         outcome(before, SETS + more, as_batch=as_batch, during_snapshot=during_snapshot) for as_batch in (True, False)
     )
     assert in_batch == alone
+
+
+def test_history_of_batches_is_trimmed_between_them(store):
+    store.feed.keep(10_000, 0, 0)
+    for _ in range(100):
+        store.apply(together(list(map(encoded, SETS))))
+    oldest = store.feed.oldest_revision
+    assert (oldest > 0, oldest % len(SETS), len(store.feed.after(oldest, 1_000))) == (True, 0, 800 - oldest)
+
+
+def test_listeners_get_the_records_of_a_batch(store):
+    published = []
+    store.feed.keep(100_000, 0, 0)
+    store.feed.listeners.append(lambda records: published.extend(records.keys()))
+    store.apply(together(list(map(encoded, SETS))))
+    store.feed.publish()
+    assert published == [line.split()[1].encode() for line in SETS]
 
 
 def test_batch_on_a_draft_leaves_the_store_unchanged(store, run):

@@ -19,17 +19,21 @@ After each turn, the node calls `publish`, which passes the new records to the l
 
 The fields of the latest records are in one flat list: that is the cheapest way to append, and lets readers search the
 keys with a slice. Older records are packed as MessagePack, a few hundred at a time. Keeping their objects instead would
-add a tenth to the time of a SET, since they have left the processor's cache when they are freed.
+add a tenth to the time of a SET, since they have left the processor's cache when they are freed. For a batch of
+plain SETs, even making the records would add a tenth, so the history keeps the commands instead.
 """
 
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Iterator
+from functools import partial
 from itertools import islice
 from operator import itemgetter
 from typing import Any, Final, TypeAlias
 
 import msgspec
+
+from tfraft.store import codec
 
 NOTE: Final = False
 FLUSHED: Final = b"flushdb"
@@ -43,12 +47,15 @@ READ: Final = b"read"
 LARGE_BYTES: Final = 1024
 """Strings of this size have a limit of their own. Otherwise, a few calls of SETBIT would displace the whole history."""
 _PACKED_AT_ONCE: Final = 256
+_PART_BYTES: Final = 300
+"""The approximate memory for a part of the history, in addition to its packed records."""
 _WIDTH: Final = 6
 _GROUP: Final = 1
 _KEY: Final = 3
 _pack: Final = msgspec.msgpack.Encoder().encode
 _unpack: Final = msgspec.msgpack.Decoder(list).decode
 
+_Unpack = Callable[[bytes], list[Any]]
 OnChange = Callable[[bytes | None], None]
 NewContent: TypeAlias = bytes | int | str | None
 ChangeRecord: TypeAlias = tuple[int, int, int, bytes, NewContent, bytes]
@@ -103,7 +110,7 @@ class ChangeFeed:
         """The difference between `revision` and `changes`."""
         self._start = self._published = 0
         """Positions in `_fields`: where the history starts, and where the published records end."""
-        self._parts: deque[tuple[int, bytes]] = deque()
+        self._parts: deque[tuple[int, bytes, _Unpack]] = deque()
         """The packed records before `_fields`, each part with the `changes` of its last one. No group is split."""
         self._large: dict[int, bytes] = {}
         self._oldest_large = self._size_bytes = self._large_bytes = 0
@@ -169,17 +176,38 @@ class ChangeFeed:
                 listener(records)
 
     def _pack_published(self) -> None:
-        """Move the published records to a new part, and remove the oldest parts if the history is too large."""
-        # The new part does not count: a large transaction must reach its watchers.
-        while self._size_bytes > self._limit_bytes:
-            changes, packed = self._parts.popleft()
-            self.oldest_revision = changes + self._offset
-            self._size_bytes -= len(packed)
         if fields := self._fields[self._start : self._published]:
-            self._parts.append((fields[-_WIDTH], _pack(fields)))
-            self._size_bytes += len(self._parts[-1][1])
+            self._add_part(fields[-_WIDTH], _pack(fields), _unpack)
         del self._fields[: self._published]
         self._start, self._published = max(self._start - self._published, 0), 0
+
+    def _add_part(self, last_changes: int, packed: bytes, unpack: _Unpack) -> None:
+        """Remove the oldest parts if the history is too large, before it grows: a large transaction must reach its
+        watchers."""
+        while self._size_bytes > self._limit_bytes:
+            changes, oldest, _ = self._parts.popleft()
+            self.oldest_revision = changes + self._offset
+            self._size_bytes -= len(oldest) + _PART_BYTES
+        self._parts.append((last_changes, packed, unpack))
+        self._size_bytes += len(packed) + _PART_BYTES
+
+    @property
+    def is_only_history(self) -> bool:
+        """Whether records are kept, and nothing needs them before a watch asks for them."""
+        return self.record == self._fields.extend and not (self.listeners or self.notes_new_keys)
+
+    def record_sets(self, commands: list[bytes], changes: int) -> None:
+        """Keep these encoded SETs of small strings instead of their records, and remove any that they have added.
+
+        This requires `is_only_history`. `changes` is that of the first database before them."""
+        fields = self._fields
+        while fields and fields[-_WIDTH] > changes:
+            del fields[-_WIDTH:]
+        if fields:
+            self._published = len(fields)
+            self._pack_published()
+        self._add_part(changes + len(commands), _pack(commands), partial(_fields_of_sets, changes, self.group))
+        self.group += len(commands)
 
     def after(self, revision: int, count: int) -> ChangeRecords:
         """The first `count` records after a revision that is not older than `oldest_revision`, and the rest of the
@@ -199,8 +227,8 @@ class ChangeFeed:
 
     def _runs_after(self, changes: int) -> Iterator[tuple[list[Any], int]]:
         """The lists of fields that may have later records, each with the position at which the history starts."""
-        for _, packed in islice(self._parts, bisect_right(self._parts, changes, key=itemgetter(0)), None):
-            yield _unpack(packed), 0
+        for _, packed, unpack in islice(self._parts, bisect_right(self._parts, changes, key=itemgetter(0)), None):
+            yield unpack(packed), 0
         yield self._fields, self._start
 
     def revision_at(self, records: ChangeRecords) -> int:
@@ -210,3 +238,11 @@ class ChangeFeed:
     def revision_of(self, changes: int) -> int:
         """The revision of a record in the history."""
         return changes + self._offset
+
+
+def _fields_of_sets(changes: int, group: int, packed: bytes) -> list[Any]:
+    """The records of the SETs that `record_sets` has packed, given the numbers of the record before them."""
+    fields: list[Any] = []
+    for count, (_, key, value) in enumerate(map(codec.words_in, _unpack(packed)), 1):
+        fields += changes + count, group + count, 0, key, value, b"set"
+    return fields

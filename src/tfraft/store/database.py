@@ -187,23 +187,17 @@ class Database:
             self._set_deadline(place, key, deadline_ms, b"expired")
 
     def put_strings(self, keys: Iterable[bytes], values: Iterable[bytes]) -> None:
-        """Like `put` for each pair, as commands of their own, in the first database. It takes a fifth less time."""
-        buckets, versions, feed = self._buckets, self._versions, self.shared.feed
-        record, changes, group, is_usual = feed.record, self.changes, feed.group, not (self._is_frozen or self.expiring)
+        """Like `put` for each pair, in a third less time. The caller must call `ChangeFeed.record_sets`."""
+        buckets, versions, is_usual = self._buckets, self._versions, not (self._is_frozen or self.expiring)
         for key, value in zip(keys, values, strict=True):
-            group += 1
             place = crc32(key) & _MASK
             bucket = buckets[place]
             is_free = is_usual or (bucket is not self._frozen[place] and key not in bucket.deadlines)
-            if is_free and type(bucket.values.get(key)) is bytes and len(value) < LARGE_BYTES:
+            if is_free and type(bucket.values.get(key)) is bytes:
                 bucket.values[key] = value
-                versions[place] = changes = changes + 1
-                record((changes, group, 0, key, value, b"set"))
+                versions[place] = self.changes = self.changes + 1
             else:
-                self.changes, feed.group = changes, group
                 self.put(key, value)
-                changes = self.changes
-        self.changes, feed.group = changes, group
 
     def create(self, key: bytes, value: ChunkedValue, event: bytes = b"") -> None:
         """Set `key` to a new list, sorted set or stream, which replaces any earlier value and its deadline.

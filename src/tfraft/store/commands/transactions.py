@@ -8,6 +8,7 @@ import msgspec
 
 from tfraft.errors import CommandError
 from tfraft.store import codec, registry, replies
+from tfraft.store.changes import LARGE_BYTES
 from tfraft.store.command import ALL_KEYS, Declarations
 from tfraft.store.commands.fenced_locks import FENCE, SINCE, check_fence
 from tfraft.store.commands.serving import serve
@@ -22,6 +23,8 @@ command = Declarations("key")
 
 MAX_EACH_BYTES = 256 * 1024 * 1024
 """Maximum total size of the replies to a TF.EACH. Without it, a thousand short commands could request gigabytes."""
+_MANY: Final = 8
+"""Fewer SETs are faster one by one."""
 _TOO_MUCH: Final = b"-BUSY too much is read at a time\r\n"
 _NESTED: Final = b"-ERR commands that are executed together cannot hold others that are\r\n"
 
@@ -114,7 +117,7 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
     find, feed = COMMANDS.get, database.shared.feed  # Saves 2 % of a pipelined write.
     database.executed += len(args) - 2  # The TF.EACH itself was counted as one.
     commands = _decode_each(args[1:])
-    if _put_plain_strings(database, commands):
+    if _execute_as_sets(database, args[1:], commands):
         return codec.encode([replies.OK] * len(commands))
     for encoded, words in zip(args[1:], commands, strict=True):
         database.draws = 0
@@ -149,18 +152,19 @@ def _decode_each(commands: list[bytes]) -> list[list[bytes]]:
         return [[]] if len(commands) == 1 else [_decode_each([command])[0] for command in commands]
 
 
-def _put_plain_strings(database: Database, commands: list[list[bytes]]) -> bool:
-    """If all commands are SETs without options, execute them together. Returns whether it did."""
+def _execute_as_sets(database: Database, encoded: list[bytes], commands: list[list[bytes]]) -> bool:
+    """If all commands are SETs of small strings without options, execute them together. Returns whether it did."""
     shared = database.shared
-    # A draft counts the memory of each write, and a waiter must be served after the command that replaces its stream.
-    if commands[0][:1] != [b"SET"] or database.number or type(database) is not Database or shared.waiters.queues:
+    # A waiter must be served directly after the command that replaces its stream.
+    if len(commands) < _MANY or database.number or shared.waiters.queues or not shared.feed.is_only_history:
         return False
-    if set(map(len, commands)) != {3}:
+    if {*map(len, commands)} != {3}:
         return False
     names, keys, values = zip(*commands, strict=True)
-    if names.count(b"SET") < len(names):
+    if names.count(b"SET") < len(names) or max(map(len, values)) >= LARGE_BYTES:
         return False
     database.put_strings(keys, values)
+    shared.feed.record_sets(encoded, database.changes - len(commands))
     return True
 
 
