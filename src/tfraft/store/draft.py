@@ -81,8 +81,10 @@ class DraftDatabase(Database):
         Database.put_back(self, key, value, event)
 
     def take(self, key: bytes, event: bytes = b"") -> Value | None:
-        self._count(key, None)
-        return Database.take(self, key, event)
+        value = Database.take(self, key, event)  # First, since most keys that job queues delete do not exist.
+        if value is not None and value is not self._frozen[crc32(key) % BUCKETS].values.get(key):
+            self.shared.held_bytes -= MEMBER_BYTES + len(value) * (1 if type(value) is bytes else MEMBER_BYTES)
+        return value
 
     def note(self, key: bytes, event: bytes) -> None:
         """The feed would discard the record."""
@@ -90,14 +92,13 @@ class DraftDatabase(Database):
     def _record(self, key: bytes, value: Value | None, event: bytes) -> None:
         """The feed would discard the record."""
 
-    def _count(self, key: bytes, value: Value | None) -> None:
+    def _count(self, key: bytes, value: Value) -> None:
         """Count the memory for replacing the value of `key`. That of a real value is not freed."""
         place = crc32(key) % BUCKETS
         before = self._buckets[place].values.get(key)
         if before is value:
             return
-        if value is not None:
-            self.shared.held_bytes += MEMBER_BYTES + len(value) * (1 if type(value) is bytes else MEMBER_BYTES)
+        self.shared.held_bytes += MEMBER_BYTES + len(value) * (1 if type(value) is bytes else MEMBER_BYTES)
         if before is not None and before is not self._frozen[place].values.get(key):
             self.shared.held_bytes -= MEMBER_BYTES + len(before) * (1 if type(before) is bytes else MEMBER_BYTES)
 
