@@ -21,7 +21,7 @@ def is_idle(raft: RaftState) -> bool:
         return False
     if raft.role is not Role.LEADER:
         return not (raft.reads_to_ask or raft.asked_read)
-    if raft.reads_waiting or raft.open_rounds or raft.broadcast_due or raft.stored_index() > raft.commit_index:
+    if raft.reads_waiting or raft.open_rounds or raft.broadcast_due or raft.may_commit():
         return False
     for progress in raft.progress.values():
         if progress.next_index <= raft.log.last_index and may_be_sent(raft, progress):

@@ -95,7 +95,7 @@ def close_rounds(raft: RaftState) -> None:
     if not rounds:
         return
     count = 1
-    for progress in raft.progress.values():  # As in `stored_index`: the first answer is seldom enough.
+    for progress in raft.progress.values():  # As in `may_commit`: the first answer is seldom enough.
         count += progress.acked_round >= rounds[0].number
     if 2 * count <= len(raft.configuration.voters):
         return

@@ -274,17 +274,21 @@ class RaftState:
         answered[self.server_id] = self.now
         return self.configuration.agreed(answered)
 
-    def stored_index(self) -> int:
-        """On a leader: the index up to which a majority, including our own disk, has stored the log."""
+    def may_commit(self) -> bool:
+        """On a leader: whether enough servers have uncommitted entries that they may be a majority. Most events only
+        add one more, and this is asked after each of them."""
         commit_index = self.commit_index
         if commit_index == self.log.last_index:
-            return commit_index
-        # Most events only add one more server with the latest entries, and this is asked after each of them.
+            return False
         ahead = int(self.durable_index > commit_index)
         for progress in self.progress.values():
             ahead += progress.match_index > commit_index
-        if 2 * ahead <= len(self.configuration.voters):
-            return commit_index
+        return 2 * ahead > len(self.configuration.voters)
+
+    def stored_index(self) -> int:
+        """On a leader: the index up to which a majority, including our own disk, has stored the log."""
+        if not self.may_commit():
+            return self.commit_index
         stored = {server: progress.match_index for server, progress in self.speaking()}
         stored[self.server_id] = self.durable_index
         return self.configuration.agreed(stored)

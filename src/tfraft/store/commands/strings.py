@@ -122,8 +122,12 @@ def set_(database: Database, args: list[bytes]) -> bytes:
 @command("GET key", since=1, arity=2, flags="readonly fast", example="greeting")
 def get(database: Database, args: list[bytes]) -> bytes:
     """Return a string, or nil if the key does not exist."""
-    value = string_at(database, args[1])
-    return replies.NIL if value is None else replies.bulk(value)
+    value = database.get(args[1])
+    if type(value) is bytes:  # Calling `string_at` and `replies.bulk` would double the time.
+        return b"$%d\r\n%b\r\n" % (len(value), value)
+    if value is not None:
+        raise WrongType
+    return replies.NIL
 
 
 @command("SETNX key value", since=1, arity=3, flags="write denyoom fast", access="OW insert", example="code 1234")
