@@ -5,7 +5,7 @@
     StateManager    stores term, vote and log durably
     SnapshotStore   stores the latest snapshot durably
     StateMachine    the application that the cluster replicates
-    NodeLoop        tells the time and runs callbacks
+    Scheduler       tells the time and runs callbacks
 
 All methods are called on the node's event loop, and all callbacks must be called there, exactly once. That may be
 before the method that accepts the callback returns.
@@ -28,13 +28,13 @@ OnSaved = Callable[[TfRaftError | None], None]
 
 
 class ScheduledCall(Protocol):
-    """A callback that a `NodeLoop` has yet to run."""
+    """A callback that a `Scheduler` has yet to run."""
 
     def cancel(self) -> None:
         """Prevent it from running."""
 
 
-class NodeLoop(Protocol):
+class Scheduler(Protocol):
     """The part of asyncio's event loop that a node may use. The simulator and slow motion have loops of their own."""
 
     def time(self) -> float:

@@ -14,7 +14,7 @@ from tfraft.node.counters import Histogram, Sample
 from tfraft.node.fingerprints import Fingerprints
 from tfraft.node.settings import NodeSettings
 from tfraft.node.slow_log import SlowLog
-from tfraft.ports import NodeLoop, OnAnswer
+from tfraft.ports import OnAnswer, Scheduler
 from tfraft.record import record
 from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.session import RAISED, Outcome, OutcomeKind
@@ -95,7 +95,7 @@ class Applier:
         settings: NodeSettings,
         clock: LogClock,
         request: Callable[[ClientRequest, OnAnswer], None],
-        loop: NodeLoop,
+        loop: Scheduler,
         slow_log: SlowLog,
     ) -> None:
         self._slow_log = slow_log

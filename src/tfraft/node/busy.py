@@ -14,7 +14,7 @@ from typing import Final
 from tfraft.core.messages import Busy
 from tfraft.core.raft import Raft
 from tfraft.node.cluster_version import ClusterVersion
-from tfraft.ports import NodeLoop, ScheduledCall
+from tfraft.ports import ScheduledCall, Scheduler
 
 BEAT_S: Final = 0.05
 """The interval between two beats, each of which costs about 0.1 ms. It is halved for short election timeouts."""
@@ -29,7 +29,7 @@ FIRST_VERSION: Final = 3
 class BusyWatch:
     """Watches the event loop of one node, from `start` to `stop`."""
 
-    def __init__(self, raft: Raft, version: ClusterVersion, loop: NodeLoop) -> None:
+    def __init__(self, raft: Raft, version: ClusterVersion, loop: Scheduler) -> None:
         self._raft = raft
         self._version = version
         self._loop = loop

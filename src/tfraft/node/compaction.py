@@ -14,7 +14,7 @@ from tfraft.node.memory_use import return_free_memory
 from tfraft.node.settings import NodeSettings
 from tfraft.node.snapshots import SnapshotReceiver, SnapshotTaker
 from tfraft.node.status import EventKind
-from tfraft.ports import NodeLoop, OnSnapshot, SnapshotStore, StateManager
+from tfraft.ports import OnSnapshot, Scheduler, SnapshotStore, StateManager
 from tfraft.store.sessions import Sessions
 
 LARGE_BYTES: Final = 4 * 1024 * 1024
@@ -36,7 +36,7 @@ class Compaction:
         raft: Raft,
         settings: NodeSettings,
         events: EventReporter,
-        loop: NodeLoop,
+        loop: Scheduler,
         schedule_turn: Callable[[], None],
         fail: Callable[[TfRaftError], None],
     ) -> None:

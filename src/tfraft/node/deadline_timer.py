@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from tfraft.ports import NodeLoop, ScheduledCall
+from tfraft.ports import ScheduledCall, Scheduler
 
 READ_GRACE_S = 0.01
 """After a delay, the time for reading pending messages before the election timer may expire."""
@@ -14,7 +14,7 @@ class DeadlineTimer:
     If it fires more than `late_s` late, the process was suspended or overloaded, and a heartbeat may be waiting in its
     socket. In that case, `on_due` is delayed by `READ_GRACE_S`."""
 
-    def __init__(self, loop: NodeLoop, late_s: float, on_due: Callable[[float], None]) -> None:
+    def __init__(self, loop: Scheduler, late_s: float, on_due: Callable[[float], None]) -> None:
         self._loop = loop
         self._late_s = late_s
         self._on_due = on_due

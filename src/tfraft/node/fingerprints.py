@@ -9,7 +9,7 @@ from collections.abc import Generator, Iterator
 from typing import Final
 
 from tfraft.core.effects import Committed
-from tfraft.ports import NodeLoop
+from tfraft.ports import Scheduler
 from tfraft.store.sessions import Sessions
 
 KEPT_FINGERPRINTS: Final = 8
@@ -22,7 +22,7 @@ PAUSE_TIMES: Final = 100
 class Fingerprints:
     """The fingerprints of one server, by index. Marks are multiples of `every`, a power of two."""
 
-    def __init__(self, sessions: Sessions, loop: NodeLoop, every: int) -> None:
+    def __init__(self, sessions: Sessions, loop: Scheduler, every: int) -> None:
         self._sessions = sessions
         self._loop = loop
         self._every = every

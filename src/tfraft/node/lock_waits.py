@@ -12,7 +12,7 @@ from itertools import count
 from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.ports import NodeLoop, OnAnswer, ScheduledCall
+from tfraft.ports import OnAnswer, ScheduledCall, Scheduler
 from tfraft.store import codec, replies
 from tfraft.store.changes import ChangeRecords
 from tfraft.store.commands.fenced_locks import Ownership, owner_of
@@ -31,7 +31,7 @@ class _WatchedLock:
 class LockWaits:
     """The held queries of one node."""
 
-    def __init__(self, store: Store, loop: NodeLoop) -> None:
+    def __init__(self, store: Store, loop: Scheduler) -> None:
         self._store = store
         self._loop = loop
         self._numbers = count()

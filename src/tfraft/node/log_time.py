@@ -9,7 +9,7 @@ from typing import Final
 
 from tfraft.core.requests import Answer, ClientRequest
 from tfraft.node.clock import LogClock
-from tfraft.ports import NodeLoop, OnAnswer, ScheduledCall
+from tfraft.ports import OnAnswer, ScheduledCall, Scheduler
 from tfraft.store.sessions import Sessions
 
 PAUSE_S: Final = 0.1
@@ -30,7 +30,7 @@ class LogTime:
         self,
         machine: Sessions,
         clock: LogClock,
-        loop: NodeLoop,
+        loop: Scheduler,
         request: Callable[[ClientRequest, OnAnswer], None],
     ) -> None:
         self._machine = machine

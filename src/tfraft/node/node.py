@@ -12,7 +12,7 @@ inputs that arrive before it runs are processed as one batch. Each turn works in
 6. Answer the reads that the state machine can now serve, then all other finished requests.
 
 A turn never waits for the network, and uses callbacks instead of tasks. Of the event loop, it needs only a
-`NodeLoop`, so that the same node also runs in the simulator.
+`Scheduler`, so that the same node also runs in the simulator.
 """
 
 import asyncio
@@ -71,12 +71,12 @@ from tfraft.node.waits import HELD_QUERIES, Waits
 from tfraft.node.watches import POLL, Watches
 from tfraft.node.work_clock import WorkClock
 from tfraft.ports import (
-    NodeLoop,
     OnAnswer,
     OnReply,
     OnSnapshot,
     PeerConnection,
     PeerFactory,
+    Scheduler,
     Server,
     SnapshotStore,
     StateMachine,
@@ -108,7 +108,7 @@ class RaftNode:
         machine: Sessions,
         config: RaftConfig,
         rng: Random,
-        loop: NodeLoop,
+        loop: Scheduler,
         observe: OnEvent | None = None,
         wall_clock: Callable[[], float] = time.time,
         *,
@@ -177,7 +177,7 @@ class RaftNode:
         rng: Random | None = None,
         observe: OnEvent | None = None,
         repair: bool = False,
-        loop: NodeLoop | None = None,
+        loop: Scheduler | None = None,
     ) -> Self:
         """Start a server from the data in `state` and `snapshots`. It then accepts connections at `server.address`.
 

@@ -9,7 +9,7 @@ from tfraft.core.state import RaftState
 from tfraft.errors import StorageFailed
 from tfraft.node.event_reporter import EventReporter
 from tfraft.node.status import EventKind
-from tfraft.ports import NodeLoop, ScheduledCall, StateManager
+from tfraft.ports import ScheduledCall, Scheduler, StateManager
 
 
 class RepairMonitor:
@@ -20,7 +20,7 @@ class RepairMonitor:
         raft: RaftState,
         state: StateManager,
         events: EventReporter,
-        loop: NodeLoop,
+        loop: Scheduler,
         patience_s: float,
         fail: Callable[[StorageFailed], None],
     ) -> None:

@@ -11,7 +11,7 @@ from typing import Final
 from tfraft.core.raft import Raft
 from tfraft.core.requests import TransferLeadership
 from tfraft.core.state import RaftState, Role
-from tfraft.ports import NodeLoop, Server
+from tfraft.ports import Scheduler, Server
 
 HAND_OVER_TIMEOUTS: Final = 2
 """Maximum time that a leader waits for the transfer when it shuts down, in election timeouts."""
@@ -23,7 +23,7 @@ DRAIN_S: Final = 1.0
 class GracefulShutdown:
     """The shutdown of one server. `schedule_turn` is called when there are effects to carry out."""
 
-    def __init__(self, raft: Raft, loop: NodeLoop, schedule_turn: Callable[[], None]) -> None:
+    def __init__(self, raft: Raft, loop: Scheduler, schedule_turn: Callable[[], None]) -> None:
         self._raft = raft
         self._loop = loop
         self._schedule_turn = schedule_turn

@@ -23,7 +23,7 @@ from tfraft.core.raft import Raft
 from tfraft.core.snapshot import moving
 from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, SnapshotNotWritten, TfRaftError, Unavailable
 from tfraft.node.settings import DEFAULT_SNAPSHOT_LOG_BYTES, NodeSettings
-from tfraft.ports import PIECE_BYTES, NodeLoop, OnSnapshot, SnapshotStore, SnapshotWriter
+from tfraft.ports import PIECE_BYTES, OnSnapshot, Scheduler, SnapshotStore, SnapshotWriter
 from tfraft.record import record
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
@@ -279,7 +279,7 @@ class SnapshotReceiver:
         self,
         store: SnapshotStore,
         raft: Raft,
-        loop: NodeLoop,
+        loop: Scheduler,
         on_progress: Callable[[], None],
         on_refused: Callable[[str], None],
         on_error: Callable[[TfRaftError], None],

@@ -22,7 +22,7 @@ from tfraft.node.applying import Read
 from tfraft.node.cluster_version import ClusterVersion
 from tfraft.node.lock_waits import OWNER, LockWaits
 from tfraft.node.watches import POLL
-from tfraft.ports import NodeLoop, OnAnswer, ScheduledCall
+from tfraft.ports import OnAnswer, ScheduledCall, Scheduler
 from tfraft.store import codec, replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.changes import ChangeRecords
@@ -75,7 +75,7 @@ class Waits:
         machine: object,
         raft: Raft,
         version: ClusterVersion,
-        loop: NodeLoop,
+        loop: Scheduler,
         request: Callable[[ClientRequest, OnAnswer], None],
     ) -> None:
         self._store = machine if isinstance(machine, Store) else Store()

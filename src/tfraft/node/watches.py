@@ -28,7 +28,7 @@ from tfraft.errors import CommandError
 from tfraft.node.applying import Read
 from tfraft.node.cluster_version import ClusterVersion
 from tfraft.node.settings import NodeSettings
-from tfraft.ports import NodeLoop, OnAnswer, ScheduledCall
+from tfraft.ports import OnAnswer, ScheduledCall, Scheduler
 from tfraft.store import codec, replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.changes import ChangeRecords
@@ -111,7 +111,7 @@ class Watches:
         settings: NodeSettings,
         raft: Raft,
         version: ClusterVersion,
-        loop: NodeLoop,
+        loop: Scheduler,
     ) -> None:
         self._raft, self._version, self._loop = raft, version, loop
         self._store = store = machine if isinstance(machine, Store) else Store()

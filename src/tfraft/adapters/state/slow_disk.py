@@ -8,7 +8,7 @@ from tfraft.adapters.state.state_manager_wrapper import StateManagerWrapper
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save
 from tfraft.errors import TfRaftError
-from tfraft.ports import NodeLoop, OnSaved, ScheduledCall, StateManager
+from tfraft.ports import OnSaved, ScheduledCall, Scheduler, StateManager
 from tfraft.trace.step import Network
 
 
@@ -18,7 +18,7 @@ class SlowDisk(StateManagerWrapper):
     The save is already on the disk of `state` by then, so a crash leaves nothing that a slow disk could not have. Uses
     the time of `loop`, or of the running loop."""
 
-    def __init__(self, state: StateManager, loop: NodeLoop | None = None) -> None:
+    def __init__(self, state: StateManager, loop: Scheduler | None = None) -> None:
         super().__init__(state)
         self._own_loop = loop
         self._delay_s = 0.0
@@ -50,7 +50,7 @@ class SlowDisk(StateManagerWrapper):
         self._state.save(save, on_done)
 
     @property
-    def _loop(self) -> NodeLoop:
+    def _loop(self) -> Scheduler:
         return self._own_loop or asyncio.get_running_loop()
 
     def _wait(self) -> None:
