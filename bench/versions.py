@@ -10,6 +10,7 @@ error. For Linux only.
 import math
 import sys
 import tempfile
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from statistics import median, stdev
@@ -40,8 +41,11 @@ class Version(TfRaft):
 
 def _busy_s(pid: int) -> float:
     """The CPU time of all threads, from the scheduler's statistics: `times` has a resolution of only 10 ms."""
-    tasks = Path(f"/proc/{pid}/task").iterdir()
-    return sum(int((task / "schedstat").read_text().split()[0]) for task in tasks) / 1e9
+    total_ns = 0
+    for task in Path(f"/proc/{pid}/task").iterdir():
+        with suppress(FileNotFoundError, ProcessLookupError):  # The thread has just ended.
+            total_ns += int((task / "schedstat").read_text().split()[0])
+    return total_ns / 1e9
 
 
 def main(old: str, new: str, load: Load, rounds: int) -> None:
