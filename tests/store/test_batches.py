@@ -50,13 +50,15 @@ def test_history_of_batches_is_trimmed_between_them(store):
     assert (oldest > 0, oldest % len(SETS), len(store.feed.after(oldest, 1_000))) == (True, 0, 800 - oldest)
 
 
-def test_listeners_get_the_records_of_a_batch(store):
+def test_listeners_get_the_records_of_a_turn_together_and_in_order(store):
     published = []
     store.feed.keep(100_000, 0, 0)
-    store.feed.listeners.append(lambda records: published.extend(records.keys()))
-    store.apply(together(list(map(encoded, SETS))))
+    store.feed.listeners.append(lambda records: published.append(list(records)))
+    for command in (encoded("SET first 1"), together(list(map(encoded, SETS))), encoded("SET last 1")):
+        store.apply(command)
     store.feed.publish()
-    assert published == [line.split()[1].encode() for line in SETS]
+    store.feed.publish()
+    assert published == [list(store.feed.after(0, 100))]
 
 
 def test_batch_on_a_draft_leaves_the_store_unchanged(store, run):

@@ -25,7 +25,7 @@ plain SETs, even making the records would add a tenth, so the history keeps the 
 
 from bisect import bisect_right
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import islice
 from operator import itemgetter
@@ -52,6 +52,7 @@ _PART_BYTES: Final = 300
 _WIDTH: Final = 6
 _GROUP: Final = 1
 _KEY: Final = 3
+_CONTENT: Final = 4
 _pack: Final = msgspec.msgpack.Encoder().encode
 _unpack: Final = msgspec.msgpack.Decoder(list).decode
 
@@ -112,6 +113,8 @@ class ChangeFeed:
         """Positions in `_fields`: where the history starts, and where the published records end."""
         self._parts: deque[tuple[int, bytes, _Unpack]] = deque()
         """The packed records before `_fields`, each part with the `changes` of its last one. No group is split."""
+        self._packed_early: list[Any] = []
+        """The fields of records that are in a part already, but not yet published."""
         self._large: dict[int, bytes] = {}
         self._oldest_large = self._size_bytes = self._large_bytes = 0
 
@@ -170,8 +173,8 @@ class ChangeFeed:
             self._pack_published()
         fields, start = self._fields, self._published
         self._published = len(fields)
-        if start < len(fields) and self.listeners:
-            records = ChangeRecords(fields[start:])
+        if self._packed_early or (start < len(fields) and self.listeners):
+            records, self._packed_early = ChangeRecords(self._packed_early + fields[start:]), []
             for listener in self.listeners.copy():
                 listener(records)
 
@@ -192,21 +195,24 @@ class ChangeFeed:
         self._size_bytes += len(packed) + _PART_BYTES
 
     @property
-    def is_only_history(self) -> bool:
-        """Whether records are kept, and nothing needs them before a watch asks for them."""
-        return self.record == self._fields.extend and not (self.listeners or self.notes_new_keys)
+    def takes_sets(self) -> bool:
+        """Whether `record_sets` may be used: records are kept and not observed, and each SET has exactly one."""
+        return self.record == self._fields.extend and not self.notes_new_keys
 
-    def record_sets(self, commands: list[bytes], changes: int) -> None:
-        """Keep these encoded SETs of small strings instead of their records, and remove any that they have added.
+    def record_sets(self, commands: list[bytes], keys: Sequence[bytes], values: Sequence[bytes], changes: int) -> None:
+        """Keep encoded SETs of small strings instead of their records, and remove any that they have added.
 
-        This requires `is_only_history`. `changes` is that of the first database before them."""
+        `changes` is that of the first database before them."""
         fields = self._fields
         while fields and fields[-_WIDTH] > changes:
             del fields[-_WIDTH:]
+        if self.listeners:
+            self._packed_early += fields[self._published :]
+            self._packed_early += _fields_of_sets(changes, self.group, keys, values)
         if fields:
             self._published = len(fields)
             self._pack_published()
-        self._add_part(changes + len(commands), _pack(commands), partial(_fields_of_sets, changes, self.group))
+        self._add_part(changes + len(commands), _pack(commands), partial(_unpack_sets, changes, self.group))
         self.group += len(commands)
 
     def after(self, revision: int, count: int) -> ChangeRecords:
@@ -240,9 +246,15 @@ class ChangeFeed:
         return changes + self._offset
 
 
-def _fields_of_sets(changes: int, group: int, packed: bytes) -> list[Any]:
-    """The records of the SETs that `record_sets` has packed, given the numbers of the record before them."""
-    fields: list[Any] = []
-    for count, (_, key, value) in enumerate(map(codec.words_in, _unpack(packed)), 1):
-        fields += changes + count, group + count, 0, key, value, b"set"
+def _fields_of_sets(changes: int, group: int, keys: Sequence[bytes], values: Sequence[bytes]) -> list[Any]:
+    """The records of consecutive SETs, given the numbers of the record before them."""
+    fields: list[Any] = [0, 0, 0, b"", b"", b"set"] * len(keys)
+    fields[::_WIDTH] = range(changes + 1, changes + 1 + len(keys))
+    fields[_GROUP::_WIDTH] = range(group + 1, group + 1 + len(keys))
+    fields[_KEY::_WIDTH], fields[_CONTENT::_WIDTH] = keys, values
     return fields
+
+
+def _unpack_sets(changes: int, group: int, packed: bytes) -> list[Any]:
+    _, keys, values = zip(*map(codec.words_in, _unpack(packed)), strict=True)
+    return _fields_of_sets(changes, group, keys, values)

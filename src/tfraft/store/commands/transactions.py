@@ -156,7 +156,7 @@ def _execute_as_sets(database: Database, encoded: list[bytes], commands: list[li
     """If all commands are SETs of small strings without options, execute them together. Returns whether it did."""
     shared = database.shared
     # A waiter must be served directly after the command that replaces its stream.
-    if len(commands) < _MANY or database.number or shared.waiters.queues or not shared.feed.is_only_history:
+    if len(commands) < _MANY or database.number or shared.waiters.queues or not shared.feed.takes_sets:
         return False
     if {*map(len, commands)} != {3}:
         return False
@@ -164,7 +164,7 @@ def _execute_as_sets(database: Database, encoded: list[bytes], commands: list[li
     if names.count(b"SET") < len(names) or max(map(len, values)) >= LARGE_BYTES:
         return False
     database.put_strings(keys, values)
-    shared.feed.record_sets(encoded, database.changes - len(commands))
+    shared.feed.record_sets(encoded, keys, values, database.changes - len(commands))
     return True
 
 
