@@ -187,7 +187,7 @@ class Database:
             self._set_deadline(place, key, deadline_ms, b"expired")
 
     def put_strings(self, keys: Iterable[bytes], values: Iterable[bytes]) -> None:
-        """Like `put` for each pair, in a third less time. The caller must call `ChangeFeed.record_sets`."""
+        """Like `put` for each pair, with fewer calls. Afterwards, pass the SETs to `ChangeFeed.record_sets`."""
         buckets, versions, is_usual = self._buckets, self._versions, not (self._is_frozen or self.expiring)
         for key, value in zip(keys, values, strict=True):
             place = crc32(key) & _MASK
