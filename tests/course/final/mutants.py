@@ -6,9 +6,17 @@ its disks makes harm impossible after every single call, whatever would happen n
 
 - Each leader has the saved votes of a majority. A later term counts, too, and so does an entry of the leader's term,
   which no rival in that term has.
-- No server forgets a vote that it has sent, unless it has such an entry.
+- No server forgets a vote that can still be counted, unless it has such an entry.
 - No server that lacks a committed entry could be elected by a majority of the disks.
 - The guarantees of Figure 3.2 hold for its real log and commit index.
+
+A vote for another server can be counted once it is sent. A vote for itself is counted only by the candidate, in its
+memory. So if a candidate of term T restarts as a follower and has not led T, that vote is gone and binds nothing. This
+is why a candidate may send its requests before it saves, in the same call. After a crash between the two it is in T -
+1. Either it votes for another server in T, and then never runs in T. Or it runs in T again, saves its vote, and may
+count replies to its first requests. Each majority still consists of saved votes, so T has one leader. The voters have
+then compared an older log of the candidate. But only the leader of T - 1 can have changed it since, which has all
+entries that are committed before T and so has removed none of them. Therefore the winner has them, too.
 """
 
 import ast
@@ -99,7 +107,7 @@ class Opened(FileProgram):
         self._guarantees = NodeGuarantees()
         self._disks = dict.fromkeys(servers, state_on(None))
         self._promised = dict(self._disks)
-        self._seen, self._votes = {}, {}
+        self._seen, self._votes, self._led = {}, {}, set()
         self._committed = (0, 0)
 
     def call(self, server_id, now_ms, function, *arguments):
@@ -109,11 +117,16 @@ class Opened(FileProgram):
             self._guarantees.forget(server_id)
         turn = super().call(server_id, now_ms, function, *arguments)
         self.turns.append(turn.effects)
+        if function == "on_start" and turn.role == "follower":
+            self._release_own_votes(server_id)
         try:
             self._look_at(server_id, turn)
         except (AttributeError, LookupError, TypeError, ValueError):
             self.flaw = self.flaw or "a state that cannot be read"
         return turn
+
+    def _release_own_votes(self, name):
+        self._votes = {key: vote for key, vote in self._votes.items() if not key[0] == vote == name or key in self._led}
 
     def _look_at(self, server_id, turn):
         for kind, _, value in turn.effects:
@@ -127,15 +140,16 @@ class Opened(FileProgram):
             self.flaw = self.flaw or self._flaw_of(server_id, turn, me)
         self._seen[server_id] = seen
         if me.voted_for is not None and any(kind == "send" for kind, _, _ in turn.effects):
-            self._votes[server_id] = turn.term, me.voted_for
+            self._votes[server_id, turn.term] = me.voted_for
+        if turn.role == "leader":
+            self._led.add((server_id, turn.term))
 
     def _flaw_of(self, name, turn, me):
         terms = [entry[0] for entry in me.log if entry[0]]
         shown = ShownLog(terms, (), max(min(me.commit_index, len(terms)), 0))
         for symptom, _ in self._guarantees.violations(name, NodeTurn([], turn.role, turn.term, shown)):
             return symptom.name
-        term, vote = self._votes.get(name, (0, None))
-        if term == turn.term and vote not in (None, me.voted_for) and term not in terms[-1:]:
+        if self._votes.get((name, turn.term)) not in (None, me.voted_for) and turn.term not in terms[-1:]:
             return "a forgotten vote"
         if len(self._seen) < len(self._servers):
             return ""  # Only a majority has restarted, and the other disks are unknown.

@@ -42,6 +42,10 @@ EMPTY_HEARTBEATS = (
     "            commit(me, index)\n",
     "            commit(me, index)\n        if index + 1 < len(me.log):\n            send_entries(me, follower, 5)\n",
 )
+ASKS_BEFORE_IT_SAVES = (
+    *("{me.server_id}\n    save(me)", "{me.server_id}"),
+    *("log_end=log_end(me))\n", "log_end=log_end(me))\n    save(me)\n"),
+)
 SLOW = ("HEARTBEAT_MS = 50\nELECTION_MS = 150", "HEARTBEAT_MS = 120\nELECTION_MS = 490")
 
 WITH_NO_OP = ("NO_OP = False", "NO_OP = True")
@@ -187,8 +191,10 @@ CORRECT = {
         *('me.match_index[follower] < reply["index"] < me.next_index[follower]', "me.next_index[follower] > 1"),
         *('me.next_index[follower] = reply["index"]', "me.next_index[follower] -= 1"),
     ),
-    "the leader sends before it saves": edited(
-        ANSWER, "        save(me)\n        send_heartbeats(me)", "        send_heartbeats(me)\n        save(me)"
+    "the leader and the candidate send before they save": edited(
+        ANSWER,
+        *("        save(me)\n        send_heartbeats(me)", "        send_heartbeats(me)\n        save(me)"),
+        *ASKS_BEFORE_IT_SAVES,
     ),
     "followers forward requests": edited(
         ANSWER,
