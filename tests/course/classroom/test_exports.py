@@ -57,6 +57,11 @@ CANVAS = {
     "group1_8_9008_1_raft.zip": packed({"log.py": "mine", "helpers.py": ""}),
     "LATE_anon_x7Kq2_9009_log.py": "anonymous",
     "oneilzoë_9_text.html": "",
+    "_11_9010_log.py": "mine",
+    "_11_9011_helpers.py": "",
+    "_LATE_12_9012_log.py": "empty name",
+    "13_9013_log.py": "no name",
+    "LATE_14_9014_log.py": "no name",
 }
 STUDENTS = {
     "Moodle": {
@@ -73,6 +78,10 @@ STUDENTS = {
         ("leeann", "103", False): BOTH,
         ("leeann", "104", False): ("namesake", []),
         ("oneilzoë", "9", False): ("there is no log.py", []),
+        ("student 11", "11", False): BOTH,
+        ("student 12", "12", True): ("empty name", []),
+        ("student 13", "13", False): ("no name", []),
+        ("student 14", "14", True): ("no name", []),
     },
 }
 

@@ -14,6 +14,11 @@ a number if the student has uploaded one with that name before, or a UUID after 
     leeann_LATE_103_9004_helpers-1.py
     anon_x7Kq2_9003_election.py
     leeann_103_text.html
+
+The name is empty if it has no letters or digits, and older versions leave it out for anonymous grading:
+
+    _103_9003_election.py
+    LATE_103_9003_election.py
 """
 
 import re
@@ -39,7 +44,7 @@ _CANVAS: Final = [
     re.compile(rf"(?P<prefix>{student}{number})_(?P<path>{path})")
     for student in (
         r"(?P<late>LATE_)?(?P<name>anon)_(?P<id>[A-Za-z0-9]{5})",
-        r"(?P<name>[^/]+?)_(?P<late>LATE_|late_)?(?P<id>[1-9]\d*)",
+        r"((?!LATE_)(?P<name>[^/]*?)_)?(?P<late>LATE_|late_)?(?P<id>[1-9]\d*)",
     )
     for number, path in ((r"_[1-9]\d*", r"[^/]+"), ("", r"(text|link)\.html"))
 ]
@@ -132,7 +137,8 @@ def _canvas_entries(files: Files) -> tuple[list[Entry], Files]:
     uses = Counter(wanted.values())
     entries: dict[str, Entry] = {}
     for found in matches:
-        new = Entry(found["name"], {}, f"{found['prefix']}_feedback.txt", found["id"], bool(found["late"]))
+        name = found["name"] or f"student {found['id']}"
+        new = Entry(name, {}, f"{found['prefix']}_feedback.txt", found["id"], bool(found["late"]))
         entry = entries.setdefault(found["id"], new)
         # Two versions of a file keep their full names, so that neither is taken for the only one.
         entry.files[wanted[found[0]][1] if uses[wanted[found[0]]] == 1 else found[0]] = files[found[0]]
