@@ -14,6 +14,8 @@ from tfraft.course.cluster import TICK_S, StudentCluster
 from tfraft.course.final.live import WholeNodeCluster
 from tfraft.course.node import COMPACTED_AFTER, FILES, TimedCommand
 from tfraft.course.syllabus import NODE
+from tfraft.dashboard.cluster_view import OwnCluster
+from tfraft.dashboard.openapi import description
 from tfraft.errors import OutcomeUnknown, SettingError
 
 PACE = 5.0
@@ -94,6 +96,35 @@ def test_whole_node_shows_its_messages_by_type_and_its_log():
             await eventually(lambda: {node.leader_id for node in cluster._nodes.values()} == {cluster.leader[0]})
 
     run(story())
+
+
+def test_leader_of_whole_nodes_has_contact_with_the_followers_that_answer():
+    async def story():
+        async with WholeNodeCluster(NODE.answer_file) as cluster:
+            await cluster.set_pace(0)
+            await cluster.kill_node("n3")
+            for _ in range(3_000):
+                cluster.pass_time(TICK_S)
+                if cluster.leader:
+                    break
+            write = asyncio.ensure_future(execute(cluster, "SET", "a", "b"))
+            await asyncio.sleep(0)
+            for _ in range(20):
+                cluster.pass_time(TICK_S)
+            peers = (await cluster.status(cluster.leader[0])).peers
+            await write
+            assert [(peer.match_index, peer.heard_s is not None) for peer in peers] == [(1, True), (0, False)]
+
+    run(story())
+
+
+@pytest.mark.parametrize("is_whole", [True, False])
+def test_dashboard_offers_only_what_the_cluster_of_a_student_accepts(is_whole):
+    cluster = WholeNodeCluster(NODE.answer_file) if is_whole else StudentCluster({})
+    paths = description(OwnCluster(cluster, "", ()).lacks)["paths"]
+    assert ("/v1/nodes" in paths, "delete" in paths["/v1/nodes/{id}"]) == (not is_whole, not is_whole)
+    assert not paths.keys() & {"/v1/nodes/{id}:snapshot", "/v1/leader:transfer", "/v1/backup"}
+    assert "/v1/nodes/{id}:kill" in paths
 
 
 def test_node_that_needs_discarded_entries_receives_a_snapshot(tmp_path):

@@ -55,7 +55,9 @@ class ClusterInfo:
 
     `is_ours`: we can start and stop the nodes and inject network faults. `has_slow_motion`: time can be slowed down
     for the nodes. `objects` are the classes of the replicated objects that we have given to the nodes.
-    The nodes of a student may have `only_commands` of the store, and may keep their logs to themselves."""
+    The nodes of a student may have `only_commands` of the store, and may keep their logs to themselves.
+    `lacks` names the requests that they always refuse, so that these are not offered: `add`, `remove`, `change`,
+    `update`, `transfer`, `snapshot` or `backup`."""
 
     kind: str
     data_dir: str | None
@@ -65,6 +67,7 @@ class ClusterInfo:
     objects: tuple[type[ReplicatedBase], ...] = ()
     only_commands: tuple[str, ...] = ()
     shows_logs: bool = True
+    lacks: tuple[str, ...] = ()
 
 
 class Cluster(Protocol):

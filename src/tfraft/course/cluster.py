@@ -221,7 +221,7 @@ class StudentCluster(FaultInjection, Cluster):
 
     @property
     def info(self) -> ClusterInfo:
-        return ClusterInfo("memory", None, has_slow_motion=True)
+        return ClusterInfo("memory", None, has_slow_motion=True, lacks=("update", "transfer", "snapshot", "backup"))
 
     @property
     def members(self) -> Sequence[Member]:

@@ -134,7 +134,7 @@ def live(view: ClusterView) -> ASGIApp:
         return Response(feed.complete_trace(), media_type=TRACE_TYPE)
 
     async def openapi(request: Request) -> Response:
-        return json_response(description())
+        return json_response(description(view.lacks))
 
     async def liveness(request: Request) -> Response:
         return PlainTextResponse("ok\n")

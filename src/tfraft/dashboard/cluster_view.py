@@ -34,12 +34,13 @@ class Forks(Protocol):
 
 class ClusterView(Protocol):
     """A cluster shown as `name`. `hosts` are additional host names, `guard` is the access control, and `forks` has the
-    forks, if they are supported."""
+    forks, if they are supported. `lacks` is that of its `ClusterInfo`."""
 
     name: str
     hosts: Sequence[str]
     guard: Guard
     forks: Forks | None
+    lacks: Sequence[str]
 
     async def cluster(self) -> tuple[Cluster, Feed]:
         """The cluster and its event feed. Raises `Unavailable` if there is none yet."""
@@ -63,6 +64,7 @@ class OwnCluster:
         self.name = name
         self.hosts = hosts
         self.forks = forks
+        self.lacks: Sequence[str] = cluster.info.lacks
         self._cluster = cluster
         self._feed = Feed(cluster, name)
 
@@ -93,6 +95,7 @@ class ClusterOfNode:
         self.hosts = hosts
         self.guard = guards.servers
         self.forks: Forks | None = None
+        self.lacks: Sequence[str] = ()
         self._credentials = guards.credentials
         self._node = node
         self._address = address

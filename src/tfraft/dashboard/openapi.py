@@ -1,6 +1,7 @@
 """The OpenAPI 3.1 description of the API, generated from operations, resources and document types."""
 
 import re
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final
 
@@ -41,8 +42,8 @@ _NOT_DONE: Final = {
 _ABOUT: Final = "Each fork offers the same requests below the path that POST /v1/forks returns."
 
 
-def description() -> dict[str, Any]:
-    """The document at /openapi.json."""
+def description(lacks: Sequence[str] = ()) -> dict[str, Any]:
+    """The document at /openapi.json, from which the page takes its buttons. It leaves out what the cluster `lacks`."""
     types = {one for operation in OPERATIONS for one in (operation.response_type, operation.body_type) if one} | {
         Problem
     }
@@ -50,7 +51,7 @@ def description() -> dict[str, Any]:
     schemas, components = msgspec.json.schema_components(ordered, ref_template=_REFERENCES)
     by_type = dict(zip(ordered, schemas, strict=True))
     paths: dict[str, dict[str, Any]] = {}
-    for operation in OPERATIONS:
+    for operation in (one for one in OPERATIONS if one.needs not in lacks):
         described = _describe_operation(operation, by_type)
         paths.setdefault(PREFIX + operation.path, {})[operation.method.lower()] = described
     paths |= {resource.path: {"get": _describe_resource(resource)} for resource in (*RESOURCES, PAGE)}

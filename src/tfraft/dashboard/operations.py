@@ -56,6 +56,8 @@ class ApiOperation:
     query: tuple[tuple[str, int], ...] = ()
     """Positive integers, with their defaults."""
     fault: Fault | None = None
+    needs: str = ""
+    """Its name in `ClusterInfo.lacks`."""
 
 
 # --- Reading the state of the cluster ---
@@ -203,14 +205,24 @@ OPERATIONS: Final = (
         *("GET", "/nodes/{id}/log", "Entries of the log of a node", doc.LogDocument, _log),
         query=(("from", 1), ("limit", 100)),
     ),
-    ApiOperation("GET", "/backup", "Take a backup, as tf-raft backup does", Download, _backup),
+    ApiOperation("GET", "/backup", "Take a backup, as tf-raft backup does", Download, _backup, needs="backup"),
     ApiOperation("POST", "/commands", "Run a command of the store", doc.ReplyDocument, _command, doc.CommandWords),
-    ApiOperation("POST", "/nodes", "Start a node and make it a member (§4.1)", doc.Done, _add, doc.NewNode),
-    ApiOperation("DELETE", "/nodes/{id}", "Remove a member (§4.2.2)", doc.Done, _remove),
-    ApiOperation("POST", "/voters", "Replace the voters in one step (§4.3)", doc.Done, _voters, doc.Voters),
-    ApiOperation(*("POST", "/nodes/{id}:update", "Change the address of a node", doc.Done, _update, doc.Address)),
-    ApiOperation("POST", "/leader:transfer", "Transfer leadership (§3.10)", doc.Done, _transfer, doc.Successor),
-    ApiOperation("POST", "/nodes/{id}:snapshot", "Take a snapshot (ch. 5)", doc.Done, _snapshot, doc.Nothing),
+    ApiOperation(
+        "POST", "/nodes", "Start a node and make it a member (§4.1)", doc.Done, _add, doc.NewNode, needs="add"
+    ),
+    ApiOperation("DELETE", "/nodes/{id}", "Remove a member (§4.2.2)", doc.Done, _remove, needs="remove"),
+    ApiOperation(
+        "POST", "/voters", "Replace the voters in one step (§4.3)", doc.Done, _voters, doc.Voters, needs="change"
+    ),
+    ApiOperation(
+        *("POST", "/nodes/{id}:update", "Change the address of a node", doc.Done, _update, doc.Address), needs="update"
+    ),
+    ApiOperation(
+        "POST", "/leader:transfer", "Transfer leadership (§3.10)", doc.Done, _transfer, doc.Successor, needs="transfer"
+    ),
+    ApiOperation(
+        "POST", "/nodes/{id}:snapshot", "Take a snapshot (ch. 5)", doc.Done, _snapshot, doc.Nothing, needs="snapshot"
+    ),
     ApiOperation("POST", "/forks", "Fork the cluster from a point in time", doc.ForkDocument, _fork, doc.When),
     *map(_fault_operation, FAULTS.values()),
 )

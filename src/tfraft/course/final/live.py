@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from itertools import takewhile
 from pathlib import Path
 from typing import Any, Final
 
@@ -19,7 +20,7 @@ from tfraft.course.server import LEADER
 from tfraft.course.student import Broken, Mistake
 from tfraft.course.world import Sent
 from tfraft.errors import OutcomeUnknown, SettingError
-from tfraft.node.status import LogEntry
+from tfraft.node.status import LogEntry, NodeStatus, PeerStatus
 from tfraft.store import codec, replies
 
 _SLOWDOWN: Final = 4
@@ -45,6 +46,8 @@ class WholeNodeCluster(StudentCluster):
         self._timers: dict[ServerId, dict[Any, float]] = {}
         self._values: dict[int, Any] = {}
         """The latest messages, by their numbers."""
+        self._arrived_at_s: dict[tuple[ServerId, ServerId], float] = {}
+        """When a message last arrived, by its sender and its target."""
         self._numbers = dict.fromkeys(CLIENTS, 0)
         self._idle: asyncio.Queue[str] = asyncio.Queue()
         for client in CLIENTS:
@@ -53,7 +56,22 @@ class WholeNodeCluster(StudentCluster):
 
     @property
     def info(self) -> ClusterInfo:
-        return replace(super().info, only_commands=tuple(WORDS), shows_logs=self._shows_logs)
+        info = super().info
+        lacks = ("add", "remove", "change", *info.lacks)
+        return replace(info, only_commands=tuple(WORDS), shows_logs=self._shows_logs, lacks=lacks)
+
+    async def status(self, server_id: ServerId) -> NodeStatus | None:
+        status = await super().status(server_id)
+        if status is None or status.role != LEADER:
+            return status
+        return replace(status, peers=[self._peer(server_id, one) for one in self._founders if one != server_id])
+
+    def _peer(self, leader_id: ServerId, peer_id: ServerId) -> PeerStatus:
+        """The leader's own variables are unknown, so this is what has arrived there, and what the shown logs share."""
+        pairs = zip(self._nodes[leader_id].server.log, self._nodes[peer_id].server.log, strict=False)
+        match_index = sum(1 for _ in takewhile(lambda pair: pair[0].term == pair[1].term, pairs))
+        at_s = self._arrived_at_s.get((peer_id, leader_id))
+        return PeerStatus(peer_id, match_index, match_index + 1, 0, None if at_s is None else self._now_s - at_s)
 
     def _boot(self, server_id: ServerId) -> None:
         self._timers[server_id] = {}
@@ -63,6 +81,7 @@ class WholeNodeCluster(StudentCluster):
         node.report_action("Restart", f"{server_id} starts in term {node.server.current_term}", "§3.8")
 
     def _deliver(self, sent: Sent) -> None:
+        self._arrived_at_s[sent.source, sent.target] = self._now_s
         if sent.number in self._values:
             self._nodes[sent.target].report_action("Receive", "", "", sent)
             self._turn(sent.target, "on_message", sent.source, self._values[sent.number])

@@ -189,6 +189,7 @@ prepareStories(
   (link) => void app.openLink(link),
   (text) => app.open(text),
   () => app.live !== null,
+  (operation) => app.page.runner.offered.has(operation),
 );
 requestAnimationFrame((now) => app.frame(now));
 setInterval(() => app.link(), LINK_EVERY_MS);

@@ -58,15 +58,15 @@ TOPICS: Final = ("cluster", "faults", *_GROUPS, "all")
 
 async def help_(context: Context, args: list[str]) -> None:
     """Show the first screen, a command with an example, the commands of a topic, or a section or term of Raft."""
-    only = context.cluster.info.only_commands
+    only, lacks = context.cluster.info.only_commands, context.cluster.info.lacks
     known: dict[str, Command | Verb] = {one.name: one for one in COMMANDS.values() if not only or one.name in only}
-    known.update(context.verbs)
+    verbs = {name: verb for name, verb in context.verbs.items() if name.lower() not in lacks}
+    known.update(verbs)
     words = " ".join(args)
     command, topic, sections = known.get(words.upper()), _topic_named(words), sections_of(words)
     if not args and only:
-        verbs = {usage: text for usage, text in _FIRST_SCREEN.items() if usage.split()[0] in context.verbs}
-        verbs.pop("ADD", None)
-        _list(context, {_brief(known[name].usage): known[name].summary for name in only} | verbs)
+        first = {usage: text for usage, text in _FIRST_SCREEN.items() if usage.split()[0] in verbs}
+        _list(context, {_brief(known[name].usage): known[name].summary for name in only} | first)
         context.output.say("More commands: HELP cluster, faults")
     elif not args:
         _list(context, _FIRST_SCREEN)

@@ -6,7 +6,7 @@
 import { addressOf, contentOf } from "../server/api.js";
 import { byId, make } from "./dom.js";
 
-/** First experiments for a test cluster. @type {[string, string][]} */
+/** First experiments for a test cluster, some with an operation that they need. @type {[string, string, string?][]} */
 const EXPERIMENTS = [
   [
     "Stop the leader.",
@@ -23,8 +23,12 @@ const EXPERIMENTS = [
     "Let a node catch up.",
     "Kill a node, write a few entries, and start it again. The leader goes back in its log until both agree.",
   ],
-  ["Add a server.", "Add a node. It receives the log before it becomes a voter."],
-  ["Transfer leadership.", "Choose a follower, then Make leader. This needs no election timeout."],
+  ["Add a server.", "Add a node. It receives the log before it becomes a voter.", "POST /v1/nodes"],
+  [
+    "Transfer leadership.",
+    "Choose a follower, then Make leader. This needs no election timeout.",
+    "POST /v1/leader:transfer",
+  ],
 ];
 
 /** @typedef {{name: string, title: string}} Listed */
@@ -35,8 +39,9 @@ const EXPERIMENTS = [
  * @param {(link: Link) => void} open  Plays a story, a bug or a seed.
  * @param {(text: string) => void} openText  Plays a trace.
  * @param {() => boolean} isLive  Whether there is a running cluster.
+ * @param {(operation: string) => boolean} isOffered  Whether that cluster offers an operation.
  */
-export function prepareStories(open, openText, isLive) {
+export function prepareStories(open, openText, isLive, isOffered) {
   const dialog = /** @type {HTMLDialogElement} */ (byId("stories"));
   const file = make("input", { type: "file", accept: ".jsonl,.json,.txt", "aria-label": "Trace file" });
   file.addEventListener("change", () => {
@@ -50,6 +55,7 @@ export function prepareStories(open, openText, isLive) {
       dialog.close();
       open({ kind, name, minutes: "", at: null });
     };
+    const experiments = EXPERIMENTS.filter(([, , operation]) => !operation || isOffered(operation));
     dialog.replaceChildren(
       make(
         "form",
@@ -59,7 +65,7 @@ export function prepareStories(open, openText, isLive) {
           make(
             "ol",
             { class: "experiments" },
-            ...EXPERIMENTS.map(([title, text]) => make("li", {}, make("b", {}, title), ` ${text}`)),
+            ...experiments.map(([title, text]) => make("li", {}, make("b", {}, title), ` ${text}`)),
           ),
         make("h2", {}, "Step by step"),
         buttons(listed, (name) => play("story", name)),
