@@ -75,9 +75,10 @@ def _ended(step: AnyStep, path: Path, seeds: int, stopped: str, code: int) -> Re
     facts = (
         "it was still running when the time was up" if stopped else f"it has ended the process with exit code {code}"
     )
-    failure = FailedRun(
-        "a function that does not return", [], Mistake(ENDS, facts, None if place is None else int(place[1]))
-    )
+    advice = "Is there an endless loop, a sleep or an input()? Does each call do more work than the one before?"
+    line = None if place is None else int(place[1])
+    mistake = Mistake(ENDS, facts, line, advice=advice if stopped else "", is_fatal=True)
+    failure = FailedRun("a function that does not return", [], mistake)
     return Report([], [scene.title for scene in step.scenes], 0, seeds, failure, (ENDS,))
 
 

@@ -78,6 +78,8 @@ class Mistake:
     symptom: str = ""
     """In the final step: the name of what was seen from outside, with which `facts` begins."""
     advice: str = ""
+    is_fatal: bool = False
+    """Whether the check cannot go on, because the code hangs or cannot be started. Then no scene has a result."""
 
 
 class Broken(Exception):

@@ -1,8 +1,10 @@
 """`tf-raft learn`: from an empty file to a finished step."""
 
 import json
+import shlex
 import subprocess
 import sys
+from functools import partial
 
 import pytest
 
@@ -10,6 +12,7 @@ from tests.course.final.nodes import ANSWER, JAVASCRIPT, needs_node
 from tests.course.solutions import answer, changed
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
+from tfraft.course.check_process import check_apart
 from tfraft.course.steps import STEPS
 from tfraft.course.syllabus import NODE, SYLLABUS
 from tfraft.trace.step import read_header
@@ -122,6 +125,20 @@ def test_starter_in_javascript_runs_and_is_told_to_start_an_election(capsys):
 
 
 @pytest.mark.process
+@pytest.mark.parametrize("is_command", [False, True])
+def test_node_that_hangs_gets_one_message_instead_of_failed_scenes(folder, capsys, monkeypatch, is_command):
+    monkeypatch.setattr("tfraft.course.final.command.FIRST_ANSWER_S", 0.3)
+    monkeypatch.setattr("tfraft.cli.commands.learn.check_apart", partial(check_apart, run_timeout_s=0.3))
+    (folder / "node.py").write_text(f"{ANSWER}\nimport time\ntime.sleep(600)\n", encoding="utf-8")
+    how = ["--command", shlex.join([sys.executable, "-S", "node.py"])] if is_command else []
+    assert learn("check", "node", *how) == ExitCode.VIOLATION
+    output = capsys.readouterr().out
+    assert output.startswith("STOPPED  The check could not go on, so the scenes have no result.\n\n")
+    assert "Is there an endless loop" in output
+    assert "FAILED" not in output
+
+
+@pytest.mark.process
 @needs_node
 def test_learn_run_executes_commands_with_a_node_in_another_language(folder):
     (folder / "mine.js").write_text(JAVASCRIPT, encoding="utf-8")
@@ -134,10 +151,13 @@ def test_learn_run_executes_commands_with_a_node_in_another_language(folder):
 @pytest.mark.parametrize("shows_log", [True, False])
 def test_prompt_tells_only_what_a_whole_node_has_and_shows(folder, shows_log):
     (folder / "node.py").write_text(NODE.answer if shows_log else ANSWER, encoding="utf-8")
-    command, lines = [sys.executable, "-m", "tfraft", "learn", "run", "node"], "SET a 1\nHELP\nSTATUS\nLOG n1\n"
+    command, lines = (
+        [sys.executable, "-m", "tfraft", "learn", "run", "node"],
+        "SET a 1\nHELP\nHELP cluster\nSTATUS\nLOG n1\n",
+    )
     done = subprocess.run(command, input=lines, capture_output=True, text=True, timeout=120)
     shown = done.stdout + done.stderr
-    assert ("APPEND" in shown, "HSET" in shown, "ADD" in shown) == (True, False, False)
+    assert ("APPEND" in shown, "HSET" in shown, "ADD" in shown, "TRANSFER" in shown) == (True, False, False, False)
     assert ("applied" in shown, "does not show its log" in shown) == (shows_log, not shows_log)
 
 

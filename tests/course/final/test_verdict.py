@@ -24,6 +24,7 @@ from tests.docs.blocks import the_block
 from tfraft.course.check import explanation
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.scenes import SCENES, random_play
+from tfraft.course.final.symptoms import EARLY_WRITE
 from tfraft.course.final.verdict import explained, failures_in
 from tfraft.course.syllabus import NODE, check_step, milestones_of
 
@@ -181,6 +182,13 @@ def test_advice_asks_about_the_code_that_is_wrong(path, changes, title, advice):
     path.write_text(edited(NODE.answer, *changes))
     scene = next(scene for scene in SCENES if scene.title.startswith(title))
     assert advice in explained(next(failures_in(scene, FileProgram(path)))).mistake.advice
+
+
+def test_advice_begins_with_the_symptom_and_ends_with_the_scene(path):
+    scene = next(scene for scene in SCENES if scene.title == "all servers crash")
+    path.write_text(MISTAKES["the leader commits at once"])
+    advice = explained(next(failures_in(scene, FileProgram(path)))).mistake.advice
+    assert advice == f"{EARLY_WRITE.advice} Also check what this scene aims at: {scene.advice}"
 
 
 def harm_in(mistake):

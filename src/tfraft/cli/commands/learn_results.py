@@ -12,6 +12,8 @@ _MAX_PRINTED_LINES = 20
 
 def scene_lines(step: AnyStep, report: Report) -> list[str]:
     """A line for each scene and for the random clusters. Milestones after the first failed one have only their sum."""
+    if report.failure is not None and report.failure.mistake.is_fatal:
+        return ["STOPPED  The check could not go on, so the scenes have no result."]
     lines = [] if milestones_of(step) else _results([scene.title for scene in step.scenes], report)
     has_failed = False
     for number, (name, titles) in enumerate(milestones_of(step).items(), 1):

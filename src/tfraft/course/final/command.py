@@ -18,6 +18,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from itertools import groupby
 from pathlib import Path
@@ -269,7 +270,7 @@ class CommandProgram:
         try:
             return _NodeProcess(words, Path(self._folder.name, str(self._started)))
         except OSError as error:
-            self._fatal = Mistake(STARTS, f"{words[0]} cannot be started: {error.strerror or error}")
+            self._fatal = Mistake(STARTS, f"{words[0]} cannot be started: {error.strerror or error}", is_fatal=True)
             raise Broken(self._fatal) from None
 
     def _run_build(self) -> None:
@@ -283,7 +284,7 @@ class CommandProgram:
         if code != 0:
             sys.stdout.write(_both_ends(printed))
             how = f"not ended in {BUILD_S:g} s" if self._hang else f"failed{_reason_in(printed)}"
-            self._fatal = Mistake(STARTS, f"{shlex.join(self._build)} has {how}")
+            self._fatal = Mistake(STARTS, f"{shlex.join(self._build)} has {how}", is_fatal=True)
             raise Broken(self._fatal)
 
     def _turn_of(self, process: _NodeProcess, line: bytes) -> NodeTurn:
@@ -335,7 +336,8 @@ class CommandProgram:
             mistake = Mistake(SPEAKS_PROTOCOL, facts, advice=advice)
         self._failures += 1
         # A program that cannot start, or that hangs, would take too long to fail in every run.
-        if self._hang or self._events == 1 or self._failures >= _MAX_FAILURES:
+        mistake = replace(mistake, is_fatal=bool(self._hang) or self._events == 1)
+        if mistake.is_fatal or self._failures >= _MAX_FAILURES:
             self._fatal = mistake
         return Broken(mistake)
 

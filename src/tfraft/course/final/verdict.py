@@ -88,7 +88,9 @@ def check_node(
         failures = [one for title in titles for one in sorted(check.failures[title], key=partial(_is_charged, title))]
         if not failures:
             return Report(passed, [], seeds, seeds, None)
-        first = _clearest(failures)
+        first = check.fatal or _clearest(failures)
+        if check.fatal:
+            passed, failed = [], [scene.title for scene in SCENES]
         rules = tuple(dict.fromkeys(one.finding.rule for one in (first, *failures)))
         unsafe = [one for one in failures if one.finding.rule.is_safety and not first.finding.rule.is_safety]
         hidden = explained(_clearest(unsafe)) if unsafe else None
@@ -104,6 +106,8 @@ class _NodeCheck:
         """The number of runs of random clusters in which the code has raised."""
         self.is_mute = True
         """Whether no client has received an answer yet."""
+        self.fatal: Failure | None = None
+        """The failure after which the program could not be called any more."""
         self._program = program
         self._has_flooded = False
 
@@ -124,6 +128,8 @@ class _NodeCheck:
             self.is_mute &= not any(call.is_answered for call in world.calls)
             errors += None in world.findings
             for failure in failures_of(scene, world):
+                if self.fatal is None and failure.finding.error and failure.finding.error.is_fatal:
+                    self.fatal = failure
                 if failure.finding.rule.is_safety or not is_decided:
                     self._charge(failure)
         self.errors += errors * (scene not in SCENES)
@@ -239,12 +245,11 @@ def _advice(failure: Failure) -> str:
     advice = first.advice or first.symptom.advice
     if first.symptom in (LOST_WRITE, WRONG_ANSWER) and not first.advice and failure.world.is_calm(first.end):
         return WITHOUT_A_FAULT
-    # The scene's question is more precise, but only if the scene has failed for the reason that it aims at.
+    # The scene's question is more precise, but comes last: a symptom has many causes, and a scene aims at only one.
     is_aimed = scene.symptom in (symptom, symptom.leads_to) and failure.milestone is scene.milestone
     if not (scene.advice and is_aimed) or first.symptom in (COMMITS_DIFFER, LOGS_DIFFER):
         return advice
-    # A write can be lost in many ways, and any of them can show in a scene that aims at another.
-    return f"{scene.advice} If that is right: {advice}" if scene.symptom is LOST_WRITE else scene.advice
+    return f"{advice} Also check what this scene aims at: {scene.advice}"
 
 
 def explained(failure: Failure) -> FailedRun:
