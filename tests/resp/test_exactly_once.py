@@ -103,6 +103,14 @@ async def test_an_expired_session_has_its_own_error() -> None:
             "SESSION USE 1\nMULTI\nSESSION RUN 1 GET n\nDISCARD",
             b"+OK\r\n+OK\r\n-ERR within MULTI, SESSION RUN takes EXEC alone\r\n+OK\r\n",
         ),
+        (
+            "MULTI\nSESSION RUN 1 EXEC\nEXEC",
+            b"+OK\r\n-ERR no session: SESSION OPEN or SESSION USE comes first\r\n-ERR EXEC without MULTI\r\n",
+        ),
+        (
+            "SESSION USE 1\nMULTI\nSESSION RUN x EXEC\nEXEC",
+            b"+OK\r\n+OK\r\n-ERR value is not an integer or out of range\r\n-ERR EXEC without MULTI\r\n",
+        ),
         ("SESSION FOO", b"-ERR unknown subcommand 'FOO'. Try SESSION HELP.\r\n"),
     ],
 )

@@ -15,7 +15,7 @@ from typing import Final
 
 from tfraft.core.requests import ClientRequest, RegisterClient
 from tfraft.resp.commands.declaration import ClusterReply, Declarations, Order, Result
-from tfraft.resp.commands.transactions import execute
+from tfraft.resp.commands.transactions import discard, execute
 from tfraft.resp.state import ClientState
 from tfraft.resp.store_commands import args_for_store, check
 from tfraft.resp.tracking import keys_read_by
@@ -75,20 +75,20 @@ def use(client: ClientState, args: list[bytes]) -> bytes:
 def run(client: ClientState, args: list[bytes]) -> Result:
     """Execute a command once. If the number was used before, return the stored reply."""
     words = args[4:] if _NUMBER.fullmatch(args[3]) else args[3:]  # No command name is a number.
-    sequence_num = _number(args[2])
-    lowest = _number(args[3]) if len(words) < len(args) - 3 else 0
-    if not client.session_id:
-        raise CommandFailed(_NO_SESSION)
-    if sequence_num is None or lowest is None or sequence_num == _CLOSING:
-        raise NotAnInteger
-    if not words:
-        raise WrongArity("session|run")
-    request = ClientRequest(b"", client.session_id, sequence_num, lowest)
-    if words[0].upper() == b"EXEC" and len(words) == 1:
-        return execute(client, request)
-    if client.transaction is not None:
+    is_exec = len(words) == 1 and words[0].upper() == b"EXEC"
+    if client.transaction is not None and not is_exec:
         client.transaction.is_aborted = True
         raise CommandFailed(_IN_TRANSACTION)
+    sequence_num = _number(args[2])
+    lowest = _number(args[3]) if len(words) < len(args) - 3 else 0
+    if not client.session_id or sequence_num is None or lowest is None or sequence_num == _CLOSING:
+        if client.transaction is not None:
+            discard(client, args)  # As in Redis, an EXEC that is refused ends the transaction.
+        raise NotAnInteger if client.session_id else CommandFailed(_NO_SESSION)
+    if not words:
+        raise WrongArity("session|run")
+    if is_exec:
+        return execute(client, ClientRequest(b"", client.session_id, sequence_num, lowest))
     found = check(words)
     if isinstance(found, bytes):
         if found.startswith(b"-ERR unknown command"):
