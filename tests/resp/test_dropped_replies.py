@@ -116,3 +116,16 @@ async def test_waiting_client_gets_an_error_if_its_command_cannot_be_sent_again(
         one.gateway.refusals.append(Answer(status))
         one.gateway.store.wait_listener.on_called(None)
         await client.expect(NO_LEADER)
+
+
+@on_both_loops
+async def test_requests_after_quit_do_not_cut_off_the_replies_that_are_still_unsent():
+    async with lab() as one:
+        client = await one.client()
+        await client.ask(requests("SETRANGE k 3999999 x"), b":4000000\r\n")
+        client.writer.transport.pause_reading()
+        client.send(requests("MGET k k k k\nQUIT"))
+        await eventually(lambda: any(state.is_closing for state in one.server.state.clients.values()))
+        client.send(requests("PING"))
+        client.writer.transport.resume_reading()
+        assert (await client.read_until_closed()).endswith(b"x\r\n+OK\r\n")

@@ -167,8 +167,11 @@ class Connection(asyncio.Protocol):
         is_idle = not may_be_idle and now_s - client.last_received_s > limits.timeout_s
         if not self._is_paused and (is_slow or is_idle):
             self._abort()
-        elif now_s > self._lingers_until_s and self._transport is not None:
-            self._transport.close()
+        elif self._lingers_until_s < inf and self._transport is not None:
+            if self._transport.get_write_buffer_size() and not self._is_finishing:
+                self._lingers_until_s = now_s + LINGER_S
+            elif now_s > self._lingers_until_s:
+                self._transport.close()
         self._resume_if_stuck()
         if self._is_paused and (wait := _wait_of(client)):
             self._read_during(wait, client)
@@ -300,7 +303,7 @@ class Connection(asyncio.Protocol):
 
     def _close_if_done(self, client: ClientState, transport: asyncio.Transport) -> None:
         """Close the connection if all requests are answered and no more are to come."""
-        if client.is_closing and self._may_still_send and transport.can_write_eof():
+        if client.is_closing and self._must_linger(transport) and transport.can_write_eof():
             # The client may still be sending. Closing now would reset the connection, and the client might lose replies
             # that it has not read yet.
             transport.write_eof()
@@ -310,13 +313,14 @@ class Connection(asyncio.Protocol):
         elif self.is_sent_away and self._reader.is_between_requests and not self._is_paused:
             transport.close()  # While reading is paused, the socket may hold the rest of a pipeline.
 
-    @property
-    def _may_still_send(self) -> bool:
-        """Whether the server ends the connection while further requests are probably on their way."""
+    def _must_linger(self, transport: asyncio.Transport) -> bool:
+        """Whether further requests may arrive before the client has all replies."""
         if self._is_half_closed:
             return False
+        if self._lingers_until_s < inf or transport.get_write_buffer_size():
+            return True
         if self._replies.dropped:
-            return self._is_paused or not self._reader.is_between_requests or self._lingers_until_s < inf
+            return self._is_paused or not self._reader.is_between_requests
         return self._is_finishing
 
     def _max_unread_bytes(self) -> int:
