@@ -325,6 +325,25 @@ def test_retry_ends_if_its_session_is_full():
     with_client(test, Leader("answered", "answered", "nothing", full))
 
 
+def test_large_writes_that_a_full_session_has_refused_are_not_sent_again_all_at_once(monkeypatch):
+    full = Answer(AnswerStatus.REFUSED, reason="2 responses of 1301624 bytes are stored for the session")
+    pauses, sleep = [], asyncio.sleep
+
+    async def pause(seconds):
+        pauses.append(seconds)
+        while len(pauses) < 3:
+            await sleep(0)
+
+    async def test(cluster):
+        await connected(cluster)
+        monkeypatch.setattr(asyncio, "sleep", pause)
+        await asyncio.gather(*(cluster.apply(bytes(1_000_000), 60) for _ in range(3)))
+        monkeypatch.undo()
+
+    with_client(test, Leader("answered", full, full, full))
+    assert pauses[:3] == pytest.approx([0.005, 0.055, 0.105])
+
+
 async def cancel_retry(leader, error, writes):
     """Cancel a retry as soon as the leader has received so many writes."""
     retry = asyncio.create_task(error.retry(60))

@@ -238,3 +238,36 @@ def test_the_servers_forget_a_large_response_although_no_client_writes_again(is_
             await eventually(lambda: all(session._stored_bytes < STORED_BYTES for session in sessions.values()))
 
     run(scenario())
+
+
+def round_of(session, response):
+    """Send writes until the session pauses, answer them all like another server, and return their number."""
+    sent = []
+    while not session.must_pause:
+        session.request_for(pending := write(b"x"))
+        sent.append(pending)
+    for pending in sent:
+        pending.finish(Answer(AnswerStatus.OK, response))
+    session.renew()
+    return len(sent)
+
+
+def test_after_a_large_response_of_another_server_writes_are_sent_singly_and_then_in_growing_numbers():
+    session = OpenedSession().session
+    session.request_for(pending := write(b"x"))
+    pending.finish(Answer(AnswerStatus.OK, b"x" * STORED_BYTES))
+    session.renew()
+    assert [round_of(session, response) for response in (b"x" * STORED_BYTES, b"", b"", b"")] == [1, 1, 2, 4]
+
+
+def test_writes_with_large_responses_enter_the_log_twice_at_most():
+    async def scenario():
+        async with three_gateways() as nodes:
+            leader, answers = await nodes.leader(), []
+            for _ in range(12):  # The machine returns its commands.
+                nodes.gateways[leader].request(ClientRequest(b"x" * 2 * STORED_BYTES), answers.append)
+            await eventually(lambda: len(answers) == 12)
+            log = nodes.nodes[leader].raft.state.log
+            assert log.size_bytes(1, log.last_index) // (2 * STORED_BYTES) <= 2 * 12
+
+    run(scenario())

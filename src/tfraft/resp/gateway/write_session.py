@@ -7,6 +7,8 @@ All clients of a node share one session. It is opened for the first write, and a
 The state machine stores the responses from `lowest_unanswered` on, at most 1,024 of them and 1 MiB, and refuses further
 requests until that number rises. No later write may then overtake a refused one. So the number rises only while no
 request is in flight: everything after a refused request is refused too, and all of it is queued again in order first.
+A refused request has been in the log all the same. So after large responses, only as many requests are sent together as
+were answered, and that number doubles while the responses are small.
 
 A leader may also refuse a write, for example at the memory limit, and execute the next one. Another copy of the
 first may still arrive: a repetition, or an attempt that was delayed. It is refused, as all writes are `in_order`.
@@ -113,7 +115,7 @@ class PendingRequest:
 
     def finish(self, answer: Answer) -> None:
         """Pass the client its answer."""
-        self._leave_session()
+        self._leave_session(answer.response)
         self.state = RequestState.ANSWERED
         self.on_answer(outcome_of_write(answer, self.maybe_executed) if self.is_write else answer)
 
@@ -125,10 +127,10 @@ class PendingRequest:
         status = AnswerStatus.TIMEOUT if unknown else AnswerStatus.NOT_LEADER
         self.on_answer(Answer(status, reason=self.reason))
 
-    def _leave_session(self) -> None:
+    def _leave_session(self, response: bytes = b"") -> None:
         """Note that the request will not be sent again."""
         if self.session is not None and self.in_session is not None:
-            self.session.answered(self.in_session)
+            self.session.answered(self.in_session, response)
 
 
 class WriteSession:
@@ -138,6 +140,7 @@ class WriteSession:
     While `must_pause` is set, no request may be sent in the session until `renew` returns True."""
 
     __slots__ = (
+        "_answered",
         "_client_id",
         "_expirations",
         "_is_opening",
@@ -145,8 +148,10 @@ class WriteSession:
         "_next",
         "_on_resume",
         "_register",
+        "_sent",
         "_stored_bytes",
         "_unanswered",
+        "_window",
         "must_pause",
     )
 
@@ -157,7 +162,10 @@ class WriteSession:
         self._is_opening = False
         self._expirations = 0
         self._next = self._lowest = 1
-        self._stored_bytes = 0
+        self._stored_bytes = self._sent = self._answered = 0
+        """What has happened since the last renewal."""
+        self._window = MAX_UNANSWERED
+        """How many requests may be sent between two renewals."""
         # The first number is the lowest. See `ClientSession` for why this is not a plain dict.
         self._unanswered: OrderedDict[int, None] = OrderedDict()
         self.must_pause = True
@@ -173,7 +181,11 @@ class WriteSession:
             self._open()
             return False
         self._lowest = next(iter(self._unanswered), self._next)
-        self._stored_bytes = 0
+        if self._stored_bytes >= STORED_BYTES:
+            self._window = self._answered
+        elif self._sent >= self._window:
+            self._window = min(2 * self._window, MAX_UNANSWERED)
+        self._stored_bytes = self._sent = self._answered = 0
         self.must_pause = False
         return True
 
@@ -194,6 +206,9 @@ class WriteSession:
             if self._next - self._lowest >= MAX_UNANSWERED:
                 self.must_pause = True
             pending.session = self
+        self._sent += 1
+        if self._sent >= self._window:
+            self.must_pause = True
         pending.in_session = ClientRequest(request.command, self._client_id, number, self._lowest, True)
         return pending.in_session
 
@@ -203,6 +218,7 @@ class WriteSession:
             return
         del self._unanswered[request.sequence_num]
         self._expirations = 0
+        self._answered += 1
         self._stored_bytes += len(response)
         if self._stored_bytes >= STORED_BYTES:
             self.must_pause = True
