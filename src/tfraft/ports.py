@@ -138,6 +138,15 @@ class StateManager(Protocol):
 
 
 @runtime_checkable
+class CountsSyncs(Protocol):
+    """A StateManager whose saves may wait for several syncs. The count tells a slow disk from one that hangs."""
+
+    @property
+    def syncs(self) -> int:
+        """The number of syncs that have finished so far."""
+
+
+@runtime_checkable
 class Repairable(Protocol):
     """A StateManager that can move a damaged log away, so that the server starts empty and can be repaired."""
 

@@ -160,6 +160,16 @@ def test_leader_does_not_count_its_busy_time_as_silence_of_followers_or_its_disk
     assert role_lasts_s(raft) == role_lasts_s(followed_leader())
 
 
+def test_leader_waits_another_election_timeout_for_a_disk_that_has_responded():
+    raft = followed_leader()
+    raft.propose(b"x", "write")
+    raft.take_effects()
+    later = raft.state.now + 10.0
+    receive(raft, Busy(1, "b", later), Busy(1, "c", later), at=later)
+    raft.disk_responded(later)
+    assert role_lasts_s(raft) == role_lasts_s(followed_leader())
+
+
 def test_follower_does_not_count_its_busy_time_as_silence_of_the_leader():
     raft = follower_of("b")
     raft.was_busy(10.0, raft.state.now + 10.0)

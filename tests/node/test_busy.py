@@ -1,7 +1,10 @@
 """A node is busy while its event loop computes without running its timers."""
 
+import pytest
+
 from tests.support.node_lab import Lab, heartbeat
-from tfraft.core.messages import Busy
+from tfraft.core.messages import AppendEntriesReply, Busy
+from tfraft.core.requests import ClientRequest
 from tfraft.core.state import Role
 from tfraft.node.busy import BEAT_S, LATE_S, REPEAT_S, still_arriving
 from tfraft.node.settings import NodeSettings
@@ -120,3 +123,27 @@ def test_leader_stays_while_a_message_of_a_follower_arrives():
     lab.receive(still_arriving("b"))
     lab.loop.advance(lab.loop.now + 2.5)
     assert lab.node.raft.state.role is Role.LEADER
+
+
+@pytest.mark.parametrize(("syncs", "role"), [(1, Role.LEADER), (0, Role.FOLLOWER)])
+def test_leader_stays_during_a_long_save_only_while_its_syncs_finish(syncs, role):
+    lab = Lab().lead()
+    lab.ask(ClientRequest(b"x"))
+    for _ in range(6):
+        lab.disk.syncs += syncs
+        lab.receive(AppendEntriesReply(1, "b", success=True, match_index=1))
+        lab.loop.advance(lab.loop.now + 0.3)
+    assert lab.node.raft.state.role is role
+
+
+@pytest.mark.parametrize("syncs", [1, 0])
+def test_follower_asks_its_leader_to_wait_for_a_long_save_only_while_its_syncs_finish(monkeypatch, syncs):
+    monkeypatch.setattr("tfraft.node.busy.BUSY_NOTICES_SINCE", 0)
+    lab = Lab()
+    lab.disk.syncs = 7
+    lab.receive(heartbeat())
+    for _ in range(3):
+        lab.disk.syncs += syncs
+        lab.loop.advance(lab.loop.now + 0.3)
+        lab.receive(heartbeat(), heartbeat())
+    assert [to for to, message in lab.take_sent() if type(message) is Busy] == ["b@b:1"] * 3 * syncs

@@ -95,6 +95,7 @@ class ManualDisk:
         self.saves: list[tuple[Save, OnSaved]] = []
         self.trims: list[tuple[Base, OnSaved]] = []
         self.repairs = 0
+        self.syncs = 0
         self.waits = 0
         self.closed = 0
 

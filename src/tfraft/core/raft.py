@@ -177,6 +177,11 @@ class Raft:
         self.state.time_is(now)
         busy.was_busy(self.state, busy_s)
 
+    def disk_responded(self, now: float) -> None:
+        """Report that the disk has finished a sync, although the save in progress needs more. It does not hang then."""
+        self.state.time_is(now)
+        self.state.save_started_at = self.state.now
+
     def propose(self, data: bytes, token: Token, kind: EntryKind = EntryKind.COMMAND) -> None:
         """Append an entry to the log if this server is the leader and can accept it; otherwise the result is
         NOT_LEADER, REFUSED or OVERLOADED.

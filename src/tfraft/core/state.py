@@ -209,6 +209,7 @@ class RaftState:
     """The first index that has changed since the last save started; 0 if none has."""
     save_under_way: Save | None = None
     save_started_at: float = 0.0
+    """When the save in progress began, or when the disk has last responded during it."""
     saving_through: int = 0
     """The value of `durable_index` after the save in progress, unless the log is truncated below it first."""
 

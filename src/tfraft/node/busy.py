@@ -3,11 +3,14 @@
 A timer, the *beat*, notes how much processor time the thread of the event loop has used. If that thread has used much
 more since the last beat, and still does, the node is busy. Another thread asks for this with `notice`, and tells the
 peers (see `core/busy.py`). So requests pay nothing, and it does not matter what takes the time: a command, a script,
-the conversion of a reply, or garbage collection. A node that is frozen, or waits for its disk, uses no processor time,
+the conversion of a reply, or garbage collection. A node that is frozen, or whose disk hangs, uses no processor time,
 and is never busy.
 
 On a slow network, a large message also holds up the heartbeats and replies behind it. The transport reports that it is
 `still_arriving`, and the receiver then treats the sender as busy. A follower asks its leader to do the same for it.
+
+A save can wait for ten syncs instead of one, when the log gets a new segment or is trimmed. As long as the syncs
+finish, a leader keeps leading, and a follower asks its leader to wait.
 """
 
 from collections.abc import Callable
@@ -18,7 +21,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Envelope
 from tfraft.core.messages import Busy
 from tfraft.core.raft import Raft
-from tfraft.ports import ScheduledCall, Scheduler
+from tfraft.ports import CountsSyncs, ScheduledCall, Scheduler, StateManager
 from tfraft.version import BUSY_NOTICES_SINCE
 
 BEAT_S: Final = 0.05
@@ -36,12 +39,22 @@ def still_arriving(sender: ServerId) -> Busy:
 
 
 class BusyWatch:
-    """Watches the event loop of one node, from `start` to `stop`."""
+    """Watches the event loop of one node, from `start` to `stop`, and the saves to its `state`."""
 
-    def __init__(self, raft: Raft, cluster_version: Callable[[], int], loop: Scheduler) -> None:
+    def __init__(
+        self,
+        raft: Raft,
+        cluster_version: Callable[[], int],
+        loop: Scheduler,
+        state: StateManager,
+        send: Callable[[list[Envelope]], None],
+    ) -> None:
         self._raft = raft
         self._cluster_version = cluster_version
         self._loop = loop
+        self._disk = state if isinstance(state, CountsSyncs) else None
+        self._syncs = 0
+        self._send = send
         self._beat_s = BEAT_S if raft.state.config.election_timeout_s >= 10 * BEAT_S else BEAT_S / 2
         self._processor_time: Callable[[], float] = lambda: 0.0
         self._timer: ScheduledCall | None = None
@@ -92,14 +105,34 @@ class BusyWatch:
         self._notice_at, self._used_at_notice_s = now, used_s
         return Busy(self._raft.state.current_term, self._raft.state.server_id, now)
 
-    def received(self, notice: Busy, send: Callable[[list[Envelope]], None]) -> Busy:
-        """The notice for the core. If a message of the leader is `still_arriving`, `send` tells it to wait, too."""
+    def received(self, notice: Busy) -> Busy:
+        """The notice for the core. If a message of the leader is `still_arriving`, the leader is told to wait, too."""
         if notice.term != _ANY_TERM:
             return notice
         raft = self._raft.state
-        if notice.server_id == raft.leader_id and self._cluster_version() >= BUSY_NOTICES_SINCE:
-            send([(notice.server_id, Busy(raft.current_term, raft.server_id, self._loop.time()))])
+        if notice.server_id == raft.leader_id:
+            self._ask_leader_to_wait()
         return Busy(raft.current_term, notice.server_id, notice.sent_at)
+
+    def on_save(self) -> None:
+        """Note that a save begins."""
+        if self._disk is not None:
+            self._syncs = self._disk.syncs
+
+    def check_save(self) -> None:
+        """Give a long save more time if the disk has finished a sync meanwhile. Call this with each heartbeat."""
+        raft = self._raft.state
+        if raft.save_under_way is None or self._disk is None or self._disk.syncs == self._syncs:
+            return
+        if (now := self._loop.time()) - raft.save_started_at >= raft.config.heartbeat_interval_s:
+            self._syncs = self._disk.syncs
+            self._raft.disk_responded(now)
+            self._ask_leader_to_wait()
+
+    def _ask_leader_to_wait(self) -> None:
+        raft = self._raft.state
+        if raft.leader_id not in (None, raft.server_id) and self._cluster_version() >= BUSY_NOTICES_SINCE:
+            self._send([(raft.leader_id, Busy(raft.current_term, raft.server_id, self._loop.time()))])
 
     def pause_s(self) -> float:
         """How long the other thread can wait until it calls `notice` again."""

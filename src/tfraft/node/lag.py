@@ -28,7 +28,7 @@ def outage_after_s(election_timeout_s: float) -> float:
 
 
 def saving_s(raft: RaftState, now: float) -> float:
-    """How long the save in progress has taken so far; 0 if there is none."""
+    """How long the save in progress has waited without any response of the disk; 0 if there is none."""
     return 0.0 if raft.save_under_way is None else now - raft.save_started_at
 
 

@@ -136,7 +136,7 @@ class RaftNode:
         self._repair = RepairMonitor(self.raft.state, state, self._events, loop, settings.repair_patience_s, self._fail)
         self.batches = BatchChains(self.raft.state)
         self.lag = Lag(self.raft, self._schedule_turn, pings_regularly=settings.pings_leader)
-        self.busy = BusyWatch(self.raft, lambda: self.service.cluster_version, loop)
+        self.busy = BusyWatch(self.raft, lambda: self.service.cluster_version, loop, state, self._peers.send)
         self._pace = LogPace(self.raft.state, loop)
         self._compaction = None if snapshots is None else self._create_compaction(snapshots, settings)
         self.service = service_for(self._parts(settings, work_clock or WorkClock()), equipment or Equipment())
@@ -267,10 +267,11 @@ class RaftNode:
         try:
             if type(message) is AppendEntries:
                 self.service.check_received(message.entries)
+                self.busy.check_save()
             elif type(message) is ReadIndexReply:
                 self.lag.on_read_index()
             elif type(message) is Busy:
-                message = self.busy.received(message, self._peers.send)
+                message = self.busy.received(message)
             self.raft.receive(message, self._loop.time())
         except ForeignData as error:
             self._fail(error)
@@ -423,12 +424,14 @@ class RaftNode:
             self._peers.send(replies)
             self._schedule_turn_unless_idle()
 
+        self.busy.on_save()
         self._state.save(save, on_saved)
         if replies:
             self._state.wait()
 
     def _tick(self, now: float) -> None:
         self.busy.catch_up(now)
+        self.busy.check_save()
         self.raft.tick(now)
         if self.lag.is_behind:  # What waits for entries to be applied is better asked at another server.
             self.raft.refuse_reads()

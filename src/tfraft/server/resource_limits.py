@@ -8,7 +8,8 @@ from pathlib import Path
 from time import monotonic
 from typing import Final
 
-from tfraft.adapters.state.segments_on_disk import LogFiles
+from tfraft.adapters.state.segments_on_disk import PLENTY_BYTES, LogFiles
+from tfraft.adapters.state.worker import BoundedCall
 from tfraft.node.memory_use import mapped_bytes, resident_bytes, trim_heap, use_one_heap, used_bytes
 from tfraft.node.service.limits import UNLIMITED, Resources
 
@@ -62,6 +63,7 @@ class ProcessGauge:
     def __init__(self, directory: Path, min_free_disk_bytes: int) -> None:
         self._directory = directory
         self._min_free_disk_bytes = min_free_disk_bytes
+        self._free_bytes = BoundedCall(PLENTY_BYTES)
         self._reusable_bytes = 0
         self._search_at = -inf
         self._searched_bytes = 0
@@ -86,4 +88,4 @@ class ProcessGauge:
         """The free space beyond the minimum."""
         if not self._min_free_disk_bytes:
             return UNLIMITED
-        return LogFiles().free_bytes(self._directory) - self._min_free_disk_bytes
+        return self._free_bytes.result_of(lambda: LogFiles().free_bytes(self._directory)) - self._min_free_disk_bytes

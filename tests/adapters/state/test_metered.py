@@ -1,8 +1,10 @@
 """Metrics of a log on disk."""
 
+import threading
 from pathlib import Path
 
 from tfraft.adapters.state.wal import MeteredFiles
+from tfraft.adapters.state.worker import BoundedCall
 
 
 def test_log_metrics_without_the_directory_still_have_the_counters(tmp_path: Path) -> None:
@@ -11,3 +13,21 @@ def test_log_metrics_without_the_directory_still_have_the_counters(tmp_path: Pat
     left = {name for name, _, _ in MeteredFiles().samples(tmp_path / "gone")}
     assert measured - left == {"wal_segments", "wal_size_bytes", "disk_free_bytes", "disk_size_bytes"}
     assert "wal_bytes_total" in left
+
+
+def test_syncs_of_every_kind_are_counted(tmp_path):
+    files = MeteredFiles()
+    file = files.create(tmp_path / "file")
+    files.sync(file)
+    files.sync_data(file)
+    files.close(file)
+    files.sync_directory(tmp_path)
+    assert files.syncs == 3
+
+
+def test_look_at_a_disk_that_hangs_returns_the_previous_result_and_is_not_repeated():
+    call, is_back, looks = BoundedCall("previous", max_wait_s=0.0), threading.Event(), []
+    results = [call.result_of(lambda: looks.append(is_back.wait())) for _ in range(3)]
+    is_back.set()
+    call._thread.join()
+    assert (results, looks) == (["previous"] * 3, [True])

@@ -36,7 +36,7 @@ from tfraft.adapters.state.segments_on_disk import METADATA_NAME, LogFiles, segm
 from tfraft.adapters.state.wal_recovery import OpenLog, create_log, open_log, read_metadata
 from tfraft.adapters.state.wal_repair import RepairNote, read_note, salvage, set_aside, write_note
 from tfraft.adapters.state.wal_writer import LogWriter
-from tfraft.adapters.state.worker import TaskRunner, Worker
+from tfraft.adapters.state.worker import BoundedCall, TaskRunner, Worker
 from tfraft.core.base import Base
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save, Saved
@@ -49,8 +49,11 @@ class MeteredFiles(LogFiles):
     """Counts the bytes written to the log, and measures each sync that a save waits for."""
 
     def __init__(self) -> None:
-        self._syncs = Histogram()
+        self._durations = Histogram()
         self._bytes = 0
+        self.syncs = 0
+        """The number of finished syncs of any kind."""
+        self._space: BoundedCall[list[Sample]] = BoundedCall([])
 
     def write_at(self, file: int, offset: int, data: bytes) -> None:
         self._bytes += len(data)
@@ -59,12 +62,24 @@ class MeteredFiles(LogFiles):
     def sync_data(self, file: int) -> None:
         began = perf_counter()
         super().sync_data(file)
-        self._syncs.observe(perf_counter() - began)
+        self._durations.observe(perf_counter() - began)
+        self.syncs += 1
+
+    def sync(self, file: int) -> None:
+        super().sync(file)
+        self.syncs += 1
+
+    def sync_directory(self, directory: Path) -> None:
+        super().sync_directory(directory)
+        self.syncs += 1
 
     def samples(self, directory: Path) -> Iterator[Sample]:
         """The metrics, with the free space on the disk of `directory`."""
         yield "wal_bytes_total", {}, self._bytes
-        yield from self._syncs.samples("wal_fsync_duration_seconds")
+        yield from self._durations.samples("wal_fsync_duration_seconds")
+        yield from self._space.result_of(lambda: list(self._space_of(directory)))
+
+    def _space_of(self, directory: Path) -> Iterator[Sample]:
         with suppress(OSError):  # The directory may have been deleted while the node is running.
             segments = [directory / segment_name(number) for number in segment_numbers(self, directory)]
             yield "wal_segments", {}, len(segments)
@@ -265,6 +280,11 @@ class WalStateManager:
             raise ForeignData(
                 f"{path} belongs to cluster {metadata.cluster_id or 'without an id'}, not to {self._cluster_id}"
             )
+
+    @property
+    def syncs(self) -> int:
+        """See `CountsSyncs`."""
+        return self._files.syncs if isinstance(self._files, MeteredFiles) else 0
 
     def samples(self) -> Iterable[Sample]:
         """Metrics: bytes written, sync times, and disk space."""

@@ -7,10 +7,11 @@ import asyncio
 import threading
 import weakref
 from collections.abc import Callable
+from contextlib import suppress
 from math import inf
 from queue import SimpleQueue
 from time import perf_counter
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Generic, Protocol, TypeVar
 
 T = TypeVar("T")
 
@@ -18,6 +19,8 @@ Work = Callable[[], object]
 
 MAX_WAIT_S: Final = 0.001
 """Maximum time that the loop waits for a task; on a good disk a sync takes a tenth of it."""
+MAX_CALL_S: Final = 0.5
+"""Maximum time that the loop waits for a `BoundedCall`."""
 
 
 def do_nothing() -> None:
@@ -78,6 +81,29 @@ class Worker:
         self._tasks.put(None)
         if self._thread is not None:
             self._thread.join()
+
+
+class BoundedCall(Generic[T]):
+    """A quick look at a disk, such as `statvfs`, for the event loop. On a network file system, even that can hang.
+
+    While a call hangs, the result is the previous one, at first `initial`."""
+
+    def __init__(self, initial: T, max_wait_s: float = MAX_CALL_S) -> None:
+        self._result = initial
+        self._max_wait_s = max_wait_s
+        self._thread: threading.Thread | None = None
+
+    def result_of(self, look: Callable[[], T]) -> T:
+        """Call `look` in another thread, unless an earlier call still hangs. It must not raise exceptions."""
+        if self._thread is None or not self._thread.is_alive():
+            self._thread = threading.Thread(target=self._call, args=(look,), name="a look at the disk", daemon=True)
+            with suppress(RuntimeError):  # The system has no room for another thread.
+                self._thread.start()
+                self._thread.join(self._max_wait_s)
+        return self._result
+
+    def _call(self, look: Callable[[], T]) -> None:
+        self._result = look()
 
 
 class _Task:

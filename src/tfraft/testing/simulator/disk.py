@@ -22,6 +22,8 @@ from tfraft.testing.simulator.virtual_loop import Timer, VirtualLoop
 
 KEPT_IN_A_CRASH: Final = 0.5
 """The probability that a save in progress is on disk after a crash or an error."""
+SYNC_S: Final = 0.05
+"""A long save is taken to consist of syncs of this duration, unless the disk is stalled."""
 
 
 class DiskObserver(Protocol):
@@ -61,6 +63,7 @@ class VirtualDisk:
         self.incarnation = 0
         """How often the disk has lost its data."""
         self.repairing = False
+        self._syncs = 0
         self._watcher = watcher
         self._written = False
         self._terms = array("Q")
@@ -70,6 +73,12 @@ class VirtualDisk:
     def as_of(self, incarnation: int) -> "VirtualDisk":
         """The disk in the given incarnation: now, or when it lost its data."""
         return self if incarnation == self.incarnation else self.past[incarnation]
+
+    def syncs_at(self, now: float) -> int:
+        """The number of finished syncs."""
+        if now >= self.stalled_until:
+            self._syncs = int(now / SYNC_S)
+        return self._syncs
 
     def heal(self) -> None:
         """Restore the normal condition of the disk."""
@@ -175,6 +184,11 @@ class SimulatedState:
         self._under_way: deque[tuple[Save | Base, OnSaved]] = deque()
         """Saves, and bases for trimming, in order of arrival."""
         self._timer: Timer | None = None
+
+    @property
+    def syncs(self) -> int:
+        """See `CountsSyncs`."""
+        return self._disk.syncs_at(self._loop.now)
 
     @property
     def trims(self) -> bool:

@@ -84,9 +84,15 @@ class RealState:
         """The directory to which a damaged log was moved."""
         self._disk = disk
         self._device = device
+        self._loop = loop
         self._streams = streams
         self._worker = VirtualWorker(disk, device.files, loop, run, save_time_s, self._is_done)
         self._log = log_on(disk.server_id, device.files, self._worker)
+
+    @property
+    def syncs(self) -> int:
+        """See `CountsSyncs`."""
+        return self._disk.syncs_at(self._loop.now)
 
     @property
     def trims(self) -> bool:
