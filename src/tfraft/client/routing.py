@@ -50,7 +50,7 @@ from tfraft.client.retry import (
     result_of_read,
     result_or_raise,
 )
-from tfraft.client.session import ClientSession
+from tfraft.client.session import ClientSession, FullSessionPause
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import (
     Answer,
@@ -71,9 +71,6 @@ LAST_WRITES_S: Final = 1.0
 """How long `close` waits for writes in the background."""
 MIN_ATTEMPT_S = 0.1
 """A request that may be repeated waits at one server for half of the remaining time, but at least for this long."""
-FULL_SESSION_PAUSE_S: Final = 0.005
-REPEATED_BYTES_PER_S: Final = 20e6
-"""Writes that a full session has refused are sent again at this rate. Each attempt takes its room in the log."""
 _PLAIN: Final = (ClientQuery, ClientRequest)
 _OK: Final = AnswerStatus.OK
 _LINEARIZABLE: Final = Consistency.LINEARIZABLE
@@ -107,7 +104,8 @@ class ClusterClient:
         self._retired: list[PeerConnection] = []
         self._session: ClientSession | None = None
         self._session_lock = asyncio.Lock()
-        self._next_member = self._pausing_bytes = 0
+        self._full_session = FullSessionPause()
+        self._next_member = 0
         self._closed = self._is_closing = False
         self._process_id = os.getpid()
         self._background: set[asyncio.Task[object]] = set()
@@ -259,19 +257,9 @@ class ClusterClient:
             finally:
                 session.end(request)
             if isinstance(result, Refused) and is_session_full(answer) and deadline.left_s > MIN_ATTEMPT_S:
-                await self._wait_for_room(len(command), deadline)
+                await self._full_session.wait(len(command), deadline.left_s / 2)
             elif not isinstance(result, SessionExpired):
                 return result_or_raise(result)
-
-    async def _wait_for_room(self, size_bytes: int, deadline: Deadline) -> None:
-        """Pause behind the other writes that a full session has refused. The next request acknowledges the responses
-        that have arrived until then."""
-        pause_s = FULL_SESSION_PAUSE_S + self._pausing_bytes / REPEATED_BYTES_PER_S
-        self._pausing_bytes += size_bytes
-        try:
-            await asyncio.sleep(min(pause_s, deadline.left_s / 2))
-        finally:
-            self._pausing_bytes -= size_bytes
 
     async def apply_all(self, commands: Sequence[bytes], timeout_s: float = 10.0) -> list[Result]:
         """Replicate `commands` in this order, and execute each exactly once. Returns the results, including errors.

@@ -1,5 +1,6 @@
 """The client's side of a session (§6.3): assigns sequence numbers, and tracks unanswered requests."""
 
+import asyncio
 from collections import OrderedDict
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -9,6 +10,9 @@ from tfraft.core.requests import ClientRequest
 
 MAX_UNANSWERED: Final = 1000
 """Maximum distance to the lowest unanswered request. The store keeps the responses to a few more requests than this."""
+FULL_SESSION_PAUSE_S: Final = 0.005
+REPEATED_BYTES_PER_S: Final = 20e6
+"""Writes that a full session has refused are sent again at this rate. Each attempt takes its room in the log."""
 
 
 class ClientSession:
@@ -56,3 +60,19 @@ class ClientSession:
         The session must then not be used for new requests: the store keeps all responses from this one on, and refuses
         requests when these are too many or too large."""
         self._reserved.add(request.sequence_num)
+
+
+class FullSessionPause:
+    """Delays the writes that a full session has refused. Their next attempts acknowledge the responses until then."""
+
+    def __init__(self) -> None:
+        self._waiting_bytes = 0
+
+    async def wait(self, size_bytes: int, at_most_s: float) -> None:
+        """Wait behind the other refused writes, with a command of this size."""
+        pause_s = FULL_SESSION_PAUSE_S + self._waiting_bytes / REPEATED_BYTES_PER_S
+        self._waiting_bytes += size_bytes
+        try:
+            await asyncio.sleep(min(pause_s, at_most_s))
+        finally:
+            self._waiting_bytes -= size_bytes
