@@ -21,11 +21,14 @@ def test_a_voter_without_a_status_is_missing_if_its_leader_does_not_hear_it_eith
     assert quorum_in(ClusterHealth(members, {"a": leader, "b": follower, "c": None}, Network())).spare == spare
 
 
-@pytest.mark.parametrize(("saving_s", "is_behind", "spare"), [(0.7, False, 1), (0.0, True, 1), (9.0, True, 0)])
-def test_a_voter_whose_disk_hangs_is_missing(saving_s, is_behind, spare):
+@pytest.mark.parametrize(
+    ("saving_s", "lag_s", "is_behind", "spare"),
+    [(0.7, 0.7, False, 1), (0.0, 0.0, True, 1), (9.0, 0.0, True, 0), (0.0, 9.0, True, 0)],
+)
+def test_a_voter_whose_disk_hangs_or_that_does_not_keep_up_is_missing(saving_s, lag_s, is_behind, spare):
     leader = SimpleNamespace(role="leader", **WELL, voters=dict.fromkeys("abc"))
     slow = SimpleNamespace(
-        role="follower", **WELL | {"is_behind": is_behind}, saving_s=saving_s, election_timeout_s=0.5
+        role="follower", **WELL | {"is_behind": is_behind}, saving_s=saving_s, lag_s=lag_s, election_timeout_s=0.5
     )
     statuses = {"a": leader, "b": SimpleNamespace(role="follower", **WELL), "c": slow}
     members = tuple(Member(name, name, NodeState.RUNNING) for name in "abc")

@@ -1,11 +1,14 @@
 """The log grows no faster than the snapshot that will shorten it."""
 
+from collections import deque
+
 from tests.support.node_lab import CONFIG, Lab, ManualSnapshotStore
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply
 from tfraft.core.requests import AnswerStatus, ClientBatch, ClientQuery, ClientRequest, Consistency
 from tfraft.errors import SnapshotNotWritten
 from tfraft.node.settings import NodeSettings
+from tfraft.node.snapshot_watch import HANGS_AFTER_S, SnapshotWatch
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope
 
@@ -127,3 +130,46 @@ def test_held_writes_are_refused_when_the_node_stops():
     node.lab.answers.clear()
     node.lab.node.halt()
     assert [answer.status for answer in node.lab.answers] == [AnswerStatus.NOT_LEADER]
+
+
+def test_follower_takes_no_entries_while_its_snapshot_hangs():
+    node = Loaded(leads=False).behind()
+    node.lab.loop.advance(node.lab.loop.now + CONFIG.election_timeout_s / 4)
+    node.lab.loop.now += HANGS_AFTER_S
+    node.offer()
+    assert (node.held, node.lab.node._pace._held) == (1, deque())
+
+
+def test_follower_takes_entries_again_when_its_snapshot_continues():
+    node = Loaded(leads=False).behind()
+    node.lab.loop.now += HANGS_AFTER_S
+    while node.lab.node.snapshot_taker.is_busy:
+        node.advance_snapshot()
+    node.offer()
+    assert node.held == 0
+
+
+def test_status_shows_a_snapshot_that_hangs_as_a_wait_for_the_disk():
+    node = Loaded(leads=False).behind()
+    node.lab.loop.now += HANGS_AFTER_S
+    status = node.lab.node.status()
+    assert (status.saving_s, status.is_behind) == (HANGS_AFTER_S, True)
+
+
+def test_leader_hands_over_when_its_snapshot_hangs():
+    node = Loaded(leads=True).behind()
+    ends_at = node.lab.loop.now + HANGS_AFTER_S + 0.5
+    while node.lab.loop.now < ends_at:
+        node.lab.loop.advance(node.lab.loop.now + 0.25)
+        node.settle()
+    assert node.state.transfer is not None
+
+
+def test_transfer_that_starts_again_does_not_hide_a_disk_that_hangs():
+    times = [0.0]
+    watch = SnapshotWatch(lambda: times[-1])
+    watch.wait_for("first", print)
+    times.append(HANGS_AFTER_S)
+    watch.forget("first")
+    watch.wait_for("second", print)
+    assert watch.hanging_s == HANGS_AFTER_S

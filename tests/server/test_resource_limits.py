@@ -4,11 +4,13 @@ import asyncio
 import logging
 from contextlib import asynccontextmanager
 from math import inf
+from types import SimpleNamespace
 
 import pytest
 
 from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
+from tests.support.node_lab import Lab
 from tests.support.recorder import eventually
 from tfraft.clusters import health
 from tfraft.clusters.remote.cluster import RemoteCluster
@@ -133,3 +135,11 @@ def test_the_lowest_limit_of_the_control_groups_applies(tmp_path, own, above, ex
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text + "\n")
     assert cgroup_limit_bytes(tmp_path) == expected
+
+
+@pytest.mark.parametrize(("log_mib", "is_due"), [(15, False), (25, True)])
+def test_transfer_of_a_snapshot_delays_the_next_one_only_while_there_is_room(monkeypatch, log_mib, is_due):
+    monkeypatch.setattr(limits, "moving", lambda raft: ["a transfer"])
+    own = Lab().node.service.limits
+    own._room = limits.Room(10 << 20, limits.UNLIMITED, 0)
+    assert own._may_help(SimpleNamespace(failure=None, unsaved_bytes=log_mib << 20), 0) is is_due

@@ -102,10 +102,10 @@ def quorum_in(health: ClusterHealth) -> Quorum:
 
 
 def _works(health: ClusterHealth, server: ServerId) -> bool:
-    """Whether a running server can acknowledge entries: it is not frozen, and its disk does not hang."""
+    """Whether a running server can acknowledge entries: it is not frozen, its disk does not hang, and it keeps up."""
     status = health.statuses.get(server)
-    disk_hangs = status is not None and status.is_behind and status.saving_s > status.election_timeout_s
-    return not disk_hangs and not _is_frozen(health, server)
+    lags = status is not None and status.is_behind and max(status.saving_s, status.lag_s) > status.election_timeout_s
+    return not lags and not _is_frozen(health, server)
 
 
 def _is_frozen(health: ClusterHealth, server: ServerId) -> bool:

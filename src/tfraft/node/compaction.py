@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from tfraft.core.base import Snapshot
+from tfraft.core.base import Base, Snapshot
 from tfraft.core.effects import Committed, Effects
 from tfraft.core.log import Log
 from tfraft.core.raft import Raft
@@ -13,6 +13,7 @@ from tfraft.node.event_reporter import EventReporter
 from tfraft.node.memory_use import return_free_memory
 from tfraft.node.pacing import LogPace
 from tfraft.node.settings import NodeSettings
+from tfraft.node.snapshot_watch import SnapshotWatch, WatchedWriter
 from tfraft.node.snapshots import SnapshotReceiver, SnapshotTaker
 from tfraft.node.status import EventKind
 from tfraft.ports import OnSnapshot, Scheduler, SnapshotStore, StateManager
@@ -53,10 +54,20 @@ class Compaction:
         self._call_soon = call_soon = loop.call_soon
         self._schedule_turn = schedule_turn
         self._installing: Iterator[None] | None = None
+        self.watch = SnapshotWatch(loop.time)
         self.taker = SnapshotTaker(
-            store, machine, raft, settings, call_soon, self._on_taken, self._on_refused, fail, pace
+            self._create, machine, raft, settings, call_soon, self._on_taken, self._on_refused, fail, pace
         )
-        self._receiver = SnapshotReceiver(store, raft, loop, schedule_turn, self._on_not_received, fail)
+        self._receiver = SnapshotReceiver(self._create, raft, loop, schedule_turn, self._on_not_received, fail)
+
+    @property
+    def is_stuck(self) -> bool:
+        """Whether the log has used up its room beside a snapshot that hangs. The server then takes no more entries, and
+        does not want to lead: it would run out of memory, and the cluster would refuse writes for its sake."""
+        return self.taker.is_busy and self._pace.is_behind and self.watch.hanging_s > 0
+
+    def _create(self, base: Base) -> WatchedWriter:
+        return WatchedWriter(self._store.create(base), self.watch)
 
     def received(self, effects: Effects) -> None:
         """Write the received pieces of a snapshot, and install a complete one before any other entry is applied."""

@@ -32,7 +32,7 @@ from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.effects import Effects, Envelope, Save, Saved
 from tfraft.core.idle import is_idle
-from tfraft.core.messages import AppendEntries, Busy, Message, ReadIndexReply
+from tfraft.core.messages import AppendEntries, Busy, InstallSnapshot, Message, ReadIndexReply
 from tfraft.core.raft import Raft
 from tfraft.core.requests import (
     Answer,
@@ -261,7 +261,10 @@ class RaftNode:
         """Process a message from another server (see `ports.Handler`)."""
         if not self._running:
             return
-        if self._pace.is_active and self._pace.takes(message, partial(self.receive, message, on_reply)):
+        if self._pace.is_active and (
+            (self._is_stuck and type(message) in (AppendEntries, InstallSnapshot))
+            or self._pace.takes(message, partial(self.receive, message, on_reply))
+        ):
             return
         self._peers.received(message, on_reply)
         try:
@@ -433,10 +436,16 @@ class RaftNode:
         self.busy.catch_up(now)
         self.busy.check_save()
         self.raft.tick(now)
+        if self._leads and self._is_stuck:
+            self.raft.transfer_leadership(TransferLeadership(), None)
         if self.lag.is_behind:  # What waits for entries to be applied is better asked at another server.
             self.raft.refuse_reads()
         self.service.tick(now, is_behind=self.lag.is_behind)
         self._schedule_turn()
+
+    @property
+    def _is_stuck(self) -> bool:
+        return self._compaction is not None and self._compaction.is_stuck
 
     # --- Shutdown ---
 
@@ -518,7 +527,8 @@ class RaftNode:
         """The current status. Collecting the metrics takes longer than all the rest, because of the disk."""
         samples = self.counters.samples() if metrics else ()
         local = self._peers.heard_s(), self._clock, self._applier.fingerprints.by_index, self.lag
-        return self.service.added_to(status_of(self.raft.state, self._loop.time(), samples, *local))
+        hanging_s = 0.0 if self._compaction is None else self._compaction.watch.hanging_s
+        return self.service.added_to(status_of(self.raft.state, self._loop.time(), samples, *local, hanging_s))
 
     @property
     def snapshot_taker(self) -> SnapshotTaker | None:

@@ -5,7 +5,8 @@ in proportion to the part of the snapshot that has been written. Beyond that, th
 clients at a leader, and AppendEntries at a follower. They wait in order, before the core has seen them, which for Raft
 is the same as a slow network. Reads continue, and the snapshot gets the time that the writes would have taken.
 
-A snapshot that is very slow, or hangs, must not stop the service. So after a short wait, more input is let in anyway.
+A snapshot that is very slow must not stop the service. So after a short wait, more input is let in anyway,
+until it is clear that it hangs (`Compaction.is_stuck`).
 """
 
 from collections import deque

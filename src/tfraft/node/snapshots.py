@@ -15,7 +15,7 @@ from functools import partial
 from time import monotonic, time
 from typing import Final
 
-from tfraft.core.base import Snapshot
+from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.effects import Committed, Piece
 from tfraft.core.messages import InstallSnapshot, Message
@@ -75,7 +75,7 @@ class SnapshotTaker:
 
     def __init__(
         self,
-        store: SnapshotStore,
+        create: Callable[[Base], SnapshotWriter],
         machine: Sessions,
         raft: Raft,
         settings: NodeSettings,
@@ -86,7 +86,7 @@ class SnapshotTaker:
         pace: LogPace,
     ) -> None:
         self._pace = pace
-        self._store = store
+        self._create = create
         self._machine = machine
         self._raft = raft
         self._settings = settings
@@ -180,7 +180,7 @@ class SnapshotTaker:
             return
         self._entries = self._bytes = 0
         self._began_at, self._changes_at_start = monotonic(), self._machine.changes
-        self._writer = self._store.create(base)
+        self._writer = self._create(base)
         self._pieces = self._machine.snapshot()
         self._begin_pacing()
         # Generate the first piece at once, so that the snapshot contains the current state.
@@ -313,14 +313,14 @@ class SnapshotReceiver:
 
     def __init__(
         self,
-        store: SnapshotStore,
+        create: Callable[[Base], SnapshotWriter],
         raft: Raft,
         loop: Scheduler,
         on_progress: Callable[[], None],
         on_refused: Callable[[str], None],
         on_error: Callable[[TfRaftError], None],
     ) -> None:
-        self._store = store
+        self._create = create
         self._raft = raft
         self._loop = loop
         self._on_progress = on_progress
@@ -335,7 +335,7 @@ class SnapshotReceiver:
         for piece in pieces:
             if piece.offset == 0:
                 self.cancel()
-                self._writer = self._store.create(piece.snapshot.base)
+                self._writer = self._create(piece.snapshot.base)
             self._waiting.append(piece)
         self._write_next()
 

@@ -165,6 +165,7 @@ def status_of(
     clock: LogClock,
     fingerprints: dict[int, str],
     lag: Lag,
+    snapshot_hanging_s: float,
 ) -> NodeStatus:
     """The status of the server whose state is `raft`, at loop time `now`."""
     configuration, snapshot = raft.configuration, raft.snapshot
@@ -198,8 +199,8 @@ def status_of(
         fingerprints=fingerprints,
         catching_up=not lag.was_up_to_date or raft.installing is not None,
         lag_s=lag.seconds,
-        saving_s=saving_s(raft, now),
-        is_behind=lag.is_behind,
+        saving_s=max(saving_s(raft, now), snapshot_hanging_s),
+        is_behind=lag.is_behind or snapshot_hanging_s > 0,
     )
 
 

@@ -43,6 +43,8 @@ FORGET_AFTER_S: Final = 5.0
 """The last answer of a server counts for this long, as it may only be busy."""
 WORTH_BYTES: Final = 1 << 20
 """A smaller log is no reason for an early snapshot."""
+TRANSFER_FACTOR: Final = 2
+"""While a snapshot is being sent, the log may be this many times as large as the room that is left."""
 PAUSE_FACTOR: Final = 4
 """The pause before an early snapshot is this many times as long as the last snapshot took."""
 SHORT_PAUSE_S: Final = 1.0
@@ -252,7 +254,8 @@ class Limits:
             return False
         if self.shortage is None:
             room_bytes = min(self._room.memory_bytes, self._room.disk_bytes // 2)
-            return taker.unsaved_bytes >= max(room_bytes, WORTH_BYTES) and not moving(raft)
+            # A transfer to a follower must start again after a snapshot, so it gets more of the room.
+            return taker.unsaved_bytes >= max(room_bytes * (TRANSFER_FACTOR if moving(raft) else 1), WORTH_BYTES)
         if changes == self._changes and (taker.did_not_fit or taker.unsaved_bytes < WORTH_BYTES):
             return False
         log_bytes = log.size_bytes(log.base_index + 1, log.last_index)

@@ -198,7 +198,7 @@ def a_new_server_takes_a_snapshot_before_it_knows_its_cluster(self: SnapshotTake
     raft = self._raft.state
     if self._writer is None and raft.last_applied:
         self._entries = self._bytes = 0
-        self._writer = self._store.create(raft.base_at(raft.last_applied))
+        self._writer = self._create(raft.base_at(raft.last_applied))
         self._pieces = self._machine.snapshot()
         self._write_next(self._writer)
 

@@ -7,7 +7,7 @@ from types import ModuleType
 from typing import Final
 
 from tfraft.core import raft
-from tfraft.node import batch, pacing, snapshots
+from tfraft.node import batch, pacing, snapshot_watch, snapshots
 from tfraft.node.service import drafts, limits
 from tfraft.resp.gateway import leader_queue, write_batcher, write_session
 from tfraft.store import session
@@ -30,6 +30,7 @@ SMALL_LIMITS: Final[tuple[tuple[ModuleType, str, float], ...]] = (
     (write_session, "STORED_BYTES", 100),
     (raft, "SAVED_BYTES", 100),
     (raft, "MAX_HELD_REPLIES", 3),
+    (snapshot_watch, "HANGS_AFTER_S", 1.0),
 )
 _ONE_RUN: Final = RLock()
 """The limits are those of the whole process, and a worker of Dask may have several threads."""

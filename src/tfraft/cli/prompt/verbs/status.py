@@ -90,10 +90,10 @@ def _absence(member: Member) -> str:
 
 def _health(status: NodeStatus, leader: NodeStatus | None, peer: PeerStatus | None) -> str:
     """The most important problem of a node, or `ok`."""
-    if missing := shortage_of(status):
-        return f"no {missing} left for writes"
     if status.saving_s > status.election_timeout_s:
         return f"waiting for its disk for {status.saving_s:.1f} s"
+    if missing := shortage_of(status):
+        return f"no {missing} left for writes"
     if leader is None:
         return "no leader"
     if status.server_id == leader.server_id:
