@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, TypeAlias
 
-from tfraft.errors import CommandError
+from tfraft.errors import CommandError, ResultUnknown
 
 Text: TypeAlias = str | bytes
 """A key or a name; str is encoded as UTF-8."""
@@ -16,6 +16,11 @@ Pairs: TypeAlias = Mapping[Any, Word]
 
 _KINDS: Final = "str, bytes, int or float"
 _FORMAT_BYTES: Final = len(b"txt:")
+_TOO_LARGE: Final = "ERR reply exceeds maximum allowed size"
+
+
+class LostReply(ResultUnknown, CommandError):
+    """A result of a transaction that was too large. Among the other results, it is an error like others."""
 
 
 def words_of(words: Iterable[Word]) -> list[bytes]:
@@ -96,6 +101,16 @@ def or_raise(value: Any) -> Any:
     if isinstance(value, CommandError):
         raise value
     return value
+
+
+def of_transaction(values: list[Any]) -> list[Any]:
+    """The results of a transaction, with `LostReply` for those that were too large."""
+    return [
+        LostReply("the transaction was executed, but this result is lost: the results are too large")
+        if isinstance(value, CommandError) and str(value).startswith(_TOO_LARGE)
+        else value
+        for value in values
+    ]
 
 
 def value_of_reply(reply: bytes) -> Any:

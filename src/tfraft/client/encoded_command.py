@@ -13,7 +13,7 @@ from tfraft.client.command_table import (
     WITH_LARGE_VALUES,
     WITH_SHORT_REPLIES,
 )
-from tfraft.client.conversion import result_in, value_of
+from tfraft.client.conversion import of_transaction, result_in, value_of
 from tfraft.errors import CommandError, LeaseLost
 from tfraft.record import record
 
@@ -108,7 +108,7 @@ def values_in(reply: bytes) -> list[Any] | None:
     if reply.startswith(_LEASE_LOST):
         raise LeaseLost(reply.removeprefix(_LEASE_LOST).decode().strip())
     values: list[Any] | None = result_in(reply)
-    return values
+    return values and of_transaction(values)
 
 
 def prepare_transaction(words: list[bytes], *, writes: bool, scripts: tuple[bytes, ...] = ()) -> EncodedCommand:

@@ -17,7 +17,7 @@ from functools import partial
 from math import ceil
 from typing import Any, Final
 
-from tfraft.client.conversion import Text, result_in, value_of, words_of
+from tfraft.client.conversion import Text, of_transaction, result_in, value_of, words_of
 from tfraft.client.encoded_command import encode, prepare_transaction, transaction, values_in
 from tfraft.client.leader_search import Deadline
 from tfraft.client.routing import ClusterClient, Guard
@@ -136,7 +136,7 @@ class Once:
         values = value_of(reply)
         if not isinstance(values, list) or len(reply) > MAX_KEPT_BYTES:
             return
-        if all(isinstance(value, CommandError) for value in _without_marker(values)):
+        if all(type(value) is CommandError for value in _without_marker(values)):
             command = [b"DEL", self._marker]
         else:
             command = [b"SET", self._marker, self._digest + _DONE + reply, b"XX", b"KEEPTTL"]
@@ -172,4 +172,4 @@ def _left_s(deadline: Deadline) -> float:
 
 
 def _without_marker(values: list[Any]) -> list[Any]:
-    return values[:-1]
+    return of_transaction(values[:-1])

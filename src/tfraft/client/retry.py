@@ -7,9 +7,12 @@ The rules are the same for the Python client and for a node that forwards the re
   registrations, and writes with a sequence number in a session, which the state machine executes once.
 * FAILED: the state machine raised in the middle of the request. It is not sent again: that could repeat a part of it.
 * A refusal is about the last attempt alone. If an earlier one ended with TIMEOUT, the outcome is unknown.
+* SESSION_EXPIRED: a write is sent again in a new session, if no earlier attempt may have been executed.
+* A session is full after 1 MiB of responses that are not acknowledged. The write is sent again in the same session.
 """
 
 from collections.abc import Sequence
+from itertools import takewhile
 from typing import Final
 
 from tfraft.core.requests import (
@@ -98,6 +101,12 @@ def outcome_of_write(answer: Answer, maybe_executed: bool) -> Answer:
 def is_session_full(answer: Answer) -> bool:
     """Whether a write was refused because its session has too many responses that are not acknowledged."""
     return answer.status is AnswerStatus.REFUSED and " bytes are stored for the session" in answer.reason
+
+
+def refused_at_the_end(outcomes: Sequence[RequestOutcome]) -> int:
+    """How many of the last writes of a batch were not executed because their session was full."""
+    refused = takewhile(lambda one: is_session_full(one.answer) and not one.maybe_executed, reversed(outcomes))
+    return len(list(refused))
 
 
 def is_read(request: NodeRequest) -> bool:

@@ -5,14 +5,7 @@ the one it knows. If no leader is known, the servers are asked in turn, with gro
 that any server may answer are distributed over all servers.
 
 **Retries.** Every write is sent in a session, so that it is executed only once even if it is sent repeatedly (§6.3).
-What happens after each kind of answer (see `retry.py`):
-
-    NOT_LEADER          it was not executed and never will be: any request is sent again
-    TIMEOUT             it may have been executed: reads and writes are sent again, membership changes are not
-    SESSION_EXPIRED     a write is sent again in a new session, if no earlier attempt may have been executed
-    a full session      the same, in the same session: concurrent writes have had more than 1 MiB of responses
-    any other           the final answer, unless it is a refusal and an earlier attempt may have been executed: then the
-                        outcome is unknown
+`retry.py` says what happens after each kind of answer.
 
 **Slow servers.** Each copy of a read is executed, however long that takes. So a read stays with a leader that was
 announced (`believe`) until another one is, and no server gets a third copy of a read that it has not answered.
@@ -47,6 +40,7 @@ from tfraft.client.retry import (
     is_session_full,
     may_retry,
     own_answers,
+    refused_at_the_end,
     result_of_read,
     result_or_raise,
 )
@@ -271,17 +265,25 @@ class ClusterClient:
             await self._let_batches_pass()
         results: dict[int, Result] = {}
         remaining = list(range(len(commands)))
-        while remaining:
+        count = len(remaining)
+        while sent := remaining[:count]:
             try:
-                session = await self._open_session(deadline, len(remaining))
+                session = await self._open_session(deadline, len(sent))
             except TfRaftError as error:
                 results |= dict.fromkeys(remaining, error)
                 break
-            with session.requests([commands[position] for position in remaining]) as requests:
+            with session.requests([commands[position] for position in sent]) as requests:
                 outcomes = await self._ask_all(requests, deadline, session.cluster_id)
-                for position, request, outcome in zip(remaining, requests, outcomes, strict=True):
+                for position, request, outcome in zip(sent, requests, outcomes, strict=True):
                     results[position] = self._result_of(session, request, outcome, timeout_s)
-            remaining = [position for position in remaining if isinstance(results[position], SessionExpired)]
+            again = [position for position in sent if isinstance(results[position], SessionExpired)]
+            if refused := refused_at_the_end(outcomes):
+                again += sent[-refused:]
+                count = max(len(sent) - refused, 1)
+                await self._full_session.wait(0, deadline.left_s / 2)
+            else:
+                count *= 2
+            remaining = again + remaining[len(sent) :]
         return [results[position] for position in range(len(commands))]
 
     def _result_of(
