@@ -95,6 +95,13 @@ class PeerConnection(Protocol):
         """Close the connection. After that, `send` has no effect."""
 
 
+def partial_reads_of(connection: PeerConnection | None) -> int:
+    """A number that changes whenever a part of an answer arrives, if the connection has one as `partial_reads`.
+
+    That tells a large answer on a slow network from a server that is silent."""
+    return getattr(connection, "partial_reads", 0)
+
+
 PeerFactory = Callable[[ServerId, str], PeerConnection]
 """Creates the connection to a server, given its id and address."""
 

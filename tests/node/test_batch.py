@@ -6,6 +6,7 @@ from tests.support.node_lab import Lab
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientQuery, ClientRequest, RegisterClient
 from tfraft.core.state import Role
 from tfraft.node.batch import MAX_ANSWERS_BYTES, MAX_CHAINS, BatchChains, request_all
+from tfraft.node.postponing import POSTPONED
 from tfraft.store import codec
 
 SET = ClientRequest(codec.encode([b"SET", b"k", b"v"]))
@@ -36,14 +37,13 @@ def test_an_empty_batch_is_answered_immediately() -> None:
     assert lab.answers == [Answer(AnswerStatus.OK)]
 
 
-def test_a_batch_refuses_reads_whose_replies_are_too_large_but_no_writes() -> None:
+def test_a_batch_postpones_reads_whose_replies_are_too_large_but_no_writes() -> None:
     """A write has already been executed, so its answer must say so."""
     large, short = Answer(AnswerStatus.OK, bytes(MAX_ANSWERS_BYTES // 4)), Answer(AnswerStatus.OK, b"+OK\r\n")
     answers = [large] * 6 + [short]
     seen: list[Answer] = []
     request_all(ClientBatch((GET, GET, GET, GET, GET, SET, GET)), lambda _, tell: tell(answers.pop(0)), seen.append)
-    refused = Answer(AnswerStatus.OVERLOADED, reason="the replies of this batch are too large")
-    assert [answer.answers for answer in seen] == [(large, large, large, large, refused, large, refused)]
+    assert [answer.answers for answer in seen] == [(large, large, large, large, POSTPONED, large, POSTPONED)]
 
 
 def accepts(*batches, role=Role.LEADER):

@@ -7,7 +7,7 @@ import pytest
 
 from tests.resp.resp_lab import Client, request, requests
 from tests.resp.test_tracking import ALL_KEYS, invalid
-from tests.support.cluster_lab import caught_up, leader_of, make, others, run
+from tests.support.cluster_lab import caught_up, leader_of, make, others, run, until
 from tfraft.node.settings import NodeSettings
 from tfraft.resp.notifications import normal_classes
 from tfraft.resp.pubsub import push
@@ -196,6 +196,12 @@ def test_follower_that_catches_up_by_a_snapshot_invalidates_all_keys_and_takes_o
             await one.client("CONFIG SET notify-keyspace-events Ex" + "\nSET k 1\nGET k" * 5, leader)
             await one.cluster.take_snapshot(leader)
             await one.cluster.heal()
+
+            async def has_loaded_it():
+                status = await one.cluster.status(one.follower)
+                return status.snapshot_index > 0 and not status.catching_up
+
+            await until(has_loaded_it)
             assert await one.messages(client) in (ALL_KEYS, 2 * ALL_KEYS)  # It may also have lost the leader.
             assert (await client.replies_to(GET_CLASSES)).endswith(bulk(b"xE"))
 

@@ -129,3 +129,12 @@ async def test_requests_after_quit_do_not_cut_off_the_replies_that_are_still_uns
         client.send(requests("PING"))
         client.writer.transport.resume_reading()
         assert (await client.read_until_closed()).endswith(b"x\r\n+OK\r\n")
+
+
+@on_both_loops
+async def test_transaction_whose_replies_are_too_large_says_that_it_was_executed(monkeypatch):
+    monkeypatch.setattr("tfraft.store.replies.MAX_TOGETHER_BYTES", 100)
+    async with lab() as one:
+        client = await one.client()
+        replies = await client.replies_to(requests(f"RPUSH q {'x' * 100}\nMULTI\nLPOP q\nLLEN q\nEXEC"))
+        assert b"*2\r\n-ERR the transaction was executed, but" in replies

@@ -134,13 +134,41 @@ async def test_replies_that_wait_for_a_pending_command_count_as_output() -> None
     async with lab(RespLimits(max_output_bytes=4_000_000)) as one:
         client = await one.client()
         one.gateway.holds = True
-        client.send(request("GET", "a") + request("GET", "big") * 10)
-        await one.asked(11)
+        client.send(request("GET", "a") + request("GET", "big") * 30)
+        await one.asked(31)
         one.gateway.store.apply(SET_BIG)
         one.gateway.held.append(one.gateway.held.pop(0))
-        one.gateway.release(10)
+        one.gateway.release(30)
         await client.read_until_closed()
         assert one.server.state.statistics.output_limit_disconnections == 1
+
+
+@on_both_loops
+async def test_a_client_that_reads_gets_replies_that_arrive_together_and_exceed_the_limit() -> None:
+    async with lab(RespLimits(max_output_bytes=4_000_000)) as one:
+        client, item = await one.client(), b"x" * 1_000_000
+        await client.ask(request("RPUSH", "q", *[item] * 12), b":12\r\n")
+        one.gateway.holds = True
+        client.send(request("LPOP", "q", "1") * 12)
+        await eventually(lambda: len(one.gateway.held) == 12)
+        one.gateway.release()
+        await client.expect(b"*1\r\n$1000000\r\n%b\r\n" % item * 12)
+
+
+@pytest.mark.parametrize(("size", "second_round"), [(10, 168), (500_000, 8)])
+@on_both_loops
+async def test_the_number_of_open_reads_of_collections_follows_the_size_of_their_replies(size, second_round) -> None:
+    async with lab() as one:
+        client = await one.client()
+        await client.ask(request("HSET", "h", "f", b"x" * size), b":1\r\n")
+        one.gateway.holds = True
+        client.send(request("HVALS", "h") * 200)
+        await eventually(lambda: len(one.gateway.held) == 32)
+        (state,) = one.server.state.clients.values()
+        await eventually(lambda: len(state.unprocessed) == 168)
+        one.gateway.release()
+        await client.expect(b"*1\r\n$%d\r\n%b\r\n" % (size, b"x" * size) * 32)
+        await eventually(lambda: len(one.gateway.held) == second_round)
 
 
 @on_both_loops
@@ -283,7 +311,7 @@ async def test_the_callbacks_for_a_disconnected_client_keep_no_replies(before) -
         (state,) = one.server.state.clients.values()
         slots = list(state.replies.slots)
         one.gateway.release()
-        assert sum(len(slot.reply or b"") for slot in slots) + len(state.replies.held) * 1_000_000 < 6_000_000
+        assert sum(len(slot.reply or b"") for slot in slots) + len(state.replies.held) * 1_000_000 < 22_000_000
 
 
 @on_both_loops

@@ -16,8 +16,8 @@ from tfraft.node.postponing import MAX_UNSENT_BYTES, POSTPONED, Postponable
 from tfraft.ports import OnAnswer
 
 MAX_ANSWERS_BYTES: Final = 256 * 1024 * 1024
-"""Maximum size of the answers that wait for the last one of their batch. Further reads are refused: a batch of a
-thousand short requests may read the longest value with each."""
+"""Maximum size of the answers that wait for the last one of their batch. Further reads must be sent again: a
+batch of a thousand short requests may read the longest value with each."""
 MAX_CHAINS: Final = 256
 """The number of chains that a leader remembers. The next batch of another one is refused, and sent again."""
 
@@ -81,10 +81,10 @@ class AnswerCollector:
 
     def add(self, position: int, answer: Answer) -> None:
         """Add the answer to the request at `position`."""
+        is_too_much = self._bytes and self._bytes + len(answer.response) > MAX_ANSWERS_BYTES
+        if is_too_much and isinstance(self._requests[position], ClientQuery):
+            answer = POSTPONED
         self._bytes += len(answer.response)
-        if self._bytes > MAX_ANSWERS_BYTES and isinstance(self._requests[position], ClientQuery):
-            self._bytes -= len(answer.response)
-            answer = Answer(AnswerStatus.OVERLOADED, reason="the replies of this batch are too large")
         self._answers[position] = answer
         self._unanswered -= 1
         self._finish_if_complete()

@@ -29,6 +29,9 @@ _REQUEST_BYTES: Final = 160
 """The approximate memory for a request, in addition to its text."""
 LINGER_S: Final = 2.0
 """How long the input of a client that is still sending is discarded before its connection is closed."""
+BURST_FACTOR: Final = 5
+"""A client that keeps reading may have this many times the limit for unread output. Replies arrive before it can read
+any: those of one log entry may have 256 MiB."""
 
 
 class Connection(asyncio.Protocol):
@@ -189,7 +192,10 @@ class Connection(asyncio.Protocol):
         otherwise wait forever. Now it continues until it reaches the output limit."""
         unread_bytes = self._transport.get_write_buffer_size() if self._transport is not None else 0
         if self.is_full and unread_bytes == self._unread_bytes:
-            self.resume_writing()
+            if unread_bytes + self._replies.unsent_bytes > self._max_unread_bytes(burst_factor=1):
+                self._disconnect_slow_client()
+            else:
+                self.resume_writing()
         self._unread_bytes = unread_bytes
 
     def _dispatch_unprocessed(self, client: ClientState) -> None:
@@ -323,12 +329,12 @@ class Connection(asyncio.Protocol):
             return self._is_paused or not self._reader.is_between_requests
         return self._is_finishing
 
-    def _max_unread_bytes(self) -> int:
+    def _max_unread_bytes(self, burst_factor: int = BURST_FACTOR) -> int:
         """Maximum number of bytes that the client may leave unread. One reply may have any size: it exists already, and
         may contain items that its command has removed."""
         if self._client is not None and self._client.subscriptions.are_any:
             return self._server.limits.max_pushed_bytes
-        return self._server.limits.max_output_bytes + self._replies.largest_bytes
+        return burst_factor * self._server.limits.max_output_bytes + self._replies.largest_bytes
 
     def _pause_or_resume_reading(self) -> None:
         """Read from the socket only while the client reads its replies and does not have too many requests waiting."""

@@ -10,8 +10,8 @@ from tfraft.resp.commands.registry import find
 from tfraft.resp.lookups import LIKE_GET, keys_looked_up, keys_missed
 from tfraft.resp.pipelined_writes import execute_run
 from tfraft.resp.reading_scripts import is_between_writes, seems_to_read, send_as_query
-from tfraft.resp.reply_queue import Then
-from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction, ServerState
+from tfraft.resp.reply_queue import OPEN_BYTES, Then
+from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction
 from tfraft.resp.store_commands import args_for_store
 from tfraft.resp.tracking import CACHING, OPT_IN, Tracking, keys_read_by
 from tfraft.store import codec, replies
@@ -28,8 +28,6 @@ _LOGGED_BYTES = 32 * 1024
 """Behind more than `_FEW` open writes, a read of longer strings waits instead of going through the log."""
 _SAMPLED = frozenset((2, 8, 32, 128, 512))
 """The numbers of open reads at which the size of the next one is checked. Checking each would slow down pipelines."""
-_OPEN_BYTES = 4 * 1024 * 1024
-"""A read waits if the replies to the open ones are expected to be larger than this."""
 
 
 def dispatch(client: ClientState, args: list[bytes]) -> bool:
@@ -76,11 +74,13 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
         is_checked = queue.open_writes > _FEW or len(queue.open_reads) in _SAMPLED
         if is_checked and _reads_too_much(client, args):
             return False
+        if command is not _GET and len(queue.open_reads) + queue.open_writes >= queue.read_window:
+            return False
     client.record_command(command.name, args)
     if (writes or command is _GET) and not client.server.notifier.has_misses:
         slot = client.slot()
     else:
-        slot = client.slot(partial(_record_lookups, client.server, client.database, command, args))
+        slot = client.slot(partial(_on_reply_to_read, client, client.database, command, args))
     if command.in_resp2 or client.database:
         args = args_for_store(command, args, client.in_resp2, client.database)
     encoded = codec.encode(args)
@@ -96,11 +96,13 @@ def _reads_too_much(client: ClientState, args: list[bytes]) -> bool:
     """Whether a read of long strings should wait for earlier requests. Otherwise, a whole pipeline would be answered at
     once, however fast its client reads. Behind writes, it goes through the log, and all servers keep its reply."""
     size, queue = client.server.gateway.store.string_bytes(client.database, args[1:]), client.replies
-    return size > _LOGGED_BYTES if queue.open_writes else size * len(queue.open_reads) > _OPEN_BYTES
+    return size > _LOGGED_BYTES if queue.open_writes else size * len(queue.open_reads) > OPEN_BYTES
 
 
-def _record_lookups(server: ServerState, database: int, command: Command, args: list[bytes], reply: bytes) -> bytes:
-    """Record the hits and misses of a command, and return its reply."""
+def _on_reply_to_read(client: ClientState, database: int, command: Command, args: list[bytes], reply: bytes) -> bytes:
+    """Record the size of a reply and the hits and misses of its command, and return it."""
+    server = client.server
+    client.replies.adjust_read_window(len(reply), is_too_small=bool(client.unprocessed))
     keys = keys_looked_up(command, args)
     if command.name == "MGET" and len(reply) < replies.LARGE_BYTES and not server.notifier.has_misses:
         server.statistics.lookups.add(command.name, len(keys), min(reply.count(b"\n_\r"), len(keys)))

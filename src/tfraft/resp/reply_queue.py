@@ -44,6 +44,11 @@ _ERROR: Final = ord("-")
 _SCRIPT_CALLS: Final = ("EVAL", "EVALSHA", "FCALL", "EXEC")
 """These are sent as reads if their scripts cannot write (see `reading_scripts`), but repeated as writes."""
 
+OPEN_BYTES: Final = 4 * 1024 * 1024
+"""A read waits if the replies to the open ones are expected to be larger than this."""
+FIRST_READ_WINDOW: Final = 32
+WINDOW_GROWTH: Final = 32
+
 NO_REPLY: Final = b"-ERR this request has ended without a reply\r\n"
 """Filling a slot with this very object drops it. The text is never sent."""
 
@@ -72,6 +77,7 @@ class ReplyQueue:
         "open_writes",
         "pending",
         "read_index",
+        "read_window",
         "slots",
         "statistics",
         "unsent_bytes",
@@ -99,6 +105,8 @@ class ReplyQueue:
         """The answers to open reads that wait for those to earlier ones."""
         self.read_index = 0
         """The index of the latest state that a read has seen since no read was open."""
+        self.read_window = FIRST_READ_WINDOW
+        """Reads whose replies may have any size wait while this many requests are open."""
         self.open_writes = 0
         self.unsent_bytes = 0
         self.largest_bytes = 0
@@ -113,6 +121,11 @@ class ReplyQueue:
     def is_full(self) -> bool:
         """Whether further requests have to wait until replies are sent."""
         return self.pending >= MAX_OPEN_COMMANDS or self.unsent_bytes > OUTPUT_HIGH_WATER_BYTES
+
+    def adjust_read_window(self, reply_bytes: int, *, is_too_small: bool) -> None:
+        """Note the reply to such a read. Like in TCP, the window starts small, and grows quickly while it is used."""
+        window = self.read_window + WINDOW_GROWTH * is_too_small
+        self.read_window = max(2, min(window, MAX_OPEN_COMMANDS, OPEN_BYTES // reply_bytes))
 
     def clear(self) -> None:
         """Remove all slots. Answers that arrive later are discarded."""

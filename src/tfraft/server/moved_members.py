@@ -20,7 +20,7 @@ from tfraft.core.requests import Answer, NodeRequest
 from tfraft.core.state import RaftState, Role
 from tfraft.errors import Unavailable
 from tfraft.node.counters import HasMetrics, Sample
-from tfraft.ports import PeerConnection, PeerFactory
+from tfraft.ports import PeerConnection, PeerFactory, partial_reads_of
 
 logger = logging.getLogger(__name__)
 
@@ -96,6 +96,10 @@ class _RedirectedPeer:
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
         return await self._connections[-1].request(request, timeout_s)
+
+    @property
+    def partial_reads(self) -> int:
+        return partial_reads_of(self._connections[-1])
 
     def samples(self) -> Iterable[Sample]:
         latest = self._connections[-1]

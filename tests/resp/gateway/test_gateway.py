@@ -435,6 +435,20 @@ def test_a_forwarded_read_waits_beyond_its_timeout_while_the_leader_is_busy():
     run_steadily(scenario())
 
 
+def test_a_forwarded_read_waits_beyond_its_timeout_while_its_answer_arrives():
+    async def scenario():
+        async with follower("b") as lab:
+            lab.ask("read", READ)
+            await lab.batch("b")
+            [batch] = lab.gateway._reads._in_flight.values()
+            batch.peer.partial_reads, batch.ends_at = 1, 0.0
+            lab.gateway._reads._check_forwarded(asyncio.get_running_loop().time())
+            lab.answer("b", done("x"))
+            assert await lab.answered("read") == [Answer(AnswerStatus.OK, b"x")]
+
+    run_steadily(scenario())
+
+
 def test_a_request_is_repeated_only_a_few_times_after_unknown_outcomes():
     async def scenario():
         async with follower("b") as lab:

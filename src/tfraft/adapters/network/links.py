@@ -15,7 +15,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
 from tfraft.node.counters import HasMetrics, Sample
-from tfraft.ports import PeerConnection, PeerFactory
+from tfraft.ports import PeerConnection, PeerFactory, partial_reads_of
 from tfraft.record import record
 from tfraft.trace.step import Network
 
@@ -121,6 +121,10 @@ class _Link:
         self._delayed.extend([(asyncio.get_running_loop().time(), message)] * self._faults.copies(self._rng))
         if self._timer is None:
             self._release()
+
+    @property
+    def partial_reads(self) -> int:
+        return partial_reads_of(self._connection)
 
     def samples(self) -> Iterable[Sample]:
         return self._connection.samples() if isinstance(self._connection, HasMetrics) else ()

@@ -23,6 +23,7 @@ command = Declarations("transactions", "@transaction")
 _ABORTED = b"EXECABORT Transaction discarded because of previous errors."
 _DISCARDED = b"-EXECABORT Transaction discarded because of: "
 _WRONG_ARITY = b"EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command"
+_LOST = b"-ERR the transaction was executed, but this reply is lost: the replies are too large\r\n"
 
 
 @command("MULTI", arity=1, flags="noscript loading stale fast allow_busy not_queued", rank=Rank.READ)
@@ -108,6 +109,8 @@ def _reply(client: ClientState, transaction: QueuedTransaction, nil: bytes, repl
     server = client.server
     for name, database, keys in transaction.lookups:
         server.record_lookups(name, database, len(keys), server.gateway.store.missing_keys(database, keys))
+    if replies.TOO_LARGE in reply and (transaction.may_write or not transaction.only_reads):
+        reply = _with_lost_replies(reply)
     commands = transaction.commands
     if not reply.startswith(b"*") or all(queued.encoded for queued in commands):
         return reply
@@ -124,6 +127,15 @@ def _reply(client: ClientState, transaction: QueuedTransaction, nil: bytes, repl
     if client.connection_id not in server.clients:
         client.close()  # It has disconnected meanwhile, so what the transaction has subscribed to must end.
     return replies.array(parts)
+
+
+def _with_lost_replies(reply: bytes) -> bytes:
+    """The reply to a transaction, in which those that were too large say that it was executed."""
+    parts, at = [], reply.index(b"\n") + 1
+    while at < len(reply):
+        part = reply[at : (at := end_of_reply(reply, at))]
+        parts.append(_LOST if part == replies.TOO_LARGE else part)
+    return replies.array(parts) if parts else reply
 
 
 @command(

@@ -5,9 +5,9 @@ requests are sent to the leader as one batch, which takes one task and one messa
 with NOT_LEADER was not executed, and is retried until its deadline. After a TIMEOUT it may have been executed, and is
 sent again only if it cannot be executed twice, and at most `MAX_REPEATS` times.
 
-A batch waits for its answer as long as the leader is busy. It is given up as soon as another leader is known, since the
-old one may never answer. A read is not repeated at a leader that was merely slow, nor for a client that has left: each
-copy would be executed.
+A batch waits for its answer as long as the leader is busy, or answers are arriving. It is given up as soon as another
+leader is known, since the old one may never answer. A read is not repeated at a leader that was merely slow, nor for a
+client that has left: each copy would be executed.
 
 Writes without a session are sent in the session of this node, if the queue has one, so that they can be retried too.
 
@@ -41,7 +41,7 @@ from tfraft.core.requests import (
 from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
 from tfraft.node.service.store_service import StoreService
-from tfraft.ports import OnAnswer
+from tfraft.ports import OnAnswer, PeerConnection, partial_reads_of
 from tfraft.record import record
 from tfraft.resp.gateway.peer_connections import PeerConnections
 from tfraft.resp.gateway.write_session import PendingRequest, RequestState, WriteSession
@@ -91,6 +91,13 @@ class ForwardedBatch:
     leader: ServerId
     term: int
     ends_at: float
+    peer: PeerConnection | None = None
+    partial_reads: int = 0
+
+    def is_arriving(self) -> bool:
+        """Whether a part of a large answer has arrived from `peer` since the last call."""
+        before, self.partial_reads = self.partial_reads, partial_reads_of(self.peer)
+        return self.partial_reads != before
 
     def take(self) -> list[PendingRequest]:
         """Remove and return the requests."""
@@ -350,7 +357,7 @@ class LeaderQueue:
         request, sent_at = whole.requests[0] if alone else whole, self._loop.time()
         answer = self._version.objection(whole.requests)  # A leader of version 1 or 2 would not check them.
         if answer is None:
-            peer = self._peers.connection_to(batch.leader, address)
+            batch.peer = peer = self._peers.connection_to(batch.leader, address)
             answer = await peer.request(request, self._timeouts.answer_wait_s + LIMIT_S)
         if answer.status is AnswerStatus.OK:
             # For a write, the leader has also waited for a majority.
@@ -380,7 +387,7 @@ class LeaderQueue:
                 for pending in batch.requests:
                     pending.deadline = now + timeouts.leader_wait_s
                 self._give_up(task, batch)
-            elif now - due > SUSPENSION_S or (leader_is_busy(raft) and not is_replaced):
+            elif now - due > SUSPENSION_S or (leader_is_busy(raft) and not is_replaced) or batch.is_arriving():
                 batch.ends_at = now + timeouts.answer_wait_s
                 self._patient_until = now + timeouts.leader_wait_s  # It may still be refused, and need another attempt.
             elif batch.ends_at <= now:

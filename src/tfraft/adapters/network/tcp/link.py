@@ -66,6 +66,8 @@ class TcpLink(asyncio.Protocol):
         self._loop = loop
         self._on_room = on_room
         self._reader = FrameReader(MAX_HELLO_BYTES)
+        self.partial_reads = 0
+        """How often data have arrived that did not complete a frame."""
         self._transport: asyncio.Transport | None = None
         self._pending: dict[int, tuple[asyncio.Future[Answer], list[pb.Answers]]] = {}
 
@@ -107,7 +109,9 @@ class TcpLink(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         try:
-            for kind, body in self._reader.feed(data):
+            if not (frames := self._reader.feed(data)):
+                self.partial_reads += 1
+            for kind, body in frames:
                 if kind == _ANSWER:
                     self._handle_answer(body)
                 else:
