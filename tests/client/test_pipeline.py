@@ -6,11 +6,13 @@ import pytest
 
 from tests.client.lab import ADD, GET, NEW, NOT_LEADER, OLD, OVERLOADED, REFUSED, Leader, with_client
 from tests.support.recorder import eventually
+from tfraft import AsyncClient
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.client.encoded_command import EncodedCommand
 from tfraft.client.pipeline import MAX_REQUEST_BYTES, MAX_REQUEST_COMMANDS, split_requests
 from tfraft.client.retry import combined_answer, own_answers
 from tfraft.client.routing import ClusterClient
+from tfraft.client.settings import CallSettings
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientQuery, ClientRequest, Consistency
 from tfraft.errors import OutcomeUnknown, Overloaded, Refused, Unavailable
 from tfraft.store import codec
@@ -160,3 +162,51 @@ def test_pipeline_is_split_between_reads_and_writes_and_at_the_size_limit() -> N
     assert list(split_requests([read, write, write, read])) == [[read], [write, write], [read]]
     assert [len(run) for run in split_requests([write] * (MAX_REQUEST_COMMANDS + 1))] == [MAX_REQUEST_COMMANDS, 1]
     assert [len(run) for run in split_requests([large, write, write, large])] == [1, 2, 1]
+
+
+async def increments(cluster, timeout_s, count):
+    async with AsyncClient(cluster, CallSettings(timeout_s)).pipeline() as pipeline:
+        for _ in range(count):
+            pipeline.incr("n")
+
+
+@pytest.mark.parametrize(
+    ("fates", "count", "kind", "can_retry"),
+    [
+        (("answered", OVERLOADED), 2, OutcomeUnknown, False),
+        (("lost", "lost"), 2, OutcomeUnknown, False),
+        (("lost",), 1, OutcomeUnknown, True),
+        ((OVERLOADED, OVERLOADED), 2, Overloaded, False),
+    ],
+)
+def test_error_of_a_pipeline_holds_for_all_its_commands(fates, count, kind, can_retry):
+    async def test(cluster):
+        with pytest.raises(kind) as raised:
+            await increments(cluster, 0.19, count)
+        assert getattr(raised.value, "can_retry", False) is can_retry
+
+    with_client(test, Leader(*fates))
+
+
+def test_reads_between_writes_share_their_request():
+    leader = Leader()
+
+    async def test(cluster):
+        async with AsyncClient(cluster, CallSettings(60.0)).pipeline() as pipeline:
+            reads = [(pipeline.incr("n"), pipeline.get("n"))[1] for _ in range(3)]
+            pipeline.incr("n")
+        assert ([read.result for read in reads], leader.batches) == ([b"1", b"2", b"3"], [7])
+
+    with_client(test, leader)
+
+
+def test_reads_after_a_write_are_not_stale():
+    leader = Leader()
+
+    async def test(cluster):
+        client = AsyncClient(cluster, CallSettings(60.0)).reading(Consistency.STALE, max_staleness_s=5)
+        async with client.pipeline() as pipeline:
+            pipeline.get("n"), pipeline.incr("n"), pipeline.get("n")
+
+    with_client(test, leader)
+    assert [read.consistency for read in leader.others] == [Consistency.STALE, Consistency.LINEARIZABLE]

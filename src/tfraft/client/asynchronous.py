@@ -117,7 +117,7 @@ class AsyncClient(AwaitedScans):
     def pipeline(self, transaction: Literal[True]) -> AsyncTransaction: ...
     def pipeline(self, transaction: bool = False, *, raise_errors: bool = True) -> AsyncPipeline | AsyncTransaction:
         """Send many commands at once. At the end of the block the first error is raised; without `raise_errors`, errors
-        are in `results`.
+        are in `results`. If only a part was executed because of a refusal or a timeout, it is `OutcomeUnknown`.
 
         With `transaction` they are executed atomically, as in redis-py: see `transaction`."""
         if transaction:

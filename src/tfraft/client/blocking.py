@@ -110,7 +110,7 @@ class Client(BlockingScans):
         self, transaction: bool = False, *, raise_errors: bool = True
     ) -> BlockingPipeline | BlockingTransaction:
         """Send many commands at once. At the end of the block the first error is raised; without `raise_errors`, errors
-        are in `results`.
+        are in `results`. If only a part was executed because of a refusal or a timeout, it is `OutcomeUnknown`.
 
         With `transaction` they are executed atomically, as in redis-py: see `transaction`."""
         if transaction:
