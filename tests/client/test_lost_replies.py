@@ -1,19 +1,22 @@
 """Large replies to writes arrive, or an error says that the write was executed. It is not executed again."""
 
+import asyncio
+
 import pytest
 
 from tests.client.lab import Leader, with_client
 from tests.client.test_once import ReadableLeader
 from tfraft import AsyncClient, ResultUnknown
 from tfraft.client.settings import CallSettings
+from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.store import replies
 
 ITEM = "x" * 1000
 
 
-async def filled(cluster):
+async def filled(cluster, count=8):
     client = AsyncClient(cluster, CallSettings(60.0))
-    await client.rpush("q", *[ITEM] * 8)
+    await client.rpush("q", *[ITEM] * count)
     return client
 
 
@@ -57,3 +60,46 @@ def test_pipeline_gets_more_results_than_its_session_can_store(monkeypatch):
         assert [(item.result, number.result) for item, number in results] == [(ITEM.encode(), n) for n in range(1, 9)]
 
     with_client(test, Leader())
+
+
+class SilentAtFirst(Leader):
+    """Does not execute the first copies of eight writes. If `is_late`, they arrive again after each other write."""
+
+    def __init__(self, is_late):
+        super().__init__()
+        self.is_late, self.seen, self.delayed = is_late, set(), []
+
+    def _write(self, request, on_answer):
+        if 1 < request.sequence_num <= 9 and request.sequence_num not in self.seen:
+            self.seen.add(request.sequence_num)
+            self.delayed.append(request)
+            on_answer(Answer(AnswerStatus.TIMEOUT, reason="the leader was lost"))
+            return
+        super()._write(request, on_answer)
+        for copy in self.delayed if self.is_late else ():
+            super()._write(copy, lambda answer: None)
+
+
+@pytest.mark.parametrize("is_late", [False, True])
+def test_concurrent_writes_with_open_attempts_are_executed_once_in_a_full_session(monkeypatch, is_late):
+    monkeypatch.setattr("tfraft.store.session.MAX_STORED_BYTES", 2500)
+
+    async def test(cluster):
+        client = await filled(cluster, 20)
+        items = await asyncio.gather(*(client.lpop("q") for _ in range(8)))
+        assert (items, await left(client)) == ([ITEM.encode()] * 8, 12)
+
+    with_client(test, SilentAtFirst(is_late))
+
+
+@pytest.mark.parametrize("is_late", [False, True])
+def test_pipeline_with_open_attempts_is_executed_once_in_a_full_session(monkeypatch, is_late):
+    monkeypatch.setattr("tfraft.store.session.MAX_STORED_BYTES", 2500)
+
+    async def test(cluster):
+        client = await filled(cluster, 20)
+        async with client.pipeline() as pipeline:
+            items = [pipeline.lpop("q") for _ in range(8)]
+        assert ([item.result for item in items], await left(client)) == ([ITEM.encode()] * 8, 12)
+
+    with_client(test, SilentAtFirst(is_late))

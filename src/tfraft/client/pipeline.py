@@ -51,6 +51,10 @@ class Pipeline(CommandQueue):
         deadline, consistency = Deadline(self._call.left_s), self._call.consistency
         for commands in split_requests(with_logged_reads(self._commands)):
             values += await self._results_of(commands, max(0.0, deadline.left_s), consistency)
+            if any(isinstance(value, OutcomeUnknown) for value in values[-len(commands) :]):
+                why = "nothing was sent: an earlier command of the pipeline has an unknown outcome"
+                values += [Unavailable(why) for _ in self._commands[len(values) :]]
+                break
             if commands[0].writes and consistency is Consistency.STALE:
                 consistency = Consistency.LINEARIZABLE
         for result, value in zip(self._results, values, strict=True):

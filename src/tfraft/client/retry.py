@@ -12,7 +12,6 @@ The rules are the same for the Python client and for a node that forwards the re
 """
 
 from collections.abc import Sequence
-from itertools import takewhile
 from typing import Final
 
 from tfraft.core.requests import (
@@ -101,12 +100,6 @@ def outcome_of_write(answer: Answer, maybe_executed: bool) -> Answer:
 def is_session_full(answer: Answer) -> bool:
     """Whether a write was refused because its session has too many responses that are not acknowledged."""
     return answer.status is AnswerStatus.REFUSED and " bytes are stored for the session" in answer.reason
-
-
-def refused_at_the_end(outcomes: Sequence[RequestOutcome]) -> int:
-    """How many of the last writes of a batch were not executed because their session was full."""
-    refused = takewhile(lambda one: is_session_full(one.answer) and not one.maybe_executed, reversed(outcomes))
-    return len(list(refused))
 
 
 def is_read(request: NodeRequest) -> bool:

@@ -5,7 +5,7 @@ the one it knows. If no leader is known, the servers are asked in turn, with gro
 that any server may answer are distributed over all servers.
 
 **Retries.** Every write is sent in a session, so that it is executed only once even if it is sent repeatedly (§6.3).
-`retry.py` says what happens after each kind of answer.
+`retry.py` and `full_sessions.py` say what happens after each kind of answer.
 
 **Slow servers.** Each copy of a read is executed, however long that takes. So a read stays with a leader that was
 announced (`believe`) until another one is, and no server gets a third copy of a read that it has not answered.
@@ -26,6 +26,7 @@ from typing import Any, Final, TypeAlias
 from tfraft.client.combined_writes import send_writes
 from tfraft.client.combining import Combiner
 from tfraft.client.encoded_command import EncodedCommand, prepare
+from tfraft.client.full_sessions import FullSessions, refused_at_the_end
 from tfraft.client.leader_search import Deadline, LeaderSearch, is_foreign
 from tfraft.client.leavable_peer import LeavablePeer, leavable
 from tfraft.client.reading_scripts import ReadingScripts
@@ -40,11 +41,10 @@ from tfraft.client.retry import (
     is_session_full,
     may_retry,
     own_answers,
-    refused_at_the_end,
     result_of_read,
     result_or_raise,
 )
-from tfraft.client.session import ClientSession, FullSessionPause
+from tfraft.client.session import ClientSession
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import (
     Answer,
@@ -57,7 +57,7 @@ from tfraft.core.requests import (
     NodeRequest,
     RegisterClient,
 )
-from tfraft.errors import OutcomeUnknown, Refused, SessionExpired, TfRaftError, Unavailable
+from tfraft.errors import OutcomeUnknown, SessionExpired, TfRaftError, Unavailable
 from tfraft.ports import PeerConnection, PeerFactory
 
 CONNECT_AGAIN: Final = "Connect again after a fork"
@@ -98,7 +98,7 @@ class ClusterClient:
         self._retired: list[PeerConnection] = []
         self._session: ClientSession | None = None
         self._session_lock = asyncio.Lock()
-        self._full_session = FullSessionPause()
+        self._full_sessions = FullSessions()
         self._next_member = 0
         self._closed = self._is_closing = False
         self._process_id = os.getpid()
@@ -247,11 +247,14 @@ class ClusterClient:
                 answer, maybe_executed = await self._ask(request, deadline, session.cluster_id, revise)
                 if answer.status is _OK:
                     return answer.response
-                result = self._result_of(session, request, RequestOutcome(answer, maybe_executed), timeout_s)
+                ask = partial(self._ask_all, deadline=deadline, cluster_id=session.cluster_id, revise=revise)
+                outcome = RequestOutcome(answer, maybe_executed)
+                (outcome,) = await self._full_sessions.settle(session, [request], [outcome], ask, deadline)
+                result = self._result_of(session, request, outcome, timeout_s)
             finally:
                 session.end(request)
-            if isinstance(result, Refused) and is_session_full(answer) and deadline.left_s > MIN_ATTEMPT_S:
-                await self._full_session.wait(len(command), deadline.left_s / 2)
+            if refused_at_the_end([outcome]) and deadline.left_s > MIN_ATTEMPT_S:
+                await self._full_sessions.pause(len(command), deadline)
             elif not isinstance(result, SessionExpired):
                 return result_or_raise(result)
 
@@ -273,16 +276,15 @@ class ClusterClient:
                 results |= dict.fromkeys(remaining, error)
                 break
             with session.requests([commands[position] for position in sent]) as requests:
-                outcomes = await self._ask_all(requests, deadline, session.cluster_id)
+                ask = partial(self._ask_all, deadline=deadline, cluster_id=session.cluster_id)
+                outcomes = await self._full_sessions.settle(session, requests, await ask(requests), ask, deadline)
                 for position, request, outcome in zip(sent, requests, outcomes, strict=True):
                     results[position] = self._result_of(session, request, outcome, timeout_s)
             again = [position for position in sent if isinstance(results[position], SessionExpired)]
+            count *= 2
             if refused := refused_at_the_end(outcomes):
-                again += sent[-refused:]
-                count = max(len(sent) - refused, 1)
-                await self._full_session.wait(0, deadline.left_s / 2)
-            else:
-                count *= 2
+                again, count = again + sent[-refused:], max(len(sent) - refused, 1)
+                await self._full_sessions.pause(0, deadline)
             remaining = again + remaining[len(sent) :]
         return [results[position] for position in range(len(commands))]
 
@@ -427,7 +429,7 @@ class ClusterClient:
         """Send several queries at once, with the rules of `query`. Returns the results, including errors."""
         self._check_process()
         requests = [ClientQuery(query, consistency, max_staleness_s) for query in queries]
-        return [outcome.result_of_read() for outcome in await self._ask_all(requests, Deadline(timeout_s))]
+        return [outcome.result_of_read() for outcome in await self._ask_all(requests, Deadline(timeout_s), None)]
 
     async def ask(self, request: NodeRequest, timeout_s: float) -> Answer:
         """The leader's answer. After a timeout, NOT_LEADER if nothing was executed, otherwise TIMEOUT.
@@ -444,16 +446,15 @@ class ClusterClient:
             )
 
     async def _ask_all(
-        self, requests: Sequence[ClientCall], deadline: Deadline, cluster_id: str | None = None
+        self, requests: Sequence[ClientCall], deadline: Deadline, cluster_id: str | None, revise: Revise | None = None
     ) -> list[RequestOutcome]:
-        """Send `requests` together and return their outcomes. Those without a definite answer are sent again, in
-        order."""
+        """Send `requests` together, and again in order while they have no definite answer. Returns their outcomes."""
         outcomes = [RequestOutcome()] * len(requests)
         remaining = list(range(len(requests)))
         while remaining:
             batch = tuple(requests[position] for position in remaining)
             combined = batch[0] if len(batch) == 1 else ClientBatch(batch)
-            answer, maybe_executed = await self._ask(combined, deadline, cluster_id)
+            answer, maybe_executed = await self._ask(combined, deadline, cluster_id, revise)
             for position, own in zip(remaining, own_answers(combined, answer), strict=True):
                 outcomes[position] = outcomes[position].after(own, maybe_executed)
             if answer.status is not AnswerStatus.OK:

@@ -1,8 +1,7 @@
 """The client's side of a session (§6.3): assigns sequence numbers, and tracks unanswered requests."""
 
-import asyncio
 from collections import OrderedDict
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Final
 
@@ -10,9 +9,6 @@ from tfraft.core.requests import ClientRequest
 
 MAX_UNANSWERED: Final = 1000
 """Maximum distance to the lowest unanswered request. The store keeps the responses to a few more requests than this."""
-FULL_SESSION_PAUSE_S: Final = 0.005
-REPEATED_BYTES_PER_S: Final = 20e6
-"""Writes that a full session has refused are sent again at this rate. Each attempt takes its room in the log."""
 
 
 class ClientSession:
@@ -44,6 +40,11 @@ class ClientSession:
         if request.sequence_num not in self._reserved:
             del self._unanswered[request.sequence_num]
 
+    def lowest_besides(self, answered: Container[int]) -> int | None:
+        """The lowest unanswered number, apart from those that are `answered`; None if it is kept, and never rises."""
+        lowest = next(number for number in self._unanswered if number not in answered)
+        return None if lowest in self._reserved else lowest
+
     @contextmanager
     def requests(self, commands: Sequence[bytes]) -> Iterator[list[ClientRequest]]:
         """Requests for `commands`, which end with the block."""
@@ -60,19 +61,3 @@ class ClientSession:
         The session must then not be used for new requests: the store keeps all responses from this one on, and refuses
         requests when these are too many or too large."""
         self._reserved.add(request.sequence_num)
-
-
-class FullSessionPause:
-    """Delays the writes that a full session has refused. Their next attempts acknowledge the responses until then."""
-
-    def __init__(self) -> None:
-        self._waiting_bytes = 0
-
-    async def wait(self, size_bytes: int, at_most_s: float) -> None:
-        """Wait behind the other refused writes, with a command of this size."""
-        pause_s = FULL_SESSION_PAUSE_S + self._waiting_bytes / REPEATED_BYTES_PER_S
-        self._waiting_bytes += size_bytes
-        try:
-            await asyncio.sleep(min(pause_s, at_most_s))
-        finally:
-            self._waiting_bytes -= size_bytes
