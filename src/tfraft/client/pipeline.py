@@ -93,7 +93,7 @@ def _error_of_the_whole(commands: list[EncodedCommand], values: list[Any]) -> Ou
     if len(failed) == 1 and isinstance(failed[0], OutcomeUnknown):
         return failed[0]
     return OutcomeUnknown(
-        f"the pipeline was executed only in part, see the result of each command: {len(failed)} of {len(values)} have "
+        f"the pipeline may be executed in part, see the result of each command: {len(failed)} of {len(values)} have "
         f"failed, the first with {type(failed[0]).__name__}: {failed[0]}"
     )
 
