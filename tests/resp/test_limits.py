@@ -337,3 +337,15 @@ async def test_a_client_that_reads_gets_a_pipeline_of_long_strings_beyond_the_ou
         client.send(request("GET", "big") * 60)
         for _ in range(60):
             await client.expect(b"$1000000\r\n" + value + b"\r\n")
+
+
+@on_both_loops
+async def test_the_time_for_a_request_starts_again_after_each_complete_one() -> None:
+    async with lab() as one:
+        client, ping = await one.client(), request("PING")
+        await client.ask(ping + ping[:5], b"+PONG\r\n")
+        (connection,) = one.server.connections
+        connection._incomplete_since_s -= 1000.0
+        connection.data_received(ping[5:] + ping[:5])
+        connection.check(asyncio.get_running_loop().time())
+        await client.ask(ping[5:], b"+PONG\r\n" * 2)

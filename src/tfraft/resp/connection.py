@@ -110,7 +110,7 @@ class Connection(asyncio.Protocol):
             if is_alone and slots[0].reply is None and reader.failure is None and not queue.dropped:
                 self._is_scheduled = False  # The usual case: there is nothing to do until the reply comes.
                 return
-        elif self._incomplete_since_s is None:
+        elif self._incomplete_since_s is None or requests:
             self._incomplete_since_s = client.last_received_s
         self._finish_processing(client)
 
