@@ -34,6 +34,7 @@ _ANYWHERE: Final = (Consistency.FOLLOWER, Consistency.STALE)
 
 Result = bytes | TfRaftError
 """The response of the state machine, or the error."""
+REPLACED: Final = Answer(AnswerStatus.SESSION_EXPIRED, reason="the cluster was replaced by a restored or recovered one")
 
 
 @record

@@ -27,12 +27,14 @@ from tfraft.client.combined_writes import send_writes
 from tfraft.client.combining import Combiner
 from tfraft.client.encoded_command import EncodedCommand, prepare
 from tfraft.client.full_sessions import FullSessions, refused_at_the_end
+from tfraft.client.large_writes import LARGE_BYTES, LargeWrites
 from tfraft.client.leader_search import Deadline, LeaderSearch, is_foreign
 from tfraft.client.leavable_peer import LeavablePeer, leavable
 from tfraft.client.reading_scripts import ReadingScripts
 from tfraft.client.retry import (
     DEFINITE,
     NO_ANSWER,
+    REPLACED,
     RequestOutcome,
     Result,
     answered_anywhere,
@@ -69,9 +71,6 @@ _PLAIN: Final = (ClientQuery, ClientRequest)
 _OK: Final = AnswerStatus.OK
 _LINEARIZABLE: Final = Consistency.LINEARIZABLE
 """Looking up a member of an enum is slow."""
-_REPLACED: Final = Answer(
-    AnswerStatus.SESSION_EXPIRED, reason="the cluster was replaced by a restored or recovered one"
-)
 
 Guard: TypeAlias = Callable[[], None]
 """Called just before a write is first sent in a session. It raises an error if the write must not be sent."""
@@ -98,7 +97,7 @@ class ClusterClient:
         self._retired: list[PeerConnection] = []
         self._session: ClientSession | None = None
         self._session_lock = asyncio.Lock()
-        self._full_sessions = FullSessions()
+        self._full_sessions, self._large_writes = FullSessions(), LargeWrites()
         self._next_member = 0
         self._closed = self._is_closing = False
         self._process_id = os.getpid()
@@ -205,6 +204,8 @@ class ClusterClient:
         write take no entry."""
         if command.can_combine and guard is None:
             return (self._methods if command.is_method else self._writes).call(command.encoded, timeout_s)
+        if (size_bytes := len(command.encoded)) >= LARGE_BYTES:
+            return self._large_writes.send(partial(self._write_alone, command, guard=guard), size_bytes, timeout_s)
         return self._write_alone(command, timeout_s, guard)
 
     async def _write_alone(self, command: EncodedCommand, timeout_s: float, guard: Guard | None) -> bytes:
@@ -476,7 +477,7 @@ class ClusterClient:
         while (left_s := deadline.left_s) > 0 and not self._closed:
             if searched != self.cluster_id:
                 if cluster_id is not None:
-                    return _REPLACED, maybe_executed
+                    return REPLACED, maybe_executed
                 search, searched, preferred = LeaderSearch(), self.cluster_id, None
             server = search.next(preferred or self._leader, self._members)
             if server is None:
