@@ -210,3 +210,12 @@ def test_reads_after_a_write_are_not_stale():
 
     with_client(test, leader)
     assert [read.consistency for read in leader.others] == [Consistency.STALE, Consistency.LINEARIZABLE]
+
+
+def test_pipeline_that_is_a_transaction_can_keep_its_errors_in_the_results():
+    async def test(cluster):
+        async with AsyncClient(cluster, CallSettings(60.0)).pipeline(True, raise_errors=False) as pipeline:
+            pipeline.set("a", "x"), pipeline.incr("a")
+        assert [type(result).__name__ for result in pipeline.results] == ["bool", "CommandError"]
+
+    with_client(test, Leader())

@@ -121,7 +121,9 @@ class AsyncClient(AwaitedScans):
 
         With `transaction` they are executed atomically, as in redis-py: see `transaction`."""
         if transaction:
-            return self.transaction()
+            atomic = self.transaction()
+            atomic.raises_errors = raise_errors
+            return atomic
         return AsyncPipeline(self.cluster, self.settings, raise_errors)
 
     def transaction(

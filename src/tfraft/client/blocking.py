@@ -114,7 +114,9 @@ class Client(BlockingScans):
 
         With `transaction` they are executed atomically, as in redis-py: see `transaction`."""
         if transaction:
-            return self.transaction()
+            atomic = self.transaction()
+            atomic.raises_errors = raise_errors
+            return atomic
         cluster, _ = self._connection.current()
         return BlockingPipeline(cluster, self.settings, raise_errors).on(self._connection)
 

@@ -34,6 +34,8 @@ class Transaction(CommandQueue):
         lease: BaseLease | None = None,
     ) -> None:
         super().__init__(cluster, settings)
+        self.raises_errors = True
+        """Whether the first error among the results is raised."""
         self._once = once
         self._lease = lease
         self._watch = words_of(watch)
@@ -66,7 +68,7 @@ class Transaction(CommandQueue):
         def read(values: list[Any] | None) -> list[Any]:
             if values is None:
                 raise WatchedKeyChanged("nothing was executed: a watched key has changed")
-            set_results(results, values, raise_errors=True)
+            set_results(results, values, raise_errors=self.raises_errors)
             return [result.outcome for result in results]
 
         try:
