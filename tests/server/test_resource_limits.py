@@ -3,6 +3,7 @@
 import asyncio
 import logging
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from math import inf
 from types import SimpleNamespace
 
@@ -14,12 +15,16 @@ from tests.support.node_lab import Lab
 from tests.support.recorder import eventually
 from tfraft.clusters import health
 from tfraft.clusters.remote.cluster import RemoteCluster
+from tfraft.core.messages import AppendEntriesReply
+from tfraft.core.requests import AnswerStatus, ClientRequest, RegisterClient
 from tfraft.doctor.facts_from_addresses import FactCollector
 from tfraft.doctor.rules import examine
 from tfraft.errors import Overloaded
 from tfraft.node.service import limits
 from tfraft.node.service.equipment import Equipment
+from tfraft.node.service.shortage import NO_MEMORY
 from tfraft.server.resource_limits import cgroup_limit_bytes, resources_of
+from tfraft.store import codec
 
 SET, DEL = [b"SET", b"a", b"1"], [b"DEL", b"a"]
 TOO_MUCH = 2**59
@@ -143,3 +148,26 @@ def test_transfer_of_a_snapshot_delays_the_next_one_only_while_there_is_room(mon
     own = Lab().node.service.limits
     own._room = limits.Room(10 << 20, limits.UNLIMITED, 0)
     assert own._may_help(SimpleNamespace(failure=None, unsaved_bytes=log_mib << 20), 0) is is_due
+
+
+@pytest.mark.parametrize("is_applied", [True, False])
+def test_repeated_write_gets_its_first_reply_during_a_shortage(is_applied):
+    lab = Lab().lead()
+
+    def commit():
+        lab.loop.run()
+        while lab.disk.saves:
+            lab.saved()
+        lab.receive(AppendEntriesReply(1, "b", True, match_index=lab.node.raft.state.log.last_index))
+
+    lab.ask(RegisterClient())
+    commit()
+    first = ClientRequest(codec.encode([b"INCR", b"n"]), int(lab.answers.pop().response), 1, 1)
+    lab.ask(first)
+    if is_applied:
+        commit()
+    lab.node.service.limits.shortage = NO_MEMORY
+    lab.ask(first)
+    commit()
+    lab.ask(replace(first, sequence_num=2))
+    assert [answer.response or answer.status for answer in lab.answers] == [b":1\r\n"] * 2 + [AnswerStatus.OVERLOADED]

@@ -65,6 +65,12 @@ class CommandEnvelope:
         return CommandEnvelope(time_ms, command, client_id, sequence_num, lowest_unanswered, form == _IN_ORDER)
 
 
+def numbers_in(data: bytes) -> tuple[int, ...]:
+    """The client id and the sequence number of an encoded command; empty if it has no session."""
+    has_session = len(data) >= _SESSION_HEADER.size and data[0] in _WITH_SESSION
+    return _SESSION_HEADER.unpack_from(data)[2:4] if has_session else ()
+
+
 def encode_plain(time_ms: int, command: bytes) -> bytes:
     """The data of a log entry for a command without a session."""
     return _PLAIN_HEADER.pack(_PLAIN, time_ms) + command

@@ -88,6 +88,10 @@ class Session:
             )
         return stored
 
+    def has_outcome(self, sequence_num: int) -> bool:
+        """Whether the outcome of this request is stored."""
+        return sequence_num in self._outcomes
+
     def is_past(self, sequence_num: int) -> bool:
         """Whether a request with a higher number than this one, which is not confirmed, has been executed."""
         return self._highest > sequence_num

@@ -162,6 +162,10 @@ class Sessions:
             self._sessions.popitem(last=False)
         return Outcome(OutcomeKind.DONE, b"%d" % index)
 
+    def has_outcome(self, client_id: int, sequence_num: int) -> bool:
+        """Whether this request has been executed, and its outcome is still stored."""
+        return client_id in self._sessions and self._sessions[client_id].has_outcome(sequence_num)
+
     def draft(self, machine: Machine, time_ms: int, client_ids: Iterable[int]) -> "Sessions":
         """A draft of these sessions around `machine`, a draft of the state machine at `time_ms`.
 

@@ -6,7 +6,9 @@
 """
 
 from dataclasses import replace
+from typing import Final
 
+from tfraft.core.entry import EntryKind
 from tfraft.core.requests import AnswerStatus, ClientRequest
 from tfraft.core.state import Role
 from tfraft.node.service.cluster_version import ClusterVersion
@@ -14,8 +16,12 @@ from tfraft.node.service.drafts import DraftStage, Preparer
 from tfraft.node.service.limits import Limits
 from tfraft.node.service.plain import NodeParts, Write
 from tfraft.ports import OnAnswer
+from tfraft.store.envelope import numbers_in
 from tfraft.store.scripting.finding import needs_draft
 from tfraft.version import IN_ORDER_SINCE, SCRIPT_EFFECTS_SINCE
+
+MAX_SEARCHED_ENTRIES: Final = 1024
+"""During a shortage, few entries wait to be applied: most writes are refused."""
 
 
 class Admission:
@@ -44,7 +50,7 @@ class Admission:
         if objection is not None:
             on_answer(objection)
             return None
-        if (shortage := self._limits.shortage_for(len(request.command))) is not None:
+        if (shortage := self._limits.shortage_for(len(request.command))) is not None and not self._repeats(request):
             if (admitted := shortage.admit(request, on_answer, version.allowed)) is None:
                 return None
             request, on_answer = admitted
@@ -54,6 +60,16 @@ class Admission:
             self._drafts.hold(request, on_answer, self._prepare if is_drafted else None)
             return None
         return request, on_answer
+
+    def _repeats(self, request: ClientRequest) -> bool:
+        """Whether the log already has this write. It then adds no data, and a refusal would deny its execution."""
+        raft, numbers = self._node.raft.state, (request.client_id, request.sequence_num)
+        if not request.client_id:
+            return False
+        if self._node.sessions.has_outcome(*numbers):
+            return True
+        unapplied = raft.log.batch(raft.last_applied + 1, MAX_SEARCHED_ENTRIES, raft.config.max_uncommitted_bytes)
+        return any(entry.kind is EntryKind.COMMAND and numbers_in(entry.data) == numbers for entry in unapplied)
 
     def release_if_decided(self) -> None:
         """Release the undecided writes, unless this leader still waits for the versions of the members."""

@@ -1,0 +1,19 @@
+"""A leader can tell that a request is already in its log, or has been executed."""
+
+from tfraft.store import Store, codec
+from tfraft.store.envelope import CommandEnvelope, Registration, numbers_in
+from tfraft.store.sessions import Sessions
+
+INCR = codec.encode([b"INCR", b"n"])
+
+
+def test_numbers_of_an_entry_are_those_of_its_envelope():
+    envelopes = CommandEnvelope(1, INCR, 5, 7, 6), CommandEnvelope(1, INCR * 9)
+    assert [numbers_in(envelope.encode()) for envelope in envelopes] == [(5, 7), ()]
+
+
+def test_sessions_have_the_outcomes_of_executed_requests_only():
+    sessions = Sessions(Store())
+    sessions.register(5, Registration(1, 1000, 10).encode())
+    sessions.apply(CommandEnvelope(1, INCR, 5, 7, 6).encode())
+    assert [sessions.has_outcome(*numbers) for numbers in ((5, 7), (5, 6), (4, 7))] == [True, False, False]
