@@ -88,7 +88,12 @@ class Leader:
         self.index += 1
         outcome = self.sessions.apply(
             CommandEnvelope(
-                self.index, request.command, request.client_id, request.sequence_num, request.lowest_unanswered
+                self.index,
+                request.command,
+                request.client_id,
+                request.sequence_num,
+                request.lowest_unanswered,
+                request.in_order,
             ).encode()
         )
         if fate == "timeout":

@@ -1,6 +1,7 @@
 """Pipelined requests: executed in order and once (§6.3), each with a result of its own."""
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
@@ -219,3 +220,30 @@ def test_pipeline_that_is_a_transaction_can_keep_its_errors_in_the_results():
         assert [type(result).__name__ for result in pipeline.results] == ["bool", "CommandError"]
 
     with_client(test, Leader())
+
+
+def test_write_that_one_leader_has_refused_is_not_executed_by_the_next_after_later_ones():
+    async def test(client):
+        results = await client.apply_all([codec.encode([b"SET", b"s", b"1"]), codec.encode([b"DEL", b"s"])])
+        assert (type(results[0]), results[1]) == (Refused, b":0\r\n")
+
+    with_client(test, Leader(Answer(AnswerStatus.TIMEOUT), "timeout"))
+
+
+def test_pipeline_that_another_call_has_overtaken_is_sent_again():
+    leader = Leader(Answer(AnswerStatus.TIMEOUT), Answer(AnswerStatus.TIMEOUT), Answer(AnswerStatus.TIMEOUT))
+    send = leader._write
+
+    def overtaken(request, on_answer):
+        if len(leader.writes) == 4:
+            send(replace(request, command=READ, sequence_num=4), lambda answer: None)
+            cluster._session._sequence_num += 1
+        send(request, on_answer)
+
+    async def test(client):
+        nonlocal cluster
+        cluster = client
+        assert await client.apply_all(WRITES) == [NEW, OLD, OLD]
+
+    leader._write, cluster = overtaken, None
+    with_client(test, leader)

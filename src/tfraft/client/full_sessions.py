@@ -13,7 +13,7 @@ from itertools import takewhile
 from typing import Final
 
 from tfraft.client.leader_search import Deadline
-from tfraft.client.retry import RequestOutcome, is_session_full
+from tfraft.client.retry import RequestOutcome, is_overtaken, is_session_full
 from tfraft.client.session import ClientSession
 from tfraft.core.requests import AnswerStatus, ClientRequest
 
@@ -22,10 +22,18 @@ REPEATED_BYTES_PER_S: Final = 20e6
 """Refused writes are sent again at this rate. Each attempt takes its room in the log."""
 
 
-def refused_at_the_end(outcomes: Sequence[RequestOutcome], *, maybe_executed: bool = False) -> int:
-    """How many of the last writes of a batch have found their session full, with or without an open attempt."""
-    refused = takewhile(lambda one: is_session_full(one.answer), reversed(outcomes))
-    return len(list(takewhile(lambda one: one.maybe_executed is maybe_executed, refused)))
+def refused_at_the_end(outcomes: Sequence[RequestOutcome]) -> int:
+    """How many of the last writes of a batch can be sent again with new numbers, and still keep their order."""
+
+    def needs_new_number(outcome: RequestOutcome) -> bool:
+        return is_overtaken(outcome.answer) or (is_session_full(outcome.answer) and not outcome.maybe_executed)
+
+    return len(list(takewhile(needs_new_number, reversed(outcomes))))
+
+
+def _open_at_the_end(outcomes: Sequence[RequestOutcome]) -> int:
+    """How many of the last writes of a batch have found their session full, and have an attempt without an answer."""
+    return len(list(takewhile(lambda one: is_session_full(one.answer) and one.maybe_executed, reversed(outcomes))))
 
 
 class FullSessions:
@@ -53,7 +61,7 @@ class FullSessions:
     ) -> list[RequestOutcome]:
         """The `outcomes` of consecutive `requests`, after the refused ones with an open attempt were sent again."""
         lowest: int | None = requests[0].lowest_unanswered
-        while count := refused_at_the_end(outcomes, maybe_executed=True):
+        while count := _open_at_the_end(outcomes):
             refused = requests[-count:]
             if lowest == refused[0].sequence_num:
                 return [*outcomes[:-count], *(RequestOutcome(one.answer) for one in outcomes[-count:])]

@@ -52,7 +52,7 @@ class RequestOutcome:
 
     def result_of_write(self) -> Result:
         """The result of a write in a session."""
-        return result_of_write(outcome_of_write(self.answer, self.maybe_executed))
+        return result_of_write(outcome_of_write(self.answer, self.maybe_executed and not is_overtaken(self.answer)))
 
     def result_of_read(self) -> Result:
         """The result of a read."""
@@ -101,6 +101,11 @@ def outcome_of_write(answer: Answer, maybe_executed: bool) -> Answer:
 def is_session_full(answer: Answer) -> bool:
     """Whether a write was refused because its session has too many responses that are not acknowledged."""
     return answer.status is AnswerStatus.REFUSED and " bytes are stored for the session" in answer.reason
+
+
+def is_overtaken(answer: Answer) -> bool:
+    """Whether a write `in_order` came after a later one. No attempt of it has been executed, or ever will be."""
+    return answer.status is AnswerStatus.REFUSED and answer.reason.startswith("a later request of the session")
 
 
 def is_read(request: NodeRequest) -> bool:

@@ -29,11 +29,11 @@ class ClientSession:
             return True
         return self._sequence_num + count - next(iter(self._unanswered)) <= MAX_UNANSWERED
 
-    def begin(self, command: bytes) -> ClientRequest:
+    def begin(self, command: bytes, in_order: bool = False) -> ClientRequest:
         """The request for `command`. It may be sent repeatedly until `end`, but not after it, unless it is kept."""
         number = self._sequence_num = self._sequence_num + 1
         self._unanswered[number] = None
-        return ClientRequest(command, self.client_id, number, next(iter(self._unanswered)))
+        return ClientRequest(command, self.client_id, number, next(iter(self._unanswered)), in_order)
 
     def end(self, request: ClientRequest) -> None:
         """Let the store forget the response to `request`, unless it is kept."""
@@ -47,8 +47,8 @@ class ClientSession:
 
     @contextmanager
     def requests(self, commands: Sequence[bytes]) -> Iterator[list[ClientRequest]]:
-        """Requests for `commands`, which end with the block."""
-        requests = [self.begin(command) for command in commands]
+        """Requests for `commands`, which end with the block. Of several, none is executed after a later one."""
+        requests = [self.begin(command, len(commands) > 1) for command in commands]
         try:
             yield requests
         finally:
