@@ -6,6 +6,7 @@
 """
 
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from tfraft.core.entry import EntryKind
@@ -15,6 +16,8 @@ from tfraft.node.service.cluster_version import ClusterVersion
 from tfraft.node.service.drafts import DraftStage, Preparer
 from tfraft.node.service.limits import Limits
 from tfraft.node.service.plain import NodeParts, Write
+from tfraft.node.service.script_stops import SharedTime
+from tfraft.node.service.scripts import Scripts
 from tfraft.ports import OnAnswer
 from tfraft.store.envelope import numbers_in
 from tfraft.store.scripting.finding import needs_draft
@@ -25,16 +28,17 @@ MAX_SEARCHED_ENTRIES: Final = 1024
 
 
 class Admission:
-    """The admission of one node. `prepare` runs the scripts of a write."""
+    """The admission of one node."""
 
     def __init__(
-        self, node: NodeParts, version: ClusterVersion, limits: Limits, drafts: DraftStage, prepare: Preparer
+        self, node: NodeParts, version: ClusterVersion, limits: Limits, drafts: DraftStage, scripts: Scripts
     ) -> None:
         self._node = node
         self._version = version
         self._limits = limits
         self._drafts = drafts
-        self._prepare = prepare
+        self._scripts = scripts
+        self._shared = SharedTime()
         self.undecided: list[Write] = []
         """Writes that wait until the cluster version is known, and all that arrived after them."""
 
@@ -57,9 +61,15 @@ class Admission:
         has_drafts = version.logged >= SCRIPT_EFFECTS_SINCE
         is_drafted = has_drafts and needs_draft(request.command, self._limits.has_memory_limit)
         if is_drafted or self._drafts.held:
-            self._drafts.hold(request, on_answer, self._prepare if is_drafted else None)
+            self._drafts.hold(request, on_answer, self._preparer_of(request) if is_drafted else None)
             return None
         return request, on_answer
+
+    def _preparer_of(self, request: ClientRequest) -> Preparer:
+        arrival = request.client_id, self._node.raft.state.now
+        if arrival != self._shared.arrival or not (request.client_id and self._drafts.held):
+            self._shared = SharedTime(arrival)
+        return partial(self._scripts.prepare, shared=self._shared)
 
     def _repeats(self, request: ClientRequest) -> bool:
         """Whether the log already has this write. It then adds no data, and a refusal would deny its execution."""

@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Final
 
 from tfraft.core.config import MAX_ENTRY_BYTES
@@ -24,6 +25,15 @@ FRAME_BYTES: Final = 256
 _WORD_BYTES: Final = 5
 """Maximum size of the header of an encoded word."""
 _SHOWN_BYTES: Final = 100
+
+
+@dataclass(slots=True)
+class SharedTime:
+    """The time that the scripts of several writes have taken, which arrived together, as those of a pipeline do."""
+
+    arrival: tuple[int, float] = (0, 0.0)
+    """The client id and the time."""
+    spent_s: float = 0.0
 
 
 def room_after(effects: list[bytes], room_bytes: int) -> int:

@@ -24,6 +24,7 @@ from tfraft.node.service.script_stops import (
     FRAME_BYTES,
     LIMITS_PER_REQUEST,
     TOO_LATE,
+    SharedTime,
     report_stop,
     room_after,
 )
@@ -91,12 +92,14 @@ class Scripts:
         self.runner.ask_server = server.ask
         self.runner.on_command = server.on_command
 
-    def prepare(self, draft: Draft, entry: CommandEnvelope) -> Prepared:
-        """See `Preparer`."""
+    def prepare(self, draft: Draft, entry: CommandEnvelope, shared: SharedTime | None = None) -> Prepared:
+        """See `Preparer`. The scripts have less time by what has been spent of the `shared` one."""
         if calls := calls_in(entry.command):
             return self._prepare_calls(draft, entry, calls)
         expansions = Expansions(self._limits.may_expand) if self._limits.has_memory_limit else None
         request = _Request(entry.command, self, self._shortage_error, expansions, _time_for_methods_s(entry))
+        shared = shared or SharedTime()
+        request.ends_at -= shared.spent_s
         while True:  # Each repetition has one more script whose outcome is known, or one more refused part.
             request.is_spoiled = False
             draft.store.run_scripts_with(partial(self._run_timed, request))
@@ -107,6 +110,7 @@ class Scripts:
             draft.rewind()
             if expansions is not None and expansions.refuses_all:
                 return Prepared(b"", refusal=NO_MEMORY.reason)
+        shared.spent_s += self.runner.clock() - request.began
         command = request.with_effects()
         return Prepared(command, partial(self._publish, request.messages) if request.messages else None)
 
@@ -199,7 +203,7 @@ class _Request:
         self._room_bytes = MAX_ENTRY_BYTES - len(self.command) - FRAME_BYTES * len(self.scripts)
         if expansions is not None:
             self.command = expansions.take_out(self.command)
-        began = runner.clock()
+        self.began = began = runner.clock()
         self.ends_at = began + LIMITS_PER_REQUEST * runner.limits.time_s
         self._methods_end_at = began + methods_s
 

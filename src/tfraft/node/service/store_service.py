@@ -57,7 +57,7 @@ class StoreService(Service):
         self.scripts = Scripts(store, node.settings, self.limits, node.work_clock, self.slow_log)
         self.scripts.connect(equipment.script_server)
         self._objects = ServedObjects(node, self.scripts.methods, equipment)
-        self._admission = Admission(node, self.version, self.limits, self.drafts, self.scripts.prepare)
+        self._admission = Admission(node, self.version, self.limits, self.drafts, self.scripts)
         self.admit = self._admission.admit  # type: ignore[method-assign]  # Saves a call for each write.
         self.pending_writes = self.drafts.held
 
