@@ -221,3 +221,15 @@ def test_idempotency_keys_work_with_a_real_cluster():
             assert [await client.sadd("s", "a", once="x"), await cluster.sadd("s", "a", once="x")] == [1, 1]
 
     asyncio.run(main())
+
+
+@pytest.mark.parametrize(
+    ("command", "is_used"), [(("EVAL", "return redis.error_reply('NO')"), True), (("EVALSHA", "0" * 40), False)]
+)
+def test_key_stays_used_after_the_error_of_a_script_that_may_have_written(command, is_used):
+    async def test(program):
+        with pytest.raises(CommandError):
+            await program().execute(*command, 0, once="job")
+        assert (await program().get(PREFIX + b"job") is not None) is is_used
+
+    with_programs(test, ReadableLeader())

@@ -17,6 +17,8 @@ from functools import partial
 from math import ceil
 from typing import Any, Final
 
+import msgspec
+
 from tfraft.client.conversion import Text, of_transaction, result_in, value_of, words_of
 from tfraft.client.encoded_command import encode, prepare_transaction, transaction, values_in
 from tfraft.client.leader_search import Deadline
@@ -38,6 +40,10 @@ MAX_KEPT_BYTES: Final = 1024 * 1024
 """Maximum size of a response in a marker; larger ones are available only while the session exists."""
 
 _DIGEST_BYTES: Final = 16
+_SCRIPT_DID_NOT_WRITE: Final = (
+    *("NOSCRIPT ", "OOM ", "BUSY ", "ERR Function not found", "ERR Error compiling script"),
+    "ERR the script was stopped, and has changed nothing",
+)
 _OPEN, _DONE = b"?", b"="
 
 
@@ -131,12 +137,11 @@ class Once:
         return prepare_transaction(transaction(watched, [*self._commands, marking], self._fence), writes=True).encoded
 
     async def _keep(self, reply: bytes, deadline: Deadline) -> None:
-        """Store the response in the marker. If there are only errors, nothing has changed, and the key can be used
-        again."""
+        """Store the response in the marker. If nothing has changed, the key can be used again."""
         values = value_of(reply)
         if not isinstance(values, list) or len(reply) > MAX_KEPT_BYTES:
             return
-        if all(type(value) is CommandError for value in _without_marker(values)):
+        if all(map(_had_no_effect, self._commands, _without_marker(values))):
             command = [b"DEL", self._marker]
         else:
             command = [b"SET", self._marker, self._digest + _DONE + reply, b"XX", b"KEEPTTL"]
@@ -165,6 +170,14 @@ class Once:
     @property
     def _name(self) -> str:
         return f"once={self._marker.removeprefix(PREFIX).decode(errors='backslashreplace')!r}"
+
+
+def _had_no_effect(command: bytes, value: Any) -> bool:
+    """Whether the result of a command shows that. A Lua script keeps the writes before its error."""
+    if type(value) is not CommandError:
+        return False
+    is_lua = msgspec.msgpack.decode(command)[0].upper() in (b"EVAL", b"EVALSHA", b"FCALL")
+    return not is_lua or str(value).startswith(_SCRIPT_DID_NOT_WRITE)
 
 
 def _left_s(deadline: Deadline) -> float:
