@@ -247,3 +247,15 @@ def test_pipeline_that_another_call_has_overtaken_is_sent_again():
 
     leader._write, cluster = overtaken, None
     with_client(test, leader)
+
+
+def test_follower_reads_avoid_a_server_that_has_not_answered():
+    silent, asked = Leader(), []
+    silent.request = lambda request, on_answer: (asked.append(request), on_answer(Answer(AnswerStatus.TIMEOUT)))
+
+    async def test(client):
+        for _ in range(9):
+            await client.query(READ, 60.0, Consistency.FOLLOWER)
+
+    with_client(test, Leader(), silent, Leader())
+    assert len(asked) == 1

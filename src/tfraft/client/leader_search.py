@@ -1,7 +1,7 @@
 """The deadline of a request, and the order in which servers are asked."""
 
 import asyncio
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from typing import Final
 
 from tfraft.backoff import Backoff
@@ -14,6 +14,8 @@ MAX_PAUSE_S: Final = 0.05
 """If no leader is known, there is a pause between servers, which doubles from the first to the longest value."""
 MAX_UNANSWERED_READS: Final = 2
 """How many copies of a read one server gets without answering. The first may have been lost with its connection."""
+AVOIDED_S: Final = 10.0
+"""How long a server gets no distributed reads after it has failed to answer one."""
 
 
 def is_foreign(answer: Answer) -> bool:
@@ -35,6 +37,25 @@ class Deadline:
     def left_s(self) -> float:
         """The remaining time; 0 or less after the deadline."""
         return self.at - self._time()
+
+
+class ReadRotation:
+    """Distributes the reads that any server may answer."""
+
+    def __init__(self) -> None:
+        self._count = 0
+        self._avoided_until: dict[ServerId, float] = {}
+
+    def next(self, members: Iterable[ServerId]) -> ServerId | None:
+        """The server to ask first; None if all have failed recently."""
+        now = asyncio.get_running_loop().time() if self._avoided_until else 0.0
+        servers = [server for server in members if self._avoided_until.get(server, now) <= now]
+        self._count += 1
+        return servers[self._count % len(servers)] if servers else None
+
+    def avoid(self, server: ServerId) -> None:
+        """Leave out a server that has not answered: it may be frozen, and each read would wait for it."""
+        self._avoided_until[server] = asyncio.get_running_loop().time() + AVOIDED_S
 
 
 class LeaderSearch:

@@ -28,7 +28,7 @@ from tfraft.client.combining import Combiner
 from tfraft.client.encoded_command import EncodedCommand, prepare
 from tfraft.client.full_sessions import FullSessions, refused_at_the_end
 from tfraft.client.large_writes import LARGE_BYTES, LargeWrites
-from tfraft.client.leader_search import Deadline, LeaderSearch, is_foreign
+from tfraft.client.leader_search import Deadline, LeaderSearch, ReadRotation, is_foreign
 from tfraft.client.leavable_peer import LeavablePeer, leavable
 from tfraft.client.reading_scripts import ReadingScripts
 from tfraft.client.retry import (
@@ -98,7 +98,7 @@ class ClusterClient:
         self._session: ClientSession | None = None
         self._session_lock = asyncio.Lock()
         self._full_sessions, self._large_writes = FullSessions(), LargeWrites()
-        self._next_member = 0
+        self._rotation = ReadRotation()
         self._closed = self._is_closing = False
         self._process_id = os.getpid()
         self._background: set[asyncio.Task[object]] = set()
@@ -473,7 +473,7 @@ class ClusterClient:
         maybe_executed = False
         search, searched = LeaderSearch(), self.cluster_id if cluster_id is None else cluster_id
         answer = NO_ANSWER
-        preferred = self._preferred(request)
+        preferred = self._rotation.next(self._members) if answered_anywhere(request) else None
         while (left_s := deadline.left_s) > 0 and not self._closed:
             if searched != self.cluster_id:
                 if cluster_id is not None:
@@ -490,6 +490,8 @@ class ClusterClient:
             if answer.status is _OK and server == self._leader and type(request) in _PLAIN:  # Nothing to learn.
                 return answer, maybe_executed
             answer = combined_answer(request, search.without_foreign_refusal(server, answer, self._members))
+            if server == preferred and answer.status not in DEFINITE:
+                self._rotation.avoid(server)
             preferred = None
             self._update_leader(server, answer, request)
             if answer.status in DEFINITE:
@@ -521,13 +523,6 @@ class ClusterClient:
         if self._closed:
             return "the client is closed"
         return f"no answer in {deadline.timeout_s:g} s: {self._reachability()}"
-
-    def _preferred(self, request: NodeRequest) -> ServerId | None:
-        """The server to ask first, if it need not be the leader: reads that any server may answer are distributed."""
-        if not answered_anywhere(request) or not self._members:
-            return None
-        self._next_member += 1
-        return list(self._members)[self._next_member % len(self._members)]
 
     async def _open_session(self, deadline: Deadline, count: int) -> ClientSession:
         """The current session; a new one if there is none, or no room for `count` requests. Raises the errors of
