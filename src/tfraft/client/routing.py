@@ -68,8 +68,7 @@ LAST_WRITES_S: Final = 1.0
 MIN_ATTEMPT_S = 0.1
 """A request that may be repeated waits at one server for half of the remaining time, but at least for this long."""
 _PLAIN: Final = (ClientQuery, ClientRequest)
-_OK: Final = AnswerStatus.OK
-_LINEARIZABLE: Final = Consistency.LINEARIZABLE
+_OK, _LINEARIZABLE, _STALE = AnswerStatus.OK, Consistency.LINEARIZABLE, Consistency.STALE
 """Looking up a member of an enum is slow."""
 
 Guard: TypeAlias = Callable[[], None]
@@ -112,6 +111,8 @@ class ClusterClient:
         """The ids of the clusters that it has left."""
         self.lock_queues: dict[tuple[bytes, float], Any] = {}
         """See `lock_queue.py`."""
+        self.fresh_until = 0.0
+        """Until this time of the event loop, stale reads are linearizable: they could be older than a watch."""
         self.has_waiters = False
         """Whether the cluster is known to let this client wait without polling (see `waiting.py`)."""
         self.reading_scripts = ReadingScripts(self.query_all)
@@ -407,6 +408,8 @@ class ClusterClient:
 
         Raises `Refused` or `Unavailable`."""
         self._check_process()
+        if consistency is _STALE and asyncio.get_running_loop().time() < self.fresh_until:
+            consistency = _LINEARIZABLE
         request, deadline, leader = ClientQuery(query, consistency, max_staleness_s), Deadline(timeout_s), self._leader
         # The usual case of `_ask`, whose other cases would add a tenth to the cost of a call.
         is_usual = leader == self._announced and consistency is _LINEARIZABLE and timeout_s > 0 and not self._closed
@@ -429,6 +432,8 @@ class ClusterClient:
     ) -> list[Result]:
         """Send several queries at once, with the rules of `query`. Returns the results, including errors."""
         self._check_process()
+        if consistency is _STALE and asyncio.get_running_loop().time() < self.fresh_until:
+            consistency = _LINEARIZABLE
         requests = [ClientQuery(query, consistency, max_staleness_s) for query in queries]
         return [outcome.result_of_read() for outcome in await self._ask_all(requests, Deadline(timeout_s), None)]
 

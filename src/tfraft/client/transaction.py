@@ -7,6 +7,7 @@
 A transaction is one entry of the log, and is executed exactly once.
 """
 
+import asyncio
 from collections.abc import Sequence
 from itertools import chain
 from typing import Any
@@ -19,6 +20,7 @@ from tfraft.client.once import Once
 from tfraft.client.retry_unknown import convert_reply
 from tfraft.client.routing import ClusterClient
 from tfraft.client.settings import CallSettings
+from tfraft.core.requests import Consistency
 from tfraft.errors import CommandError, LeaseLost, WatchedKeyChanged
 
 
@@ -50,6 +52,9 @@ class Transaction(CommandQueue):
             question = prepare_transaction([b"TF.VERSIONS", *self._watch], writes=False)
             reply = await self._cluster.query(question.encoded, self._call.left_s)
             self._watched = list(zip(self._watch, result_in(reply), strict=True))
+            if self._call.consistency is Consistency.STALE:
+                until = asyncio.get_running_loop().time() + self._call.max_staleness_s
+                self._cluster.fresh_until = max(self._cluster.fresh_until, until)
             if self._watched_in == self._cluster.cluster_id:
                 break
 
