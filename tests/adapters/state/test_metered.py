@@ -26,8 +26,20 @@ def test_syncs_of_every_kind_are_counted(tmp_path):
 
 
 def test_look_at_a_disk_that_hangs_returns_the_previous_result_and_is_not_repeated():
-    call, is_back, looks = BoundedCall("previous", max_wait_s=0.0), threading.Event(), []
-    results = [call.result_of(lambda: looks.append(is_back.wait())) for _ in range(3)]
+    call, has_begun, is_back = BoundedCall("previous", max_wait_s=0.0), threading.Event(), threading.Event()
+    first = call.result_of(lambda: (has_begun.set(), is_back.wait()))
+    has_begun.wait()
+    call._max_wait_s = 60.0
+    second = call.result_of(lambda: "repeated")
     is_back.set()
-    call._thread.join()
-    assert (results, looks) == (["previous"] * 3, [True])
+    assert (first, second) == ("previous", "previous")
+
+
+def test_look_is_repeated_after_its_thread_has_died_before_it_began(monkeypatch):
+    """`tf-raft chaos`, seed 9894: a server that was short of memory waited for that thread for ever."""
+    call = BoundedCall("previous", max_wait_s=0.0)
+    with monkeypatch.context() as patched:
+        patched.setattr("_thread.start_new_thread", lambda function, arguments: None)
+        first = call.result_of(lambda: "lost")
+    call._max_wait_s = 60.0
+    assert (first, call.result_of(lambda: "new")) == ("previous", "new")

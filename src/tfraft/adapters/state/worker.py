@@ -3,6 +3,7 @@
 Code that writes files depends only on the `TaskRunner` protocol: the simulator runs the same tasks in virtual time.
 """
 
+import _thread
 import asyncio
 import threading
 import weakref
@@ -91,19 +92,25 @@ class BoundedCall(Generic[T]):
     def __init__(self, initial: T, max_wait_s: float = MAX_CALL_S) -> None:
         self._result = initial
         self._max_wait_s = max_wait_s
-        self._thread: threading.Thread | None = None
+        self._is_looking = False
 
     def result_of(self, look: Callable[[], T]) -> T:
         """Call `look` in another thread, unless an earlier call still hangs. It must not raise exceptions."""
-        if self._thread is None or not self._thread.is_alive():
-            self._thread = threading.Thread(target=self._call, args=(look,), name="a look at the disk", daemon=True)
+        if not self._is_looking:
+            is_done = threading.Event()
             with suppress(RuntimeError):  # The system has no room for another thread.
-                self._thread.start()
-                self._thread.join(self._max_wait_s)
+                # `Thread.start` would wait for ever for a thread that runs out of memory before it begins.
+                _thread.start_new_thread(self._call, (look, is_done))
+                is_done.wait(self._max_wait_s)
         return self._result
 
-    def _call(self, look: Callable[[], T]) -> None:
-        self._result = look()
+    def _call(self, look: Callable[[], T], is_done: threading.Event) -> None:
+        self._is_looking = True
+        try:
+            self._result = look()
+        finally:
+            self._is_looking = False
+            is_done.set()
 
 
 class _Task:
