@@ -20,7 +20,7 @@ _TOO_LARGE: Final = "ERR reply exceeds maximum allowed size"
 
 
 class LostReply(ResultUnknown, CommandError):
-    """A result of a transaction that was too large. Among the other results, it is an error like others."""
+    """Replaces a result that was too large. It is a `CommandError` like all errors among a transaction's results."""
 
 
 def words_of(words: Iterable[Word]) -> list[bytes]:

@@ -173,7 +173,7 @@ class Once:
 
 
 def _had_no_effect(command: bytes, value: Any) -> bool:
-    """Whether the result of a command shows that. A Lua script keeps the writes before its error."""
+    """Whether `value` shows that `command` has changed nothing. A Lua script keeps the writes before its error."""
     if type(value) is not CommandError:
         return False
     is_lua = msgspec.msgpack.decode(command)[0].upper() in (b"EVAL", b"EVALSHA", b"FCALL")

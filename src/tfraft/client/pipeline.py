@@ -43,10 +43,9 @@ class Pipeline(CommandQueue):
         """Nothing to prepare."""
 
     async def finish(self) -> None:
-        """Send all commands and wait for the results. Raises an error if there is one, and `raise_errors` is set.
+        """Send all commands and wait for the results. With `raise_errors`, raises an error if any command has failed.
 
-        Reads after writes wait for the answers to these, and the other way round: each read sees all earlier writes,
-        and no later ones."""
+        Each read sees all earlier writes, and no later ones."""
         values: list[Any] = []
         deadline, consistency = Deadline(self._call.left_s), self._call.consistency
         for commands in split_requests(with_logged_reads(self._commands)):

@@ -47,7 +47,7 @@ class ClientSession:
 
     @contextmanager
     def requests(self, commands: Sequence[bytes]) -> Iterator[list[ClientRequest]]:
-        """Requests for `commands`, which end with the block. Of several, none is executed after a later one."""
+        """Requests for `commands`, which end with the block. They are never executed out of order."""
         requests = [self.begin(command, len(commands) > 1) for command in commands]
         try:
             yield requests

@@ -9,7 +9,7 @@ and is never busy.
 On a slow network, a large message also holds up the heartbeats and replies behind it. The transport reports that it is
 `still_arriving`, and the receiver then treats the sender as busy. A follower asks its leader to do the same for it.
 
-A save can wait for ten syncs instead of one, when the log gets a new segment or is trimmed. As long as the syncs
+A save can wait for several syncs, not one, when the log gets a new segment or is trimmed. As long as the syncs
 finish, a leader keeps leading, and a follower asks its leader to wait.
 """
 

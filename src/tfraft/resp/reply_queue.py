@@ -123,7 +123,7 @@ class ReplyQueue:
         return self.pending >= MAX_OPEN_COMMANDS or self.unsent_bytes > OUTPUT_HIGH_WATER_BYTES
 
     def adjust_read_window(self, reply_bytes: int, *, is_too_small: bool) -> None:
-        """Note the reply to such a read. Like in TCP, the window starts small, and grows quickly while it is used."""
+        """Adapt `read_window` to a reply. As in TCP, the window starts small, and grows quickly while it is used."""
         window = self.read_window + WINDOW_GROWTH * is_too_small
         self.read_window = max(2, min(window, MAX_OPEN_COMMANDS, OPEN_BYTES // reply_bytes))
 

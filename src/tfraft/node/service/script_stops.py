@@ -29,10 +29,10 @@ _SHOWN_BYTES: Final = 100
 
 @dataclass(slots=True)
 class SharedTime:
-    """The time that the scripts of several writes have taken, which arrived together, as those of a pipeline do."""
+    """The time spent on the scripts of writes that arrived together, such as those of a pipeline."""
 
     arrival: tuple[int, float] = (0, 0.0)
-    """The client id and the time."""
+    """The client that sent the writes, and when they arrived."""
     spent_s: float = 0.0
 
 

@@ -93,7 +93,7 @@ class Scripts:
         self.runner.on_command = server.on_command
 
     def prepare(self, draft: Draft, entry: CommandEnvelope, shared: SharedTime | None = None) -> Prepared:
-        """See `Preparer`. The scripts have less time by what has been spent of the `shared` one."""
+        """See `Preparer`. The time that `shared` has spent counts against the limit of this request."""
         if calls := calls_in(entry.command):
             return self._prepare_calls(draft, entry, calls)
         expansions = Expansions(self._limits.may_expand) if self._limits.has_memory_limit else None

@@ -130,7 +130,7 @@ def _reply(client: ClientState, transaction: QueuedTransaction, nil: bytes, repl
 
 
 def _with_lost_replies(reply: bytes) -> bytes:
-    """The reply to a transaction, in which those that were too large say that it was executed."""
+    """Replace each reply that was too large with an error that says that the transaction was executed."""
     parts, at = [], reply.index(b"\n") + 1
     while at < len(reply):
         part = reply[at : (at := end_of_reply(reply, at))]
