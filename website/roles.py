@@ -16,8 +16,8 @@ from tfraft.testing.simulator.trace import Trace
 
 PICTURE: Final = Path(__file__).parent.parent / "docs" / "roles.svg"
 
-SEEDS: Final = (2, 3, 12)
-"""Their runs contain everything that the diagram shows. Seeds 1 to 12 show the same, and take five times as long."""
+SEEDS: Final = (1, 2, 3, 12)
+"""Their runs contain everything that the diagram shows."""
 WIDTH, HEIGHT, BOX_WIDTH, TOP, BOX_HEIGHT, LINE = 960, 460, 180, 110, 42, 16
 SENT_AT: Final = TOP + BOX_HEIGHT + 158
 ROLES: Final = [role.value for role in Role]

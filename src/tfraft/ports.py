@@ -96,9 +96,9 @@ class PeerConnection(Protocol):
 
 
 def partial_reads_of(connection: PeerConnection | None) -> int:
-    """A number that changes whenever a part of an answer arrives, if the connection has one as `partial_reads`.
+    """A number that changes while a large answer or request is in transit, if the connection has `partial_reads`.
 
-    That tells a large answer on a slow network from a server that is silent."""
+    That tells a slow network from a server that is silent."""
     return getattr(connection, "partial_reads", 0)
 
 

@@ -230,6 +230,26 @@ def user_of(port: int) -> str:
     return ""
 
 
+def limit_unacknowledged_time(sock: socket.socket, unacknowledged_ms: int) -> None:
+    """Set TCP_USER_TIMEOUT, or turn it off while the other machine answers, but its process does not read."""
+    if sys.platform == "linux" and hasattr(socket, "TCP_USER_TIMEOUT"):
+        with suppress(OSError):
+            _, _, retransmissions, open_probes, backoff = sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 5)
+            is_window_full = backoff and not retransmissions and open_probes <= 2
+            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 0 if is_window_full else unacknowledged_ms)
+
+
+def unacknowledged_bytes(sock: socket.socket) -> int:
+    """The bytes that the system has yet to deliver on this connection; 0 if it does not say."""
+    if sys.platform == "linux":
+        import fcntl
+        import termios
+
+        with suppress(OSError, ValueError):  # The socket has just been closed.
+            return int.from_bytes(fcntl.ioctl(sock.fileno(), termios.TIOCOUTQ, bytes(4)), sys.byteorder)
+    return 0
+
+
 def set_keepalive(sock: socket.socket, idle_s: int, interval_s: int, probes: int, unacknowledged_ms: int) -> None:
     """Enable TCP keepalive with as many of these settings as the system has. Only Linux has the last."""
     # macOS refuses all options once the other side has reset the connection, which the next read then reports.

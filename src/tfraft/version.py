@@ -4,7 +4,7 @@ from typing import Final
 
 __version__ = "0.3.0"
 
-CLUSTER_VERSION: Final = 4
+CLUSTER_VERSION: Final = 5
 """The newest cluster version that changes existing behaviour (see `node/service/cluster_version.py`); docs/upgrades.md
 lists them. A version that only adds commands needs no change here: it follows from their `since`."""
 
@@ -34,5 +34,10 @@ HELD_QUERIES_SINCE: Final = 4
 """Nodes hold the queries of watches, locks and waiting Python clients."""
 IN_ORDER_SINCE: Final = 4
 """A command in a session can be marked to be refused after a later one."""
+READING_SCRIPTS_SINCE: Final = 4
+"""The leader answers a call of a script that cannot write as a query."""
 CHAINS_SINCE: Final = 4
 """The leader keeps overlapping batches of forwarded writes in order."""
+
+ABANDONED_DELIVERIES_SINCE: Final = 5
+"""Items that were taken for a client are put back when a server gives them up, instead of after a fixed time."""

@@ -12,7 +12,7 @@ from tests.client.lab import ADD, NEW, OLD, OVERLOADED, REFUSED, Leader, with_cl
 from tests.support.recorder import eventually
 from tfraft.client.retry import result_of_read, result_of_write, result_or_raise
 from tfraft.client.routing import ClusterClient
-from tfraft.client.session import MAX_UNANSWERED, ClientSession
+from tfraft.client.session import IDLE_S, MAX_UNANSWERED, ClientSession
 from tfraft.core.requests import (
     AddServer,
     Answer,
@@ -90,6 +90,18 @@ def test_write_in_an_expired_session_is_executed_in_a_new_one() -> None:
 
     with_client(test, leader)
     assert [request.client_id for request in leader.writes] == [1, 1, 5]
+
+
+def test_write_after_a_long_pause_can_be_repeated_although_the_last_session_has_expired():
+    leader = Leader("answered", Answer(AnswerStatus.TIMEOUT), max_sessions=1)
+
+    async def test(client):
+        await client.execute(ADD)
+        leader.open_session()
+        client._sessions._used_at -= IDLE_S + 1
+        assert await client.execute(ADD) == OLD
+
+    with_client(test, leader)
 
 
 def test_write_whose_session_expired_after_an_attempt_has_an_unknown_outcome() -> None:

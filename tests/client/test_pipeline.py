@@ -237,7 +237,7 @@ def test_pipeline_that_another_call_has_overtaken_is_sent_again():
     def overtaken(request, on_answer):
         if len(leader.writes) == 4:
             send(replace(request, command=READ, sequence_num=4), lambda answer: None)
-            cluster._session._sequence_num += 1
+            cluster._sessions.current._sequence_num += 1
         send(request, on_answer)
 
     async def test(client):
@@ -259,3 +259,14 @@ def test_follower_reads_avoid_a_server_that_has_not_answered():
 
     with_client(test, Leader(), silent, Leader())
     assert len(asked) == 1
+
+
+def test_pipeline_sends_nothing_after_a_write_with_an_unknown_outcome():
+    leader = Leader("timeout", Answer(AnswerStatus.SESSION_EXPIRED))
+
+    async def test(cluster):
+        async with AsyncClient(cluster, CallSettings(60.0)).pipeline(raise_errors=False) as pipeline:
+            pipeline.incr("n"), pipeline.get("n")
+        assert ([type(result) for result in pipeline.results], leader.others) == ([OutcomeUnknown, Unavailable], [])
+
+    with_client(test, leader)

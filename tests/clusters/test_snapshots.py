@@ -109,10 +109,10 @@ def test_killed_nodes_recover_from_snapshot_and_log(kind: str, state: str, tmp_p
                 await cluster.kill_node(server_id)
             for server_id in ("n1", "n2", "n3"):
                 await cluster.start_node(server_id)
-            session = cluster.client._session
+            session = cluster.client._sessions.current
             assert await has_all(cluster, 60)
             await write(cluster, 60, 10)
-            assert cluster.client._session is session
+            assert cluster.client._sessions.current is session
         async with make(kind, data=tmp_path) as cluster:
             assert await has_all(cluster, 70)
             for server_id in ("n1", "n2", "n3"):

@@ -81,6 +81,7 @@ def test_heartbeat_that_was_overtaken_by_a_notice_does_not_end_it():
 def test_notice_does_not_apply_to_the_next_leader():
     raft = follower_of("b")
     receive(raft, Busy(1, "b", 2.0), append("c", 2, sent_at=0.5))
+    raft.saved(2, 0)
     assert role_lasts_s(raft) == role_lasts_s(follower_of("c"))
 
 

@@ -290,6 +290,7 @@ def test_a_reply_that_waits_for_the_disk_is_sent_after_a_short_time_without_a_le
     raft = server(term=1, config=PRE_VOTE)
     save = receive(raft, append("b", 1, entries=log(1)))
     assert receive(raft, append("b", 1, prev=(1, 1), entries=log(1, first=2))).replies == []
+    raft.disk_responded(raft.deadline)
     tick(raft, raft.deadline)
     assert role(raft) is Role.PRE_CANDIDATE
     receive(raft, append("b", 1, prev=(2, 1)))

@@ -316,10 +316,12 @@ def test_a_candidate_that_returns_to_pre_vote_does_not_send_its_old_vote_request
     raft = server(term=1, config=PRE_VOTE, voters="ab")
     raft.receive(ask("b", 2), 0.0)
     first = raft.take_effects()
+    raft.disk_responded(raft.deadline)
     raft.tick(raft.deadline)
     raft.take_effects()
     receive(raft, pre_vote_reply("b", 2, 3))
     assert role(raft) is Role.CANDIDATE
+    raft.disk_responded(raft.deadline)
     raft.tick(raft.deadline)
     assert role(raft) is Role.PRE_CANDIDATE
     save_done(raft, first)

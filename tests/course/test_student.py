@@ -112,11 +112,11 @@ def test_time_in_which_the_process_does_not_run_is_not_counted(tmp_path):
 import os, signal, subprocess
 if not hasattr(os, "was_suspended"):
     os.was_suspended = True
-    os.waker = subprocess.Popen(f"sleep 3; while kill -CONT {os.getpid()}; do sleep 0.1; done", shell=True)
+    os.waker = subprocess.Popen(f"sleep 9; while kill -CONT {os.getpid()}; do sleep 0.1; done", shell=True)
     os.kill(os.getpid(), signal.SIGSTOP)
 """
     (tmp_path / "election.py").write_text(STEPS["election"].answer + suspends)
-    assert check_apart(STEPS["election"], tmp_path / "election.py", 0, run_timeout_s=2.5).failure is None
+    assert check_apart(STEPS["election"], tmp_path / "election.py", 0, run_timeout_s=8.0).failure is None
 
 
 @pytest.mark.parametrize(

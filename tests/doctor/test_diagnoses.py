@@ -25,6 +25,7 @@ from tfraft.clusters.cluster import Cluster
 from tfraft.core.config import RaftConfig
 from tfraft.core.effects import Save
 from tfraft.core.requests import ClientRequest, RegisterClient
+from tfraft.doctor.catching_up import lagging
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.facts_from_addresses import FactCollector
@@ -275,6 +276,19 @@ def test_learner_whose_snapshots_expire_during_the_transfer_is_reported() -> Non
             assert "a newer snapshot replaced it before it had arrived" in diagnosis.why
 
     run(story())
+
+
+@pytest.mark.parametrize(("lag_s", "names"), [(0.0, []), (5.0, ["lagging"])])
+def test_follower_that_is_behind_is_reported(lag_s: float, names: list[str]) -> None:
+    async def story() -> list[str]:
+        async with make("memory", 3, **CALM) as cluster:
+            follower = others(cluster)[0]
+            await caught_up(cluster)
+            statuses = dict((await facts_of(cluster)).cluster.statuses)
+        statuses[follower] = replace(statuses[follower], lag_s=lag_s, is_behind=lag_s > 0)
+        return [diagnosis.name for diagnosis in lagging(facts(*statuses.values()))]
+
+    assert run(story()) == names
 
 
 async def keep_writing(cluster: AnyCluster) -> None:

@@ -40,9 +40,16 @@ def waitpid(*arguments, original=os.waitpid):
     return process, status
 
 os.waitpid = waitpid
+if sys.argv[1] == "uvicorn":
+    from uvicorn.supervisors.multiprocess import Process
+
+    Process.is_alive = lambda worker, timeout=None: worker.process.is_alive()
 runpy.run_module(sys.argv.pop(1), run_name="__main__")
 """
-"""Runs a web server, and records how each of its workers ends."""
+"""Runs a web server, and records how each of its workers ends.
+
+The health check of uvicorn is left out, because no timeout suits it: it kills a worker that starts slowly, and waits
+for the whole time if a worker dies during a check."""
 
 
 class WebSite(Site):
@@ -56,9 +63,8 @@ class WebSite(Site):
 
     def start(self, name, server, *options, names=("n1",), **variables):
         host, port = self.address(f"web {name}").split(":")
-        patient = ["--timeout-worker-healthcheck", "60"]  # By default, a worker that starts slowly is killed.
         words = {
-            "uvicorn": ["--app-dir", LEDGER, "--host", host, "--port", port, "--no-access-log", *patient, "api:app"],
+            "uvicorn": ["--app-dir", LEDGER, "--host", host, "--port", port, "--no-access-log", "api:app"],
             "gunicorn": ["--pythonpath", LEDGER, "--bind", f"{host}:{port}", "wsgi:app"],
         }[server]
         (self.path / "gunicorn.conf.py").write_text("post_worker_init = lambda worker: worker.log.info('is ready')")

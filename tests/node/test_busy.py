@@ -136,6 +136,17 @@ def test_leader_stays_during_a_long_save_only_while_its_syncs_finish(syncs, role
     assert lab.node.raft.state.role is role
 
 
+@pytest.mark.parametrize(("steps", "role"), [(8, Role.LEADER), (12, Role.FOLLOWER)])
+def test_leader_gives_a_large_save_time_for_its_size(monkeypatch, steps, role):
+    monkeypatch.setattr("tfraft.node.busy.SAVED_BYTES_PER_S", 5_000)
+    lab = Lab().lead()
+    lab.ask(ClientRequest(bytes(10_000)))
+    for _ in range(steps):
+        lab.receive(AppendEntriesReply(1, "b", success=True, match_index=1))
+        lab.loop.advance(lab.loop.now + 0.3)
+    assert lab.node.raft.state.role is role
+
+
 @pytest.mark.parametrize("syncs", [1, 0])
 def test_follower_asks_its_leader_to_wait_for_a_long_save_only_while_its_syncs_finish(monkeypatch, syncs):
     monkeypatch.setattr("tfraft.node.busy.BUSY_NOTICES_SINCE", 0)

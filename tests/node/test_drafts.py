@@ -297,3 +297,18 @@ def test_endless_scripts_among_the_reads_of_one_turn_share_a_time_limit():
         lab.loop.run()
         lab.receive(AppendEntriesReply(1, "b", True, match_index=1, read_round=read_round))
     assert [reply.split()[0] for reply in outcomes(lab)] == [b"-ERR"] * 3 + [b"-BUSY"] * 7 + [b"-ERR"]
+
+
+def test_a_time_to_live_behind_a_slow_script_starts_after_it(monkeypatch):
+    monkeypatch.setattr("tfraft.node.service.drafts.ROUND_S", 0.05)
+    elapsed_s = []
+    lab = Lab().lead()
+    lab.node.service.drafts._clock = lambda: sum(elapsed_s)
+    lab.node.service.drafts._now_ms = lambda: round(1000 * (NOW_S + sum(elapsed_s)))
+    prepare = lab.node.service.scripts.prepare
+    lab.node.service.scripts.prepare = lambda *args: elapsed_s.append(2.0) or prepare(*args)
+    for words in (("EVAL", "redis.call('INCR', 'n')", 0), ("SET", "lock", "a", "EX", 1)):
+        lab.node.request(ClientRequest(encoded(*words)), lab.answers.append)
+    lab.loop.run()
+    lab.commit(3)
+    assert lab.machine.query(encoded("EXPIRETIME", "lock")) == b":%d\r\n" % (NOW_S + 3)

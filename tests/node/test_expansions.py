@@ -116,3 +116,21 @@ def test_commands_that_fit_enter_the_log_as_they_were_sent(lab):
     command = together([SET, setbit(0), multi(setbit(1)), encoded("TF.IN", 1, "SETBIT", "a", 1, 1)])
     execute(lab, command)
     assert command in lab.node.raft.state.log.entry(2).data
+
+
+@pytest.mark.parametrize(("spare_bytes", "key"), [(-1, "new"), (-1_000_001, "plain")])
+def test_a_script_that_has_written_adds_data_only_within_the_reserve_of_the_disk(lab, spare_bytes, key):
+    execute(lab, SET)
+    limits = lab.node.service.limits
+    limits._reserve_bytes, limits.gauge.spare_disk_bytes = 1_000_000, lambda: spare_bytes
+    limits.check()
+    execute(lab, encoded("EVAL", "redis.call('DEL', 'plain') pcall(redis.call, 'SET', 'new', 1)", 0))
+    assert keys(lab) == [key]
+
+
+def test_writes_that_wait_behind_a_script_count_against_the_disk_limit(lab):
+    limits = lab.node.service.limits
+    limits.gauge = SimpleNamespace(spare_memory_bytes=lambda _: UNLIMITED, spare_disk_bytes=lambda: 5 << 20)
+    answers = execute(lab, encoded("EVAL", "return 1", 0), *(encoded("SET", key, bytes(1 << 20)) for key in range(6)))
+    assert keys(lab) == ["0", "1", "2"]
+    assert sum("the disk of a" in answer.reason for answer in answers) == 3

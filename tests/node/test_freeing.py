@@ -3,7 +3,7 @@
 from collections import deque
 from functools import partial
 
-from tfraft.node.service.freeing import LazyFreeing
+from tfraft.node.service.freeing import MAX_PENDING, LazyFreeing
 from tfraft.store import Store, codec
 from tfraft.store.buckets import FREED_AT_ONCE
 
@@ -19,3 +19,12 @@ def test_only_what_takes_several_steps_is_counted():
     while soon:
         soon.popleft()()
     assert (freeing.pending, freeing.done) == (0, 1)
+
+
+def test_few_values_wait_however_many_are_replaced_in_one_turn():
+    store, freeing = Store(), LazyFreeing(lambda *call: None)
+    store.free_in_steps(freeing.free)
+    store.apply(codec.encode([b"SADD", b"large", *(b"%d" % number for number in range(2 * FREED_AT_ONCE))]))
+    for _ in range(11):
+        store.apply(codec.encode([b"COPY", b"large", b"copy", b"REPLACE"]))
+    assert (freeing.pending, freeing.done) == (MAX_PENDING, 10 - MAX_PENDING)

@@ -11,6 +11,7 @@ from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, Busy, ReadIndex, ReadIndexReply
 from tfraft.core.requests import AnswerStatus, ClientQuery, Consistency
 from tfraft.dashboard.app import why_not_ready
+from tfraft.node.busy import still_arriving
 from tfraft.node.settings import NodeSettings
 from tfraft.store.envelope import CommandEnvelope
 
@@ -126,6 +127,42 @@ def test_node_that_gets_answers_pings_every_two_election_timeouts():
         lab.hear_for(0.1, commit=1)
         pings += lab.answer_pings()
     assert (pings, lab.obstacle) == (5, "")
+
+
+def behind_a_queue(delay_s, *, read_index=2, is_arriving=False):
+    """A follower whose pings are answered after `delay_s`, and whether it was ready at each heartbeat."""
+    lab = Follower(settings=NodeSettings(pings_leader=True))
+    lab.hear(FIRST, commit=1)
+    queue, readiness = [], []
+    for step in range(200):
+        lab.hear_for(0.1, commit=1)
+        if is_arriving:
+            lab.receive(still_arriving("b"))
+        queue += [(step, message.number) for _, message in lab.take_sent() if isinstance(message, ReadIndex)]
+        while queue and queue[0][0] <= step - 10 * delay_s:
+            lab.receive(ReadIndexReply(1, "b", queue.pop(0)[1], read_index))
+        readiness.append(lab.obstacle == "")
+    return lab, readiness
+
+
+@pytest.mark.parametrize("is_arriving", [False, True])
+@pytest.mark.parametrize(("delay_s", "is_ready"), [(LIMIT_S - 0.5, True), (LIMIT_S + 0.5, False)])
+def test_node_whose_messages_from_the_leader_wait_in_a_queue_is_not_ready(delay_s, is_ready, is_arriving):
+    _, readiness = behind_a_queue(delay_s, is_arriving=is_arriving)
+    assert set(readiness[100:]) == {is_ready}
+
+
+def test_late_answers_do_not_matter_if_nothing_was_committed_meanwhile():
+    _, readiness = behind_a_queue(LIMIT_S + 0.5, read_index=1, is_arriving=True)
+    assert set(readiness[100:]) == {True}
+
+
+def test_node_is_ready_again_when_the_queue_has_gone():
+    lab, _ = behind_a_queue(LIMIT_S + 0.5)
+    lab.hear_for(0.2, commit=1)
+    lab.answer_pings()
+    lab.hear_for(0.1, commit=1)
+    assert lab.obstacle == ""
 
 
 def test_learner_is_behind_when_its_leader_is_silent():

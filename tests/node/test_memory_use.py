@@ -30,8 +30,9 @@ def entry(number: int) -> Entry:
 
 
 @needs_linux("malloc_trim")
-def test_the_memory_of_compacted_entries_is_freed() -> None:
+def test_the_memory_of_compacted_entries_is_freed(monkeypatch) -> None:
     """The entries have 60 MB, and the resulting state has 6 MB."""
+    monkeypatch.setattr("tfraft.node.memory_use.start_new_thread", lambda work, args: work(*args))
     lab = Lab(VOTERS, snapshots=in_memory(), settings=NodeSettings(snapshot_log_entries=ENTRIES))
     before = resident_bytes()
     for index in range(ENTRIES):

@@ -119,7 +119,7 @@ def test_held_writes_enter_the_log_in_order_after_a_snapshot_has_failed():
 def test_reads_do_not_wait_for_the_snapshot():
     node = Loaded(leads=True).behind()
     node.lab.answers.clear()
-    read = ClientQuery(codec.encode([b"STRLEN", b"0"]), Consistency.STALE)
+    read = ClientQuery(codec.encode([b"STRLEN", b"0"]), Consistency.STALE, 1.0)
     node.lab.ask(read)
     node.lab.ask(ClientBatch((read,)))
     assert len(node.lab.answers) == 2

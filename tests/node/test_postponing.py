@@ -12,6 +12,7 @@ from tfraft import aconnect
 from tfraft.adapters.network import sockets
 from tfraft.adapters.network.tcp.frames import FrameKind, frame
 from tfraft.adapters.network.tcp.requests import read_part, write_request
+from tfraft.adapters.network.wire.identity import Claim
 from tfraft.core.configuration import Configuration
 from tfraft.core.requests import AnswerStatus, ClientBatch, ClientQuery, ClientRequest
 from tfraft.node import batch
@@ -50,7 +51,8 @@ def test_only_the_first_large_reads_of_a_batch_are_executed():
 
 
 @on_each_loop
-def test_reads_are_executed_only_as_fast_as_the_client_takes_their_replies(loop_factory, monkeypatch):
+@pytest.mark.parametrize("claim", [None, Claim("", "n2", "")], ids=["client", "follower"])
+def test_reads_are_executed_only_as_fast_as_the_client_takes_their_replies(loop_factory, claim, monkeypatch):
     monkeypatch.setattr(sockets, "KEEPALIVE_IDLE_S", 60)  # Otherwise a client that reads nothing for 4 s is dropped.
     count, executed, query_at = 60, [], Store.query_at
     monkeypatch.setattr(Store, "query_at", lambda *args: executed.append(1) or query_at(*args))
@@ -60,7 +62,8 @@ def test_reads_are_executed_only_as_fast_as_the_client_takes_their_replies(loop_
             await client.set("k", LARGE)
             executed.clear()
             async with raw_connection(hosted.address("n1")) as wire:
-                await wire.send_all(hello(), *(frame(FrameKind.REQUEST, write_request(n, GET)) for n in range(count)))
+                requests = [frame(FrameKind.REQUEST, write_request(number, GET)) for number in range(count)]
+                await wire.send_all(hello(claim), *requests)
                 await eventually(lambda: executed)
                 await client.exists("k")  # It is confirmed after the others.
                 assert len(executed) < count / 2

@@ -112,6 +112,7 @@ def test_each_term_begins_with_an_election() -> None:
     """§3.3: terms are numbered with consecutive integers, and each begins with an election."""
     raft = server(term=7)
     assert tick(raft, raft.deadline).save == Save(8, "a")
+    raft.disk_responded(raft.deadline)
     assert tick(raft, raft.deadline).save is None, "there is one save at a time, and the first is in progress"
     raft.saved(8, 0)
     assert raft.take_effects().save == Save(9, "a")

@@ -97,6 +97,19 @@ def test_a_leader_whose_disk_hangs_steps_down() -> None:
     assert role(raft) is Role.FOLLOWER
 
 
+def test_a_server_whose_disk_hangs_starts_no_election_until_it_responds():
+    """§6.2, extended: its requests would wait for the disk, while its term would disrupt the elections of others."""
+    raft = followed_leader()
+    raft.propose(b"x", "x")
+    hanging = raft.take_effects()
+    for _ in range(20):
+        beat(raft)
+    assert role(raft) is Role.FOLLOWER
+    save_done(raft, hanging)
+    beat(raft)
+    assert role(raft) is Role.CANDIDATE
+
+
 def test_a_leader_whose_disk_hangs_steps_down_under_a_load_of_reads() -> None:
     """§6.2, as above: a round of reads is also a heartbeat, and must not postpone the check of the disk."""
     raft = followed_leader()

@@ -143,6 +143,7 @@ def test_the_reply_to_a_pre_vote_contains_a_higher_term() -> None:
     """openraft 1796: without it, the only server that can win could not start an election."""
     raft = pre_candidate()
     assert receive(raft, pre_vote_reply("b", 7, 5, granted=False)).save == Save(7, None)
+    raft.saved(7, 0)
     assert tick(raft, raft.deadline).messages[0] == ("b", pre_ask("a", 8, last=(2, 3)))
 
 

@@ -17,6 +17,7 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientCall, 
 from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
 from tfraft.resp.gateway.gateway import NodeGateway
+from tfraft.resp.gateway.write_session import NUMBER_STEP
 from tfraft.store import codec
 from tfraft.store.transactions import apart
 
@@ -180,9 +181,10 @@ class Follower:
         return ClientBatch(tuple(map(as_asked, await self.sent(leader, number))))
 
     async def numbers(self, leader: str, number: int = 0) -> list[tuple[int, int]]:
-        """The sequence numbers of the writes in a batch, each with the lowest unanswered one."""
+        """The writes in a batch, each with the lowest unanswered one, counted from 1 in the order of their numbers."""
         sent = [one for one in await self.sent(leader, number) if isinstance(one, ClientRequest)]
-        return [(one.sequence_num, one.lowest_unanswered) for one in sent if one.client_id == OWN_SESSION]
+        numbers = [(one.sequence_num, one.lowest_unanswered) for one in sent if one.client_id == OWN_SESSION]
+        return [(own // NUMBER_STEP + 1, lowest // NUMBER_STEP + 1) for own, lowest in numbers]
 
     async def sent(self, leader: str, number: int) -> tuple[ClientCall, ...]:
         """The requests in a batch as they were sent."""

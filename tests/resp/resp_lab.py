@@ -18,7 +18,6 @@ from tfraft.node.service.slow_log import SlowLog
 from tfraft.node.status import NodeStatus, PeerStatus
 from tfraft.ports import OnAnswer
 from tfraft.resp.gateway.pubsub_peers import PeerReply, answer_queries, decode_replies
-from tfraft.resp.gateway.write_batcher import answer_each
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.pubsub import Subscribers
 from tfraft.resp.server import RespServer
@@ -27,7 +26,7 @@ from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.session import OutcomeKind
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
-from tfraft.store.transactions import together
+from tfraft.store.transactions import replies_in, together
 
 P = ParamSpec("P")
 
@@ -82,12 +81,12 @@ class StoreGateway:
         else:
             on_answer(self._answer(request))
 
-    def write(self, commands: list[bytes], on_answer: OnAnswer) -> None:
+    def write(self, commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
         """Several commands form one request, as in the log."""
         if len(commands) == 1:
             self.request(ClientRequest(commands[0]), on_answer)
         else:
-            self.request(ClientRequest(together(commands)), partial(answer_each, [(len(commands), on_answer)]))
+            self.request(ClientRequest(together(commands)), partial(_pass_joined, on_answer))
 
     def withdraw_writes(self, is_withdrawn):
         """Do nothing, as if all held writes were at a leader already."""
@@ -106,6 +105,11 @@ class StoreGateway:
 
     def is_absent(self, server):
         return server in self.absent
+
+    answered_index = durable_index = 0
+
+    def has_on_disk(self, index: int) -> bool:
+        return self.durable_index >= index
 
     def announce_commits(self) -> None:
         """Do nothing, as there are no other servers."""
@@ -249,3 +253,8 @@ def request(*words: bytes | str) -> bytes:
 def requests(text: str) -> bytes:
     """Encode several requests, one per line, with words separated by spaces."""
     return b"".join(request(*line.split()) for line in text.strip().splitlines())
+
+
+def _pass_joined(on_answer, answer):
+    is_ok = answer.status is AnswerStatus.OK
+    on_answer(Answer(AnswerStatus.OK, b"".join(replies_in(answer.response))) if is_ok else answer)

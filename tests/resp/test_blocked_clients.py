@@ -11,7 +11,6 @@ from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp import blocking_command
 from tfraft.resp.limits import RespLimits
 from tfraft.store import codec, replies
-from tfraft.store.commands.serving import CONFIRM_MS
 
 ITEM = b"*2\r\n$1\r\nq\r\n$1\r\n%b\r\n"
 """The reply to BLPOP q for an item with one character."""
@@ -22,7 +21,7 @@ in_both_versions = pytest.mark.parametrize("version", [2, 3])
 
 
 @asynccontextmanager
-async def cluster(version=3, **limits):
+async def cluster(version=5, **limits):
     async with lab(RespLimits(**limits)) as one:
         one.gateway.sessions.set_version(version)
         yield one
@@ -316,10 +315,9 @@ def apply_unnoticed(one, *words):
     listener.on_called = on_called
 
 
-def let_time_pass(one):
-    for _ in range(2):
-        one.gateway.time_ms += CONFIRM_MS
-        apply(one, "SET", "time", "passes")
+def abandon_deliveries(one):
+    """Do what a leader does when this server has been silent."""
+    apply(one, "TF.ABANDON", "unknown", *one.gateway.store.served_tickets)
 
 
 @on_both_loops
@@ -399,7 +397,7 @@ async def test_a_shutdown_delivers_what_was_taken_and_waits_for_the_confirmation
         one.gateway.holds = False
         one.gateway.release()
         await draining
-        let_time_pass(one)
+        abandon_deliveries(one)
         assert items(one) == []
 
 
@@ -454,7 +452,7 @@ async def test_at_most_once_a_client_gets_no_item_that_was_put_back_before_its_s
         one.gateway.holds = True
         await eventually(lambda: one.gateway.held)
         one.gateway.holds = False
-        let_time_pass(one)
+        abandon_deliveries(one)
         apply(one, "LPOP", "q")
         one.gateway.release()
         apply(one, "RPUSH", "q", "b")
@@ -469,7 +467,7 @@ async def test_a_lost_confirmation_doubles_an_item_unless_its_key_is_delivered_a
         one.server.state.blocked_clients.reports.confirm = id
         apply(one, "RPUSH", "q", "a")
         await client.expect(ITEM % b"a")
-        let_time_pass(one)
+        abandon_deliveries(one)
         assert items(one) == left
 
 
@@ -609,3 +607,10 @@ async def test_wait_ends_with_an_error_if_the_requests_behind_it_do_not_fit():
         client = await waiting(one)
         error = b"-ERR the wait has ended, because too many requests were sent behind it\r\n"
         await client.ask(request("SET", "k", "v" * 2000), error + b"+OK\r\n")
+
+
+@on_both_loops
+async def test_a_waiting_read_without_an_answer_is_no_write_with_an_unknown_outcome():
+    async with cluster() as one:
+        one.gateway.refusals.append(Answer(AnswerStatus.TIMEOUT))
+        await (await one.client()).ask(requests("XREAD BLOCK 100 STREAMS s 0"), b"-CLUSTERDOWN")

@@ -174,11 +174,33 @@ async def test_popped_item_is_confirmed_only_when_its_client_waits_again(long_ho
 
 
 @on_both_loops
-async def test_popped_item_is_confirmed_at_shutdown(long_hold):
+async def test_popped_item_is_put_back_at_shutdown(long_hold):
+    """Its client may be about to store a copy, over a connection that is now closed."""
     async with lab(LIMITS) as one:
         await (await one.client()).ask(requests("RPUSH q a\nBRPOP q 0"), POPPED)
         await one.server.drain(20)
-        assert reports(one) == [b"TF.DELIVERED"]
+        assert reports(one) == [b"TF.RETURN"]
+
+
+@on_both_loops
+async def test_item_that_is_popped_during_shutdown_is_not_delivered(long_hold):
+    async with lab(LIMITS) as one:
+        client = await one.client()
+        await client.ask(requests("RPUSH q a"), b":1\r\n")
+        one.gateway.holds = True
+        client.send(requests("BRPOP q 0"))
+        await one.asked(2)
+        one.server.state.blocked_clients.stop()
+        one.gateway.release()
+        assert (await client.read_until_closed(), reports(one)) == (b"", [b"TF.RETURN"])
+
+
+@on_both_loops
+async def test_popped_item_is_put_back_when_clients_are_sent_away(long_hold, monkeypatch):
+    async with lab(LIMITS) as one:
+        await (await one.client()).ask(requests("RPUSH q a\nBRPOP q 0"), POPPED)
+        monkeypatch.setattr(one.server.state.leader_contact, "is_cut_off", lambda now_s: True)
+        await eventually(lambda: reports(one) == [b"TF.RETURN"])
 
 
 @on_both_loops
@@ -217,5 +239,7 @@ async def test_item_of_a_client_that_disconnects_is_put_back_only_after_a_refusa
         await other.read_until_closed()
         await worker.close()
         await eventually(lambda: not one.server.connections)
-        await one.server.drain(20)
-        assert reports(one) == [report]
+        tickets = one.server.state.blocked_clients.reports
+        for client in list(tickets._held):
+            tickets._end_hold(client)
+        await eventually(lambda: reports(one) == [report])

@@ -9,6 +9,7 @@ import pytest
 from tests.resp.resp_lab import lab, on_both_loops, requests
 from tests.support.recorder import eventually, run
 from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.resp.gateway.write_batcher import BATCH_VALUES
 from tfraft.resp.protocol.answers import NO_LEADER
 from tfraft.resp.reply_queue import NO_REPLY
 
@@ -91,7 +92,7 @@ async def test_connection_of_a_client_that_is_still_sending_is_closed_after_a_wh
 
 
 def test_request_that_raises_an_exception_ends_its_connection():
-    def fail(commands, on_answer):
+    def fail(*arguments):
         raise MemoryError
 
     async def scenario():
@@ -138,3 +139,26 @@ async def test_transaction_whose_replies_are_too_large_says_that_it_was_executed
         client = await one.client()
         replies = await client.replies_to(requests(f"RPUSH q {'x' * 100}\nMULTI\nLPOP q\nLLEN q\nEXEC"))
         assert b"*2\r\n-ERR the transaction was executed, but" in replies
+
+
+@pytest.mark.parametrize(
+    ("lines", "values"),
+    [
+        ("SPOP s 3", 3),
+        ("SELECT 1\nzpopmin z 3", 3),
+        ("SET a 1\n" + "LPOP q\nSET a 1 GET\n" * 30, 60),
+        ("RPUSH q a\nBLPOP q 0", 1),
+        ("MULTI\nGETDEL a\nGET a\nEXEC", 2),
+        ("SET a 1\nGET a", 1),
+    ],
+)
+@on_both_loops
+async def test_the_gateway_is_told_how_many_values_may_be_returned(lines, values):
+    def counted(commands, on_answer, values=0, is_read=False):
+        counts.append(values)
+        asyncio.get_running_loop().call_soon(write, commands, on_answer)
+
+    async with lab() as one:
+        counts, write, one.gateway.write = [], one.gateway.write, counted
+        await (await one.client()).replies_to(requests(lines.strip()))
+        assert (sum(counts), max(counts) <= BATCH_VALUES) == (values, True)

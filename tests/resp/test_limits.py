@@ -147,9 +147,9 @@ async def test_replies_that_wait_for_a_pending_command_count_as_output() -> None
 async def test_a_client_that_reads_gets_replies_that_arrive_together_and_exceed_the_limit() -> None:
     async with lab(RespLimits(max_output_bytes=4_000_000)) as one:
         client, item = await one.client(), b"x" * 1_000_000
-        await client.ask(request("RPUSH", "q", *[item] * 12), b":12\r\n")
+        await client.ask(request("HSET", "h", "f", item), b":1\r\n")
         one.gateway.holds = True
-        client.send(request("LPOP", "q", "1") * 12)
+        client.send(request("hgetex", "h", "PERSIST", "FIELDS", "1", "f") * 12)
         await eventually(lambda: len(one.gateway.held) == 12)
         one.gateway.release()
         await client.expect(b"*1\r\n$1000000\r\n%b\r\n" % item * 12)
@@ -330,6 +330,49 @@ async def test_only_a_few_reads_of_long_strings_go_through_the_log_at_a_time() -
 
 
 @on_both_loops
+async def test_long_messages_of_a_pipeline_wait_until_other_nodes_have_taken_the_earlier_ones():
+    async with lab() as one:
+        client, held, query_peers = await one.client(), [], one.gateway.query_peers
+        one.gateway.query_peers = lambda *query: held.append(query)
+        client.send(request("PUBLISH", "news", b"x" * 1_000_000) * 12)
+        await eventually(lambda: one.server.state.statistics.input_bytes > 12_000_000)
+        assert len(held) == 5
+        one.gateway.query_peers = query_peers
+        for query in held:
+            query_peers(*query)
+        await client.expect(b":0\r\n" * 12)
+
+
+@on_both_loops
+async def test_transactions_wait_until_other_nodes_have_taken_their_earlier_messages():
+    async with lab() as one:
+        client, held, query_peers = await one.client(), [], one.gateway.query_peers
+        one.gateway.query_peers = lambda *query: held.append(query)
+        client.send((request("MULTI") + request("PUBLISH", "news", b"x" * 1_000_000) + request("EXEC")) * 12)
+        await client.expect(b"+OK\r\n+QUEUED\r\n*1\r\n:0\r\n" * 5 + b"+OK\r\n+QUEUED\r\n")
+        assert len(held) == 5
+        one.gateway.query_peers = query_peers
+        for query in held:
+            query_peers(*query)
+        await client.expect(b"*1\r\n:0\r\n" + b"+OK\r\n+QUEUED\r\n*1\r\n:0\r\n" * 6)
+
+
+@on_both_loops
+async def test_pipelined_pops_of_long_items_are_executed_a_few_at_a_time():
+    """Beyond the limit for the replies of one entry, the items would be lost."""
+    async with lab() as one:
+        client, item = await one.client(), b"x" * 1_000_000
+        await client.ask(request("RPUSH", "jobs", *[item] * 12), b":12\r\n")
+        one.gateway.holds = True
+        client.send(request("LPOP", "jobs") * 12)
+        await eventually(lambda: written(one) > 1)
+        assert written(one) < 10
+        one.gateway.holds = False
+        one.gateway.release()
+        await client.expect((b"$1000000\r\n" + item + b"\r\n") * 12)
+
+
+@on_both_loops
 async def test_a_client_that_reads_gets_a_pipeline_of_long_strings_beyond_the_output_limit() -> None:
     async with lab(RespLimits(max_output_bytes=30_000_000)) as one:
         client, value = await one.client(), b"x" * 1_000_000
@@ -349,3 +392,14 @@ async def test_the_time_for_a_request_starts_again_after_each_complete_one() -> 
         connection.data_received(ping[5:] + ping[:5])
         connection.check(asyncio.get_running_loop().time())
         await client.ask(ping[5:], b"+PONG\r\n" * 2)
+
+
+@on_both_loops
+async def test_the_work_for_a_pipeline_of_unknown_scripts_between_writes_grows_linearly(monkeypatch):
+    looks = []
+    monkeypatch.setattr("tfraft.store.Store.may_write", lambda store, args: looks.append(args) or args[0] == b"SET")
+    async with lab() as one:
+        client, one.gateway.holds = await one.client(), True
+        client.send(request("SET", "a", "1") + request("EVALSHA", "0" * 40, "0") * 200 + request("SET", "a", "2"))
+        await eventually(lambda: looks)
+        assert len(looks) < 1000

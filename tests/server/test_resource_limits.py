@@ -23,6 +23,7 @@ from tfraft.errors import Overloaded
 from tfraft.node.service import limits
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.shortage import NO_MEMORY
+from tfraft.server import resource_limits
 from tfraft.server.resource_limits import cgroup_limit_bytes, resources_of
 from tfraft.store import codec
 
@@ -171,3 +172,13 @@ def test_repeated_write_gets_its_first_reply_during_a_shortage(is_applied):
     commit()
     lab.ask(replace(first, sequence_num=2))
     assert [answer.response or answer.status for answer in lab.answers] == [b":1\r\n"] * 2 + [AnswerStatus.OVERLOADED]
+
+
+def test_only_a_disk_with_ample_room_is_measured_at_intervals(tmp_path, monkeypatch):
+    clock, free = [0.0], iter([1 << 40, 30, 20])
+    monkeypatch.setattr(resource_limits, "monotonic", lambda: clock[0])
+    monkeypatch.setattr(resource_limits.BoundedCall, "result_of", lambda call, look: next(free) + 1)
+    gauge, seen = resource_limits.ProcessGauge(tmp_path, 1), []
+    for clock[0] in (0, 0, resource_limits.AMPLE_S, resource_limits.AMPLE_S):
+        seen.append(gauge.spare_disk_bytes())
+    assert seen == [1 << 40, 1 << 40, 30, 20]

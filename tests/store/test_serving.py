@@ -34,7 +34,10 @@ def encoded(lines):
 
 
 def wait_in_vain(store):
-    """Let both periods for confirmations pass."""
+    """Give up all deliveries, which took two periods before cluster version 5."""
+    if store.version >= 5:
+        store.apply(codec.encode([b"TF.ABANDON", b"unknown", *store.served_tickets]))
+        return
     for _ in range(2):
         store.advance(store.next_deadline_ms())
 
@@ -107,6 +110,13 @@ def test_a_waiter_that_fails_leaves_the_item_to_the_next_one(run, block, served)
     run("SET s text")
     run("RPUSH l a")
     assert (served(A1).code, served(A2)) == ("WRONGTYPE", [b"l", b"a"])
+
+
+def test_readers_of_the_same_entry_share_the_memory_for_their_reply(store, run, block):
+    for ticket in A1, A2:
+        block("XREAD BLOCK 0 STREAMS x 0", ticket)
+    run("XADD x 1 f v")
+    assert store.reply_for(A1.encode(), b"1") is store.reply_for(A2.encode(), b"1") is not None
 
 
 def test_a_reader_of_later_entries_does_not_hold_up_others(run, block, served):
@@ -215,7 +225,17 @@ def test_the_fingerprint_depends_on_the_order_of_waiters():
 # --- Confirmations ---
 
 
-def test_an_unconfirmed_item_goes_to_a_waiter_of_another_server(store, run, block, served):
+def test_time_alone_puts_nothing_back(store, run, block, ask):
+    run("RPUSH l a")
+    block("BLPOP l 0", A1)
+    store.advance(100 * CONFIRM_MS)
+    store.advance(200 * CONFIRM_MS)
+    assert (ask("LLEN l"), store.next_deadline_ms()) == (0, None)
+
+
+@pytest.mark.parametrize("version", [4, 5])
+def test_an_unconfirmed_item_goes_to_a_waiter_of_another_server(store, run, block, served, version):
+    store.version = version
     for ticket in (A1, A2, B1):
         block("BLPOP l 0", ticket)
     run("RPUSH l a")
@@ -224,7 +244,8 @@ def test_an_unconfirmed_item_goes_to_a_waiter_of_another_server(store, run, bloc
     assert len(store.served_tickets) == 1
 
 
-def test_a_server_has_time_to_confirm_after_an_outage(store, run, block, ask):
+def test_in_version_4_a_server_has_time_to_confirm_after_an_outage(store, run, block, ask):
+    store.version = 4
     run("RPUSH l a")
     block("BLPOP l 0", A1)
     store.advance(100 * CONFIRM_MS)
@@ -234,7 +255,9 @@ def test_a_server_has_time_to_confirm_after_an_outage(store, run, block, ask):
 
 
 @pytest.mark.parametrize(("is_claimed", "length"), [(False, 1), (True, 0)])
-def test_at_most_once_only_unclaimed_items_are_put_back_in_time(store, run, block, ask, is_claimed, length):
+@pytest.mark.parametrize("version", [4, 5])
+def test_at_most_once_only_unclaimed_items_are_put_back_in_time(store, run, block, ask, is_claimed, length, version):
+    store.version = version
     block("BLPOP l 0", A1, "<=1")
     run("RPUSH l a")
     if is_claimed:
@@ -259,6 +282,17 @@ def test_a_claimed_item_is_put_back_if_its_server_returns_it(run, block, ask):
 
 
 # --- Putting back ---
+
+
+def test_the_work_to_return_many_items_in_two_parts_grows_linearly(run, block, ask, monkeypatch):
+    checked, numbers = [], list(map(str, range(200)))
+    monkeypatch.setattr("tfraft.store.putting_back.crc32", lambda member: checked.append(member) or int(member))
+    run(f"RPUSH l {' '.join(numbers)}")
+    for ticket in numbers:
+        block("BLPOP l 0", ticket)
+    for part in (numbers[:100], numbers[100:]):
+        run(f"TF.RETURN {' '.join(part)}")
+    assert (ask("LRANGE l 0 -1"), len(checked)) == (numbers, 200)
 
 
 @pytest.mark.parametrize("side", ["LEFT", "RIGHT"])

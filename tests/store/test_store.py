@@ -182,3 +182,10 @@ def test_number_of_changes_grows_only_when_a_key_changes(store, run):
 def test_the_length_of_strings_leaves_out_other_keys(filled: Store, run: Run) -> None:
     run("SET word abc")
     assert [filled.string_bytes(number, [b"word", b"hash", b"missing"]) for number in (0, 5)] == [3, 0]
+
+
+def test_item_bytes_measures_strings_and_the_ends_of_lists(filled, run):
+    run("SET word abc")
+    run("RPUSH jobs a longest last")
+    places = (0, b"word"), (0, b"jobs"), (0, b"hash"), (5, b"word")
+    assert [filled.item_bytes(*place) for place in places] == [3, 4, 0, 0]

@@ -23,6 +23,7 @@ class Leader:
     def __init__(self, store=None, tick_s=0.0, **settings):
         self.store = store or Store()
         self.limits = SimpleNamespace(shortage=None, has_memory_limit=False, is_over_memory_limit=lambda: False)
+        self.limits.is_reserve_used = False
         self.log = []
         self.published = []
         self.slow_log = SlowLog(lambda: 0.0)

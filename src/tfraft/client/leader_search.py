@@ -12,6 +12,8 @@ from tfraft.errors import OTHER_CLUSTER
 FIRST_PAUSE_S: Final = 0.01
 MAX_PAUSE_S: Final = 0.05
 """If no leader is known, there is a pause between servers, which doubles from the first to the longest value."""
+MIN_ATTEMPT_S: Final = 0.1
+"""A request that may be repeated waits at one server for half of the remaining time, but at least for this long."""
 MAX_UNANSWERED_READS: Final = 2
 """How many copies of a read one server gets without answering. The first may have been lost with its connection."""
 AVOIDED_S: Final = 10.0
@@ -26,12 +28,13 @@ def is_foreign(answer: Answer) -> bool:
 class Deadline:
     """The deadline of a request that may take `timeout_s`."""
 
-    __slots__ = ("_time", "at", "timeout_s")
+    __slots__ = ("_time", "at", "began_at", "timeout_s")
 
     def __init__(self, timeout_s: float) -> None:
         self.timeout_s = timeout_s
         self._time = asyncio.get_running_loop().time
-        self.at = self._time() + timeout_s
+        self.began_at = self._time()
+        self.at = self.began_at + timeout_s
 
     @property
     def left_s(self) -> float:

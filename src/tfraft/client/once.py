@@ -22,7 +22,8 @@ import msgspec
 from tfraft.client.conversion import Text, of_transaction, result_in, value_of, words_of
 from tfraft.client.encoded_command import encode, prepare_transaction, transaction, values_in
 from tfraft.client.leader_search import Deadline
-from tfraft.client.routing import ClusterClient, Guard
+from tfraft.client.routing import ClusterClient
+from tfraft.client.session_writes import Guard
 from tfraft.errors import (
     CommandError,
     OutcomeUnknown,

@@ -4,8 +4,8 @@
 the one it knows. If no leader is known, the servers are asked in turn, with growing pauses (`leader_search.py`). Reads
 that any server may answer are distributed over all servers.
 
-**Retries.** Every write is sent in a session, so that it is executed only once even if it is sent repeatedly (§6.3).
-`retry.py` and `full_sessions.py` say what happens after each kind of answer.
+**Retries.** Every write is sent in a session (`session_writes.py`), so that it is executed only once even if it is sent
+repeatedly (§6.3). `retry.py` says what happens after each kind of answer.
 
 **Slow servers.** Each copy of a read is executed, however long that takes. So a read stays with a leader that was
 announced (`believe`) until another one is, and no server gets a third copy of a read that it has not answered.
@@ -21,14 +21,13 @@ from collections.abc import Callable, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from tfraft.client.combined_writes import send_writes
 from tfraft.client.combining import Combiner
 from tfraft.client.encoded_command import EncodedCommand, prepare
-from tfraft.client.full_sessions import FullSessions, refused_at_the_end
 from tfraft.client.large_writes import LARGE_BYTES, LargeWrites
-from tfraft.client.leader_search import Deadline, LeaderSearch, ReadRotation, is_foreign
+from tfraft.client.leader_search import MIN_ATTEMPT_S, Deadline, LeaderSearch, ReadRotation, is_foreign
 from tfraft.client.leavable_peer import LeavablePeer, leavable
 from tfraft.client.reading_scripts import ReadingScripts
 from tfraft.client.retry import (
@@ -40,13 +39,12 @@ from tfraft.client.retry import (
     answered_anywhere,
     combined_answer,
     is_read,
-    is_session_full,
     may_retry,
     own_answers,
     result_of_read,
     result_or_raise,
 )
-from tfraft.client.session import ClientSession
+from tfraft.client.session_writes import Guard, Revise, SessionWrites
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import (
     Answer,
@@ -57,24 +55,16 @@ from tfraft.core.requests import (
     ClientRequest,
     Consistency,
     NodeRequest,
-    RegisterClient,
 )
-from tfraft.errors import OutcomeUnknown, SessionExpired, TfRaftError, Unavailable
+from tfraft.errors import OutcomeUnknown, Unavailable
 from tfraft.ports import PeerConnection, PeerFactory
 
 CONNECT_AGAIN: Final = "Connect again after a fork"
 LAST_WRITES_S: Final = 1.0
 """How long `close` waits for writes in the background."""
-MIN_ATTEMPT_S = 0.1
-"""A request that may be repeated waits at one server for half of the remaining time, but at least for this long."""
 _PLAIN: Final = (ClientQuery, ClientRequest)
 _OK, _LINEARIZABLE, _STALE = AnswerStatus.OK, Consistency.LINEARIZABLE, Consistency.STALE
 """Looking up a member of an enum is slow."""
-
-Guard: TypeAlias = Callable[[], None]
-"""Called just before a write is first sent in a session. It raises an error if the write must not be sent."""
-Revise: TypeAlias = Callable[[], bytes]
-"""Returns the command for the next attempt of a write. The session executes at most one of its attempts."""
 
 
 class ClusterClient:
@@ -94,9 +84,8 @@ class ClusterClient:
         self._leader_found = asyncio.Event()
         self._peers: dict[ServerId, tuple[str, LeavablePeer]] = {}
         self._retired: list[PeerConnection] = []
-        self._session: ClientSession | None = None
-        self._session_lock = asyncio.Lock()
-        self._full_sessions, self._large_writes = FullSessions(), LargeWrites()
+        self._sessions = SessionWrites(self._ask, self._ask_all, lambda: self.cluster_id, self._timeout_reason)
+        self._large_writes = LargeWrites()
         self._rotation = ReadRotation()
         self._closed = self._is_closing = False
         self._process_id = os.getpid()
@@ -174,7 +163,7 @@ class ClusterClient:
         """Continue with a cluster that has replaced the current one. All connections from now on must lead there."""
         self.former_ids = (self.former_ids | {self.cluster_id}) - {cluster_id}
         self.cluster_id = cluster_id
-        self._session = self._leader = self._announced = None
+        self._sessions.current = self._leader = self._announced = None
         self.has_waiters = False
         for server, (_, peer) in list(self._peers.items()):
             peer.leave()
@@ -237,28 +226,7 @@ class ClusterClient:
         `guard` is called before it is first sent in a session, and may raise an error instead. With `revise`, each
         attempt sends its result instead of `command`."""
         self._check_process()
-        deadline = Deadline(timeout_s)
-        while True:  # Like `apply_all`, whose lists would add a fifth to the cost of a call.
-            session = self._session
-            if session is None or not session.has_room(1):
-                session = await self._open_session(deadline, 1)
-            if guard is not None:
-                guard()
-            request = session.begin(command)
-            try:
-                answer, maybe_executed = await self._ask(request, deadline, session.cluster_id, revise)
-                if answer.status is _OK:
-                    return answer.response
-                ask = partial(self._ask_all, deadline=deadline, cluster_id=session.cluster_id, revise=revise)
-                outcome = RequestOutcome(answer, maybe_executed)
-                (outcome,) = await self._full_sessions.settle(session, [request], [outcome], ask, deadline)
-                result = self._result_of(session, request, outcome, timeout_s)
-            finally:
-                session.end(request)
-            if refused_at_the_end([outcome]) and deadline.left_s > MIN_ATTEMPT_S:
-                await self._full_sessions.pause(len(command), deadline)
-            elif not isinstance(result, SessionExpired):
-                return result_or_raise(result)
+        return await self._sessions.apply(command, Deadline(timeout_s), guard, revise)
 
     async def apply_all(self, commands: Sequence[bytes], timeout_s: float = 10.0) -> list[Result]:
         """Replicate `commands` in this order, and execute each exactly once. Returns the results, including errors.
@@ -268,39 +236,7 @@ class ClusterClient:
         deadline = Deadline(timeout_s)
         if self._writes.unsent or self._methods.unsent:
             await self._let_batches_pass()
-        results: dict[int, Result] = {}
-        remaining = list(range(len(commands)))
-        count = len(remaining)
-        while sent := remaining[:count]:
-            try:
-                session = await self._open_session(deadline, len(sent))
-            except TfRaftError as error:
-                results |= dict.fromkeys(remaining, error)
-                break
-            with session.requests([commands[position] for position in sent]) as requests:
-                ask = partial(self._ask_all, deadline=deadline, cluster_id=session.cluster_id)
-                outcomes = await self._full_sessions.settle(session, requests, await ask(requests), ask, deadline)
-                for position, request, outcome in zip(sent, requests, outcomes, strict=True):
-                    results[position] = self._result_of(session, request, outcome, timeout_s)
-            again = [position for position in sent if isinstance(results[position], SessionExpired)]
-            count *= 2
-            if refused := refused_at_the_end(outcomes):
-                again, count = again + sent[-refused:], max(len(sent) - refused, 1)
-                await self._full_sessions.pause(0, deadline)
-            remaining = again + remaining[len(sent) :]
-        return [results[position] for position in range(len(commands))]
-
-    def _result_of(
-        self, session: ClientSession, request: ClientRequest, outcome: RequestOutcome, timeout_s: float
-    ) -> Result:
-        """The result of a write. Gives up the session if it has expired, or is needed for a retry."""
-        result = outcome.result_of_write()
-        if isinstance(result, OutcomeUnknown):
-            self._keep(session, request)
-            self._allow_retry(result, outcome, session, request, timeout_s)
-        if outcome.answer.status is AnswerStatus.SESSION_EXPIRED and self._session is session:
-            self._session = None
-        return result
+        return await self._sessions.apply_all(commands, deadline)
 
     def apply_in_background(
         self, command: bytes | Callable[[], bytes], timeout_s: float
@@ -327,27 +263,7 @@ class ClusterClient:
 
         The store keeps the response until `keep` has returned, or as long as the session exists if `keep` fails."""
         self._check_process()
-        while True:
-            session = await self._open_session(deadline, 1)
-            with session.requests([b""]) as (blank,):
-                request = replace(blank, command=make(blank.client_id, blank.sequence_num))
-                try:
-                    (outcome,) = await self._ask_all([request], deadline, session.cluster_id)
-                    result = outcome.result_of_write()
-                    if isinstance(result, OutcomeUnknown):
-                        raise result
-                    if isinstance(result, bytes):
-                        with suppress(TfRaftError):
-                            await keep(result)
-                            return result
-                        self._keep(session, request)
-                except BaseException:
-                    self._keep(session, request)
-                    raise
-            if not isinstance(result, SessionExpired):
-                return result_or_raise(result)
-            if self._session is session:
-                self._session = None
+        return await self._sessions.apply_numbered(make, keep, deadline)
 
     async def response_to(self, client_id: int, sequence_num: int, command: bytes, deadline: Deadline) -> bytes | None:
         """The response to an earlier request of any session of the current cluster; None if the store no longer has it.
@@ -364,38 +280,6 @@ class ClusterClient:
                 return None
             case _:
                 raise OutcomeUnknown(f"it was executed before, but {outcome.answer.reason}")
-
-    def _keep(self, session: ClientSession, request: ClientRequest) -> None:
-        """Reserve the session for this request."""
-        session.keep(request)
-        if self._session is session:
-            self._session = None
-
-    def _allow_retry(
-        self,
-        error: OutcomeUnknown,
-        outcome: RequestOutcome,
-        session: ClientSession,
-        request: ClientRequest,
-        timeout_s: float,
-    ) -> None:
-        if outcome.answer.status is not AnswerStatus.SESSION_EXPIRED:
-            error.again = lambda given_s: self._retry(error, session, request, given_s or timeout_s)
-
-    async def _retry(
-        self, error: OutcomeUnknown, session: ClientSession, request: ClientRequest, timeout_s: float
-    ) -> bytes:
-        """Send the write of `error` again. Raises `OutcomeUnknown` if that does not settle it."""
-        if not self.is_of_this_process:
-            raise OutcomeUnknown(f"an earlier attempt may have been executed, in process {self._process_id}")
-        (outcome,) = await self._ask_all([request], Deadline(timeout_s), session.cluster_id)
-        result = RequestOutcome(outcome.answer, maybe_executed=True).result_of_write()
-        if isinstance(result, OutcomeUnknown):
-            if not is_session_full(outcome.answer):  # A session that is kept acknowledges nothing, so it stays full.
-                self._allow_retry(result, outcome, session, request, timeout_s)
-            if not result.can_retry:
-                error.again = None
-        return result_or_raise(result)
 
     async def query(
         self,
@@ -528,30 +412,6 @@ class ClusterClient:
         if self._closed:
             return "the client is closed"
         return f"no answer in {deadline.timeout_s:g} s: {self._reachability()}"
-
-    async def _open_session(self, deadline: Deadline, count: int) -> ClientSession:
-        """The current session; a new one if there is none, or no room for `count` requests. Raises the errors of
-        `query`."""
-        if self._session is not None and self._session.has_room(count):
-            return self._session
-        try:
-            # One request opens the session for all callers. Each waits at most for its own timeout.
-            async with asyncio.timeout_at(deadline.at), self._session_lock:
-                while self._session is None or not self._session.has_room(count):
-                    self._session = await self._register(deadline)
-                return self._session
-        except TimeoutError:
-            raise Unavailable(self._timeout_reason(deadline)) from None
-
-    async def _register(self, deadline: Deadline) -> ClientSession | None:
-        """Open a session; None if the cluster was replaced meanwhile.
-
-        A registration can always be repeated: an additional, unused session does no harm."""
-        cluster_id = self.cluster_id
-        answer, _ = await self._ask(RegisterClient(), deadline, cluster_id)
-        if cluster_id != self.cluster_id:
-            return None
-        return ClientSession(int(result_or_raise(result_of_read(answer))), cluster_id)
 
     async def finish_background(self) -> None:
         """Wait briefly for the writes in the background."""

@@ -9,6 +9,9 @@ from tfraft.core.requests import ClientRequest
 
 MAX_UNANSWERED: Final = 1000
 """Maximum distance to the lowest unanswered request. The store keeps the responses to a few more requests than this."""
+IDLE_S: Final = 1800.0
+"""A session that was unused for this long, half of its default lifetime, is replaced before the next write. If that
+write met a change of leaders and then found its session expired, its outcome would be unknown."""
 
 
 class ClientSession:

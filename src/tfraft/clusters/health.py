@@ -15,11 +15,12 @@ _SILENT_S = 1.0
 @record
 class ClusterHealth:
     """The status of all nodes, requested at the same time (None for a node that did not answer), and the injected
-    network faults."""
+    network faults. Unless the cluster `is_local`, its network may also have real faults."""
 
     members: tuple[Member, ...]
     statuses: dict[ServerId, NodeStatus | None]
     network: Network
+    is_local: bool = False
 
     @property
     def latest(self) -> NodeStatus | None:
@@ -81,7 +82,7 @@ async def request_health(cluster: Cluster) -> ClusterHealth:
     members = tuple(cluster.members)
     statuses = await asyncio.gather(*(cluster.status(member.server_id) for member in members))
     by_id = dict(zip((member.server_id for member in members), statuses, strict=True))
-    return ClusterHealth(members, by_id, cluster.network)
+    return ClusterHealth(members, by_id, cluster.network, cluster.info.is_ours)
 
 
 async def quorum_of(cluster: Cluster) -> Quorum:
@@ -102,15 +103,17 @@ def quorum_in(health: ClusterHealth) -> Quorum:
 
 
 def _works(health: ClusterHealth, server: ServerId) -> bool:
-    """Whether a running server can acknowledge entries: it is not frozen, its disk does not hang, and it keeps up."""
+    """Whether a running server can acknowledge entries: it reaches its leader, its disk works, and it keeps up."""
     status = health.statuses.get(server)
     lags = status is not None and status.is_behind and max(status.saving_s, status.lag_s) > status.election_timeout_s
-    return not lags and not _is_frozen(health, server)
+    return not lags and not _is_silent(health, server)
 
 
-def _is_frozen(health: ClusterHealth, server: ServerId) -> bool:
-    """Whether a server answers neither us nor its leader."""
-    peers = health.leader.peers if health.leader and health.statuses.get(server) is None else ()
+def _is_silent(health: ClusterHealth, server: ServerId) -> bool:
+    """Whether the leader gets no answers from a server that is frozen or cut off."""
+    status = health.statuses.get(server)
+    is_suspect = status is None or (not health.is_local and (status.is_behind or status.leader_id is None))
+    peers = health.leader.peers if health.leader and is_suspect else ()
     return any(peer.server_id == server and (peer.heard_s or 0) > _SILENT_S for peer in peers)
 
 

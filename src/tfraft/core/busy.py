@@ -19,6 +19,8 @@ GRACE_S: Final = 3.0
 """How long a notice is valid, at least. It cannot be repeated during a call that holds the global interpreter lock."""
 LIMIT_S: Final = 60.0
 """Notices are valid for at most this long after the last other message, so that a server that hangs is replaced."""
+NOT_SENT: Final = 0.0
+"""The `sent_at` of a notice that the receiver creates itself, while a large message of the sender is arriving."""
 
 
 def on_busy(raft: RaftState, notice: Busy) -> None:

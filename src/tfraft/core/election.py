@@ -9,8 +9,10 @@ from tfraft.core.state import RaftState, Role
 
 
 def on_election_timeout(raft: RaftState) -> None:
-    """Start an election after an election timeout without a leader, unless we may not become leader (§3.4)."""
-    if not may_stand(raft) or leader_is_busy(raft):
+    """Start an election after an election timeout without a leader, unless we may not become leader (§3.4).
+
+    While our disk hangs, we cannot ask for votes, and each new term of ours would end the attempt of another server."""
+    if not may_stand(raft) or leader_is_busy(raft) or raft.disk_hangs:
         raft.reset_election_timer()
     elif raft.config.pre_vote:
         become_pre_candidate(raft)

@@ -187,9 +187,11 @@ def address_in(message: Message) -> str:
 def sender_of(message: Message) -> ServerId:
     """The id of the server that sent `message`."""
     match message:
+        case AppendEntries():  # Alone and first, as each pattern that is tried takes time.
+            return message.leader_id
         case AppendEntriesReply() | InstallSnapshotReply() | RequestVoteReply() | PreVoteReply() | ReadIndex() | Busy():
             return message.server_id
-        case AppendEntries() | InstallSnapshot() | TimeoutNow() | ReadIndexReply():
+        case InstallSnapshot() | TimeoutNow() | ReadIndexReply():
             return message.leader_id
         case RequestVote() | PreVote():
             return message.candidate_id

@@ -166,8 +166,7 @@ def steps_down_without_quorum(raft: RaftState) -> bool:
     limit = raft.now - raft.config.election_timeout_s
     heard = {server: present_at(progress) for server, progress in raft.speaking()}
     heard[raft.server_id] = raft.now
-    disk_hangs = raft.save_under_way is not None and raft.save_started_at < limit
-    return disk_hangs or raft.configuration.agreed(heard) < limit
+    return raft.disk_hangs or raft.configuration.agreed(heard) < limit
 
 
 def replicate(raft: RaftState) -> None:

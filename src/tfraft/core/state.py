@@ -300,6 +300,11 @@ class RaftState:
             return self.change.catching_up[server].address
         return self.addresses.get(server, "")
 
+    @property
+    def disk_hangs(self) -> bool:
+        """Whether the disk has not responded to a save for an election timeout."""
+        return self.save_under_way is not None and self.save_started_at < self.now - self.config.election_timeout_s
+
     def reset_election_timer(self) -> None:
         """Restart the election timer with a new random timeout from [T, 2T) (§3.4)."""
         if self.leads_off and not self.current_term:

@@ -27,6 +27,26 @@ def never_catches_up(facts: Facts) -> Iterator[Diagnosis]:
         )
 
 
+def lagging(facts: Facts) -> Iterator[Diagnosis]:
+    """A follower receives the messages of the leader, but has lacked committed entries for longer than an election."""
+    leader = facts.cluster.leader
+    explained = {*facts.hanging, *(diagnosis.servers[0] for diagnosis in never_catches_up(facts))}
+    for server, status in facts.cluster.statuses.items():
+        lags = status.is_behind and status.lag_s > status.election_timeout_s and not status.repairing
+        if leader is None or not lags or server in explained or not facts.connected(server, leader.server_id):
+            continue
+        snapshot = f", and has received {size(status.snapshot_received)} of a snapshot" * bool(status.snapshot_received)
+        yield Diagnosis(
+            "lagging",
+            Severity.WARNING,
+            f"{server} is behind the leader {leader.server_id}, and sends its clients away.",
+            f"It has applied {status.last_applied:,} of {leader.commit_index:,} entries{snapshot}.",
+            "Nothing, if it has just started and the distance shrinks. Otherwise write less, or use a faster network "
+            "or disk.",
+            (server,),
+        )
+
+
 def repairing(facts: Facts) -> Iterator[Diagnosis]:
     """A server whose disk has lost data receives them from the others, and does not vote until then (§3.8)."""
     servers = tuple(server for server, status in facts.cluster.statuses.items() if status.repairing)

@@ -55,8 +55,9 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
     )
     if missing:
         why += f": {with_verb(missing, 'is', 'are')} missing"
-    is_running = set(missing) <= set(facts.hanging)
-    restore = f"{'Repair the disk of' if is_running else 'Start'} {join_names(missing)}" if missing else ""
+    is_running = set(missing) <= set(facts.cluster.statuses)
+    repair = "Repair the disk of" if set(missing) <= set(facts.hanging) else "Solve the other problems of"
+    restore = f"{repair if is_running else 'Start'} {join_names(missing)}" if missing else ""
     match tolerated_failures(latest, working):
         case 0:
             yield Diagnosis(

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from tfraft.doctor.catching_up import never_catches_up, no_member, repairing
+from tfraft.doctor.catching_up import lagging, never_catches_up, no_member, repairing
 from tfraft.doctor.certificates import expiring_certificates
 from tfraft.doctor.connections import cut_off, slow_answers
 from tfraft.doctor.data_directories import damaged_data, data_remarks, removed_server
@@ -28,8 +28,8 @@ Rule = Callable[[Facts], Iterable[Diagnosis]]
 
 RULES: Final[tuple[Rule, ...]] = (
     *(nobody_answers, no_leader, too_few_voters, writes_refused, diverged, two_clusters, too_old, damaged_data),
-    *(down, hanging_disk, cut_off, never_catches_up, repairing, no_member, expiring_certificates, objects_missing),
-    *(slow_disk, full_disk, slow_answers, clocks_apart, clock_behind, timeouts_apart),
+    *(down, hanging_disk, cut_off, never_catches_up, lagging, repairing, no_member, expiring_certificates),
+    *(objects_missing, slow_disk, full_disk, slow_answers, clocks_apart, clock_behind, timeouts_apart),
     *(slow_commands, versions, held_back, comparison_overdue, removed_server, data_remarks),
 )
 """The rules whose results explain other problems come first."""

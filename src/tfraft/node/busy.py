@@ -10,15 +10,16 @@ On a slow network, a large message also holds up the heartbeats and replies behi
 `still_arriving`, and the receiver then treats the sender as busy. A follower asks its leader to do the same for it.
 
 A save can wait for several syncs, not one, when the log gets a new segment or is trimmed. As long as the syncs
-finish, a leader keeps leading, and a follower asks its leader to wait.
+finish, a leader keeps leading, and a follower asks its leader to wait. A large save gets time for its size, too.
 """
 
 from collections.abc import Callable
 from math import inf
 from typing import Final
 
+from tfraft.core.busy import NOT_SENT
 from tfraft.core.configuration import ServerId
-from tfraft.core.effects import Envelope
+from tfraft.core.effects import Envelope, Save
 from tfraft.core.messages import Busy
 from tfraft.core.raft import Raft
 from tfraft.ports import CountsSyncs, ScheduledCall, Scheduler, StateManager
@@ -30,12 +31,15 @@ LATE_S: Final = 0.025
 """A node is busy when its beat is late by this much processor time. Any number of short requests takes less."""
 REPEAT_S: Final = 0.1
 """The interval between two notices."""
+SAVED_BYTES_PER_S: Final = 10_000_000
+MAX_SAVE_S: Final = 5.0
+"""A disk is not taken to hang while it could be writing at that rate, for at most this time."""
 _ANY_TERM: Final = 0
 
 
 def still_arriving(sender: ServerId) -> Busy:
     """What a transport passes to its node while a message from `sender` takes long to arrive."""
-    return Busy(_ANY_TERM, sender, 0.0)
+    return Busy(_ANY_TERM, sender, NOT_SENT)
 
 
 class BusyWatch:
@@ -54,6 +58,7 @@ class BusyWatch:
         self._loop = loop
         self._disk = state if isinstance(state, CountsSyncs) else None
         self._syncs = 0
+        self._writing_until = -inf
         self._send = send
         self._beat_s = BEAT_S if raft.state.config.election_timeout_s >= 10 * BEAT_S else BEAT_S / 2
         self._processor_time: Callable[[], float] = lambda: 0.0
@@ -65,6 +70,8 @@ class BusyWatch:
         self.may_notify = False
         """Whether all servers understand notices."""
         self.is_stopped = False
+        self.on_busy: Callable[[float, float], None] = lambda since, until: None
+        """Called after the node has been busy."""
 
     def start(self, processor_time: Callable[[], float]) -> None:
         """Start the beat. `processor_time` returns the seconds that the event loop has used, in any thread."""
@@ -93,7 +100,13 @@ class BusyWatch:
         if self._until_busy_s(used_s) <= 0:
             # Some time always counts, so that timeouts also expire during a series of long commands.
             self._raft.was_busy(max(now - self._beat_at - self._beat_s, 0.0), now)
+            self.on_busy(self._beat_at, now)
         self._beat_at, self._used_at_beat_s, self._notice_at = now, used_s, -inf
+
+    def catch_up_if_late(self, now: float) -> None:
+        """Like `catch_up`, but cheap enough for every request."""
+        if now - self._beat_at >= self._beat_s + LATE_S:
+            self.catch_up(now)
 
     def notice(self) -> Busy | None:
         """The notice to send to all peers now, if any. Called in another thread, so it only reads single values."""
@@ -114,17 +127,21 @@ class BusyWatch:
             self._ask_leader_to_wait()
         return Busy(raft.current_term, notice.server_id, notice.sent_at)
 
-    def on_save(self) -> None:
+    def on_save(self, save: Save) -> None:
         """Note that a save begins."""
         if self._disk is not None:
             self._syncs = self._disk.syncs
+            writing_s = sum(map(len, save.entries.data)) / SAVED_BYTES_PER_S
+            self._writing_until = self._loop.time() + min(writing_s, MAX_SAVE_S)
 
     def check_save(self) -> None:
-        """Give a long save more time if the disk has finished a sync meanwhile. Call this with each heartbeat."""
+        """Give a long save more time if it is large, or the disk has finished a sync. Call this with each heartbeat."""
         raft = self._raft.state
-        if raft.save_under_way is None or self._disk is None or self._disk.syncs == self._syncs:
+        if raft.save_under_way is None or self._disk is None:
             return
-        if (now := self._loop.time()) - raft.save_started_at >= raft.config.heartbeat_interval_s:
+        now = self._loop.time()
+        is_working = self._disk.syncs != self._syncs or now < self._writing_until
+        if is_working and now - raft.save_started_at >= raft.config.heartbeat_interval_s:
             self._syncs = self._disk.syncs
             self._raft.disk_responded(now)
             self._ask_leader_to_wait()

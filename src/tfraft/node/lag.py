@@ -9,17 +9,25 @@ leader's clock drifts by seconds within days.
 
 A node whose own messages are lost may be up to date, but can forward nothing. Heartbeats do not show that, so it
 *pings* the leader with a request for a read index, which every release answers.
+
+On a link that is slower than the writes, each message looks current, however long it was queued. The answers to pings
+wait in the same queue, so they show that.
 """
 
+from collections import deque
 from collections.abc import Callable
 from math import inf
 from typing import Final
 
-from tfraft.core.busy import leader_is_busy
+from tfraft.core.busy import NOT_SENT, leader_is_busy
+from tfraft.core.messages import ReadIndexReply
 from tfraft.core.raft import Raft
 from tfraft.core.state import RaftState, Role
 
 _LEADER: Final = Role.LEADER
+_KEPT_PINGS: Final = 1024
+_PAUSE_S: Final = 0.02
+"""A node without lag measures again after this time. Doing so in each turn added 3 % to the instructions for a SET."""
 
 
 def outage_after_s(election_timeout_s: float) -> float:
@@ -30,6 +38,51 @@ def outage_after_s(election_timeout_s: float) -> float:
 def saving_s(raft: RaftState, now: float) -> float:
     """How long the save in progress has waited without any response of the disk; 0 if there is none."""
     return 0.0 if raft.save_under_way is None else now - raft.save_started_at
+
+
+class _LateAnswers:
+    """Notices that the answers to pings take `limit_s` or longer, while the leader commits entries."""
+
+    def __init__(self, limit_s: float) -> None:
+        self._limit_s = limit_s
+        self._clock_s = self._delay_s = 0.0
+        self._pings: deque[tuple[int, float, int]] = deque(maxlen=_KEPT_PINGS)
+        """The number of each unanswered ping, with the clock and our commit index when it was sent."""
+        self._last_number = 0
+        self._late_since = inf
+
+    @property
+    def is_late(self) -> bool:
+        """Whether the last answer was late."""
+        return self._late_since < inf
+
+    def late_s(self, *, at_once: bool) -> float:
+        """How long the last answer took, if it was late; otherwise 0.
+
+        Unless `at_once`, it is 0 for a moment longer: after a single large message, a punctual answer follows."""
+        return self._delay_s if self._clock_s - self._late_since >= (0.0 if at_once else self._limit_s / 4) else 0.0
+
+    def update(self, raft: RaftState, elapsed_s: float) -> None:
+        """Let time pass, and note a new ping."""
+        self._clock_s += elapsed_s
+        if raft.reads_asked != self._last_number:
+            self._last_number = raft.reads_asked
+            self._pings.append((raft.reads_asked, self._clock_s, raft.commit_index))
+
+    def answered(self, reply: ReadIndexReply) -> bool:
+        """Note an answer, after which earlier pings no longer matter. False if it repeats one."""
+        before = len(self._pings)
+        while self._pings and self._pings[0][0] <= reply.number:
+            _, sent_s, commit_index = self._pings.popleft()
+            self._delay_s = self._clock_s - sent_s
+            is_late = self._delay_s >= self._limit_s and reply.read_index > commit_index
+            self._late_since = min(self._late_since, self._clock_s) if is_late else inf
+        return len(self._pings) < before
+
+    def forget(self) -> None:
+        """Drop the pings that were sent to an earlier leader."""
+        self._pings.clear()
+        self._late_since = inf
 
 
 class Lag:
@@ -43,12 +96,15 @@ class Lag:
         self._pings_regularly = pings_regularly
         self._limit_s = outage_after_s(raft.state.config.election_timeout_s)
         self._updated_at = self._asked_at = raft.state.now
+        self._term = self._reads_asked = 0
+        self._paused_until = -inf
         self._fresh_at = -inf
         self._goal_index: int | None = None
         """The node is up to date when it has applied this entry."""
-        self._saving_s = 0.0
+        self._lacking_s = self._saving_s = 0.0
         self._unanswered_s: float | None = None
         """For how long it has asked for a read index without getting any; None if it has got one since."""
+        self._answers = _LateAnswers(self._limit_s)
         self.seconds = 0.0
         """For how long the node has had a leader without being up to date."""
         self.was_up_to_date = False
@@ -60,9 +116,17 @@ class Lag:
         """Take the current state into account. While the node `is_expiring` many keys in steps, it does not fall
         behind: every server has to do that before the next entry."""
         raft = self._raft.state
+        if raft.now < self._paused_until and raft.reads_asked == self._reads_asked and raft.leader_id is not None:
+            return
+        self._measure(raft, is_expiring)
+        self._reads_asked = raft.reads_asked
+        is_well = self.was_up_to_date and not self.seconds and not self.is_behind
+        self._paused_until = raft.now + _PAUSE_S if is_well else -inf
+
+    def _measure(self, raft: RaftState, is_expiring: bool) -> None:
         if raft.role is _LEADER:  # It steps down if its disk hangs, or a majority does not follow.
             self.was_up_to_date = self.was_up_to_date or raft.log.term_at(raft.last_applied) == raft.current_term
-            self.seconds, self.is_behind, self._unanswered_s = 0.0, False, None
+            self.seconds, self._lacking_s, self.is_behind, self._unanswered_s = 0.0, 0.0, False, None
             self._updated_at = raft.now
             return
         # After a pause or a long command of this node, the leader's messages are still waiting to be read.
@@ -72,25 +136,33 @@ class Lag:
             self._fresh_at = raft.fresh_at
             self._goal_index = None if raft.fresh_at == -inf else raft.commit_index
         if self._goal_index is not None and raft.last_applied >= self._goal_index and raft.installing is None:
-            self.seconds, self.was_up_to_date, self._goal_index = 0.0, True, None
+            self._lacking_s, self.was_up_to_date, self._goal_index = 0.0, True, None
         elif raft.leader_id is None:
             self.was_up_to_date = False
         else:
-            self.seconds += 0.0 if is_expiring else waited_s
+            self._lacking_s += 0.0 if is_expiring else waited_s
         self._saving_s = min(self._saving_s + elapsed_s, saving_s(raft, raft.now))
         self._check_contact(raft, waited_s)
+        is_leader_computing = leader_is_busy(raft) and raft.leader_busy_sent_at != NOT_SENT
+        self._answers.update(raft, 0.0 if is_leader_computing else elapsed_s)
+        self.seconds = max(self._lacking_s, self._answers.late_s(at_once=self.is_behind))
         self.is_behind = max(self.seconds, self._saving_s, self._unanswered_s or 0.0) >= self._limit_s
 
-    def on_read_index(self) -> None:
-        """Note that the leader has sent a read index, however late."""
-        self._unanswered_s = None
+    def on_read_index(self, reply: ReadIndexReply) -> None:
+        """Note that the leader has sent a read index."""
+        if self._answers.answered(reply):
+            self._unanswered_s = None
 
     def _check_contact(self, raft: RaftState, waited_s: float) -> None:
+        if raft.leader_id is None or raft.current_term != self._term:
+            self._term = raft.current_term
+            self._answers.forget()
         if raft.leader_id is None:
             self._unanswered_s = None
             return
         if self._unanswered_s is not None:
             self._unanswered_s += waited_s
+        if self._unanswered_s is not None or self._answers.is_late:
             interval_s = raft.config.heartbeat_interval_s
         else:
             interval_s = self._limit_s / 2 if self._pings_regularly else inf

@@ -2,8 +2,9 @@
 
 import ctypes
 import re
+from _thread import start_new_thread
 from collections.abc import Iterator
-from threading import Thread
+from contextlib import suppress
 from typing import Final
 
 from tfraft.node.counters import Sample
@@ -44,7 +45,8 @@ def use_one_heap() -> None:
 def return_free_memory() -> None:
     """Run `trim_heap` in a thread: with a million keys it takes 25 ms."""
     if _trim is not None:
-        Thread(target=trim_heap, name="malloc_trim", daemon=True).start()
+        with suppress(RuntimeError):  # The system has no room for another thread.
+            start_new_thread(trim_heap, ())  # `Thread.start` would wait for it, even if it has no memory to begin.
 
 
 def mapped_bytes() -> int:

@@ -25,7 +25,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 from random import Random, SystemRandom
-from typing import Self
+from typing import Final, Self
 
 from tfraft.core.base import Snapshot
 from tfraft.core.config import RaftConfig
@@ -68,6 +68,7 @@ from tfraft.node.service.store_service import DEFAULT_MACHINE, service_for
 from tfraft.node.settings import NodeSettings
 from tfraft.node.shutdown import HAND_OVER_TIMEOUTS, GracefulShutdown
 from tfraft.node.snapshots import SnapshotTaker
+from tfraft.node.stale_reads import StaleReads
 from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, log_entries, status_of
 from tfraft.node.work_clock import WorkClock
 from tfraft.ports import (
@@ -87,6 +88,8 @@ from tfraft.store.sessions import Sessions
 logger = logging.getLogger(__name__)
 
 OnEvent = Callable[[Event], None]
+_STALE: Final = Consistency.STALE
+"""Looking up a member of an enum is slow."""
 
 
 class RaftNode:
@@ -137,6 +140,7 @@ class RaftNode:
         self.batches = BatchChains(self.raft.state)
         self.lag = Lag(self.raft, self._schedule_turn, pings_regularly=settings.pings_leader)
         self.busy = BusyWatch(self.raft, lambda: self.service.cluster_version, loop, state, self._peers.send)
+        self._stale_reads = StaleReads(self.raft.state, loop, self.busy, self.request)
         self._pace = LogPace(self.raft.state, loop)
         self._compaction = None if snapshots is None else self._create_compaction(snapshots, settings)
         self.service = service_for(self._parts(settings, work_clock or WorkClock()), equipment or Equipment())
@@ -272,7 +276,7 @@ class RaftNode:
                 self.service.check_received(message.entries)
                 self.busy.check_save()
             elif type(message) is ReadIndexReply:
-                self.lag.on_read_index()
+                self.lag.on_read_index(message)
             elif type(message) is Busy:
                 message = self.busy.received(message)
             self.raft.receive(message, self._loop.time())
@@ -298,6 +302,10 @@ class RaftNode:
                 case ClientQuery(query) if query.startswith(self.service.own_queries):
                     self.service.query(request, on_answer)
                 case ClientQuery(_, consistency, max_staleness_s, witness):
+                    if consistency is _STALE and not max_staleness_s:  # No state is known to be that fresh.
+                        consistency = Consistency.FOLLOWER
+                    if consistency is _STALE and self._stale_reads.holds(request, on_answer):
+                        return
                     read = Read.of(request, on_answer)
                     self.raft.query(read, self._loop.time(), consistency, max_staleness_s, witness)
                 case ClientBatch():
@@ -427,7 +435,7 @@ class RaftNode:
             self._peers.send(replies)
             self._schedule_turn_unless_idle()
 
-        self.busy.on_save()
+        self.busy.on_save(save)
         self._state.save(save, on_saved)
         if replies:
             self._state.wait()
@@ -485,6 +493,7 @@ class RaftNode:
         for settled in self.raft.halt():
             settled.token(settled.answer)
         self.service.end_queries()
+        self._stale_reads.release()
         self._shutdown.end()
 
     async def drain(self, *, hand_over: bool = False) -> None:

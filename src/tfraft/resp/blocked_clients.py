@@ -62,6 +62,7 @@ class BlockedClients:
         self._is_announcing = False
         gateway.store.wait_listener.on_called = self._on_called
         gateway.store.wait_listener.on_added = self._check_later
+        gateway.store.wait_listener.is_open = lambda ticket: ticket in self.commands or ticket in self.reports.open
         if gateway.store.waiting_tickets:
             self._check_later()
 

@@ -24,6 +24,7 @@ from tfraft.store import codec, replies
 from tfraft.store.command import AS_NULL_ARRAY, Command, Wait
 from tfraft.store.commands.serving import AT_LEAST_ONCE, AT_MOST_ONCE, BLOCK, UNBLOCK, needs_confirmation
 from tfraft.store.compat.waiting import WAIT, is_pop
+from tfraft.store.reply_sizes import values_returned
 from tfraft.store.selection import in_database
 from tfraft.store.waiters import LATER
 from tfraft.version import SERVED_WAITERS_SINCE
@@ -111,14 +112,14 @@ class BlockingCommand:
         if is_old and gateway.upgrade is not None and gateway.upgrade.is_pending:
             self._retry_later()  # TF.WAIT promises less, so it is only for clusters that are known to be old.
             return
-        self._is_sent, self._is_called = True, False
+        self._is_sent, self._is_called, values = True, False, values_returned(self._words)
         if not is_old:
             self._attempts += 1
             mode = AT_MOST_ONCE if self._at_most_once else AT_LEAST_ONCE
             words = [BLOCK, *self._words, self._ticket, b"%d" % self._attempts, mode]
         else:
             words = [WAIT, *self._words, self._ticket]
-        gateway.write([codec.encode(in_database(self._client.database, words))], self._on_answer)
+        gateway.write([codec.encode(in_database(self._client.database, words))], self._on_answer, values)
 
     def call(self) -> None:
         """Continue soon, as the store has news for this client."""
@@ -177,7 +178,7 @@ class BlockingCommand:
     def _on_failure(self, answer: Answer) -> None:
         # Only a TF.BLOCK can be repeated without taking a second item.
         if answer.status in _UNKNOWN and not (self.is_blocked and self._attempts):
-            self._last_reply = reply_to_write(answer)
+            self._last_reply = reply_to_write(answer) if self._command.writes else NO_LEADER
             self._leave(has_failed=True)
         elif not self.is_blocked:
             self._finish(reply_to_write(answer))
@@ -232,12 +233,13 @@ class BlockingCommand:
     def _deliver(self, reply: bytes, *, has_waited: bool) -> None:
         """Send the client its reply, if it is still there."""
         has_taken = needs_confirmation(self._command, self._args, reply) and (self._attempts or is_pop(self._command))
-        if has_taken and self._client.is_closing:
+        is_held = self._server.holds_confirmations and is_pop(self._command) and not self._at_most_once
+        if has_taken and (self._client.is_closing or (is_held and self._server.is_stopped)):
             self._finish(None)
             self._server.reports.give_back(self._ticket)
             return
         self._finish(reply)
-        if has_taken and self._server.holds_confirmations and is_pop(self._command) and not self._at_most_once:
+        if has_taken and is_held:
             self._server.reports.hold(self._client, self._ticket)
         elif has_taken or has_waited:
             self._server.reports.confirm(self._ticket)

@@ -8,7 +8,7 @@ from tfraft.resp.admission import AnyCommand, Refused, admit, may_change_data
 from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCommand, Order
 from tfraft.resp.commands.registry import find
 from tfraft.resp.lookups import LIKE_GET, keys_looked_up, keys_missed
-from tfraft.resp.pipelined_writes import execute_run
+from tfraft.resp.pipelined_writes import execute_run, open_values_like
 from tfraft.resp.reading_scripts import is_between_writes, seems_to_read, send_as_query
 from tfraft.resp.reply_queue import OPEN_BYTES, Then
 from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction
@@ -19,6 +19,7 @@ from tfraft.store.command import Command
 from tfraft.store.growth import OUT_OF_MEMORY, adds_data
 from tfraft.store.registry import COMMANDS, MAX_COMMAND_BYTES
 from tfraft.store.registry import find as find_in_store
+from tfraft.store.reply_sizes import COUNTERS, values_returned
 from tfraft.store.selection import in_database
 
 _OF_ANOTHER_PROTOCOL = (b"POST", b"HOST:")
@@ -66,7 +67,7 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
             client.record_command(command.name, args)
             send_as_query(client, codec.encode(in_database(client.database, args)), client.slot())
             return True
-        if queue.open_reads:
+        if queue.open_reads or (queue.open_writes and _must_wait_for_replies(client, command, args)):
             return False
         if client.unprocessed and client.tracking is None and execute_run(client, args):
             return True
@@ -86,10 +87,15 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     encoded = codec.encode(args)
     if writes:
         queue.open_writes += 1
-        client.server.gateway.write([encoded], slot.on_write)
+        client.server.gateway.write([encoded], slot.on_write, values_returned(args) if command.name in COUNTERS else 0)
     else:
         client.send_read(encoded, slot)
     return True
+
+
+def _must_wait_for_replies(client: ClientState, command: Command, args: list[bytes]) -> bool:
+    values = COUNTERS[command.name](args) if command.name in COUNTERS else 0
+    return values > 0 and values * client.replies.pending > open_values_like(client, args)
 
 
 def _reads_too_much(client: ClientState, args: list[bytes]) -> bool:

@@ -8,7 +8,7 @@ leader's instructions for a SET. A new feature that affects ordinary commands ne
 from typing import Final
 
 from tfraft.resp.dispatch import dispatch
-from tfraft.resp.pipelined_writes import ORDINARY_WRITES
+from tfraft.resp.pipelined_writes import ORDINARY_WRITES, RETURNING_SHAPES
 from tfraft.resp.reply_queue import ReplySlot
 from tfraft.resp.state import ClientState, ReplyMode
 from tfraft.security.rank import Rank
@@ -22,7 +22,7 @@ _WRITE: Final = Rank.WRITE
 
 def dispatch_alone(client: ClientState, args: list[bytes]) -> bool:
     """Like `dispatch`, if the client has no other request that is open or unprocessed."""
-    name, server = _USUAL.get((args[0], len(args))), client.server
+    name, server = _USUAL.get(shape := (args[0], len(args))), client.server
     if (
         name is None
         or client.transaction is not None
@@ -45,5 +45,6 @@ def dispatch_alone(client: ClientState, args: list[bytes]) -> bool:
         client.send_read(codec.encode(args), slot)
     else:
         client.replies.open_writes += 1
-        server.gateway.write([codec.encode(args)], slot.on_write)
+        counter = RETURNING_SHAPES.get(shape)
+        server.gateway.write([codec.encode(args)], slot.on_write, counter(args) if counter else 0)
     return True

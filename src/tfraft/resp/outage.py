@@ -40,6 +40,8 @@ class OutageWatch:
                 if client is not None and _must_leave(client, has_just_begun=not self._was_cut_off):
                     connection.send_away()
             self._server.blocked_clients.end_all()
+            if not self._was_cut_off:
+                self._server.blocked_clients.reports.give_back_held()
         elif self._was_cut_off:
             for connection in connections:
                 connection.is_sent_away = False

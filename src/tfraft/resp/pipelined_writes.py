@@ -14,13 +14,15 @@ from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp.admission import Refused, admit
+from tfraft.resp.gateway.write_batcher import BATCH_VALUES
 from tfraft.resp.limits import MAX_OPEN_COMMANDS
 from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.resp.protocol.resp2 import end_of_reply
-from tfraft.resp.reply_queue import ReplyQueue, ReplySlot
+from tfraft.resp.reply_queue import OPEN_BYTES, ReplyQueue, ReplySlot
 from tfraft.resp.state import ClientState, ReplyMode
 from tfraft.store import codec
 from tfraft.store.registry import COMMANDS, SHORT_BYTES
+from tfraft.store.reply_sizes import COUNTERS
 from tfraft.store.selection import in_database
 
 _Shape = tuple[bytes, int]
@@ -37,9 +39,19 @@ ORDINARY_WRITES: Final[dict[_Shape, str]] = {
     if command.takes(count) and (not command.in_resp2 or count < command.in_resp2_from)
 }
 """The names of the writes that a run can contain. Those with more arguments are executed alone."""
+RETURNING_SHAPES: Final = {
+    shape: COUNTERS[name] for shape, name in ORDINARY_WRITES.items() if name in COUNTERS and shape != (b"SET", 3)
+}
+"""Those that may return values, and what counts these."""
 
 # An error, or a type that differs between RESP2 and RESP3. A match within a value only costs time.
 _UNUSUAL: Final = re.compile(rb"\n[-*_#%~,(=]").search
+
+
+def open_values_like(client: ClientState, args: list[bytes]) -> int:
+    """How many values like those that this write returns a client may have requested, and not yet got."""
+    key = args[2] if args[0].upper() == b"LMPOP" else args[1]
+    return OPEN_BYTES // (client.server.gateway.store.item_bytes(client.database, key) or 1)
 
 
 def execute_run(client: ClientState, first: list[bytes]) -> bool:
@@ -51,7 +63,10 @@ def execute_run(client: ClientState, first: list[bytes]) -> bool:
         return False
     if sum(map(len, first)) > SHORT_BYTES or client.server.notifier.has_misses:
         return False
-    names, commands = _following_writes(client)
+    values = RETURNING_SHAPES[shape](first) if shape in RETURNING_SHAPES else 0
+    if values > BATCH_VALUES:
+        return False
+    names, commands, values = _following_writes(client, values)
     if not names:
         return False
     unprocessed = client.unprocessed
@@ -62,29 +77,38 @@ def execute_run(client: ClientState, first: list[bytes]) -> bool:
     run = PipelineSlot(client.replies, names, client.in_resp2)
     client.replies.open_writes += 1
     first = in_database(client.database, first) if client.database else first
-    client.server.gateway.write([codec.encode(first), *commands], run.on_write)
+    client.server.gateway.write([codec.encode(first), *commands], run.on_write, values)
     return True
 
 
-def _following_writes(client: ClientState) -> tuple[list[str], list[bytes]]:
-    """The names of the other commands in the run, and the commands, encoded.
+def _following_writes(client: ClientState, values: int) -> tuple[list[str], list[bytes], int]:
+    """The names of the other commands in the run, the commands, encoded, and `values` plus those that they return.
 
     Their total size is so small that each is within all limits, and that they fit into one batch."""
     names: list[str] = []
     commands: list[bytes] = []
-    left = SHORT_BYTES
+    left, database, encode = SHORT_BYTES, client.database, codec.encode
     admits_each = client.server.gateway.upgrade is not None
+    word, length, name, counter, max_values = b"", 0, "", None, None
     for args in islice(client.unprocessed, MAX_OPEN_COMMANDS - client.replies.pending - 1):
-        name = ORDINARY_WRITES.get((args[0], len(args)))
-        if name is None or (admits_each and not _is_admitted_unchanged(client, args)):
+        if args[0] != word or len(args) != length:
+            word, length = shape = args[0], len(args)
+            name, counter = ORDINARY_WRITES.get(shape, ""), RETURNING_SHAPES.get(shape)
+        if not name or (admits_each and not _is_admitted_unchanged(client, args)):
             break
-        command = codec.encode(args if not client.database else in_database(client.database, args))
+        if counter and (own := counter(args)):
+            if max_values is None:
+                max_values = min(BATCH_VALUES, open_values_like(client, args) + own * (1 - client.replies.pending))
+            if values + own > max_values:
+                break
+            values += own
+        command = encode(in_database(database, args) if database else args)
         left -= len(command)
         if left < 0:
             break
         names.append(name)
         commands.append(command)
-    return names, commands
+    return names, commands, values
 
 
 def _is_admitted_unchanged(client: ClientState, args: list[bytes]) -> bool:
@@ -119,7 +143,8 @@ class PipelineSlot(ReplySlot):
     def on_write(self, answer: Answer) -> None:
         """Handle the answer to the whole run. An answer other than OK applies to each command."""
         self._queue.open_writes -= 1
-        if answer.status is AnswerStatus.OK:
+        self._queue.has_failed_write = answer.status is not AnswerStatus.OK
+        if not self._queue.has_failed_write:
             self.fill(answer.response)
         else:
             error = reply_to_write(answer)

@@ -1,19 +1,26 @@
 """Sends calls of scripts that cannot write as linearizable queries (see `store/reading_scripts.py`)."""
 
+from itertools import islice
+from typing import Final
+
 from tfraft.resp.reply_queue import ReplySlot
 from tfraft.resp.state import ClientState
 from tfraft.store import registry
+from tfraft.version import READING_SCRIPTS_SINCE
+
+LOOK_AHEAD: Final = 16
+"""How many later requests are checked for a write. Checking all would take quadratic time for a pipeline."""
 
 
 def seems_to_read(client: ClientState, args: list[bytes]) -> bool:
     """Whether a write only calls a script that cannot write, as far as this server knows. The leader decides."""
     gateway = client.server.gateway
-    return gateway.upgrade is None and len(args) > 1 and not gateway.store.may_write(args)
+    return gateway.cluster_version >= READING_SCRIPTS_SINCE and len(args) > 1 and not gateway.store.may_write(args)
 
 
 def is_between_writes(client: ClientState) -> bool:
     """Whether the current request has writes before and after it. Waiting for each would undo the pipelining."""
-    later = ((registry.find(args), args) for args in client.unprocessed)
+    later = ((registry.find(args), args) for args in islice(client.unprocessed, LOOK_AHEAD))
     return bool(client.replies.open_writes) and any(
         command is not None and command.writes and not seems_to_read(client, args) for command, args in later
     )

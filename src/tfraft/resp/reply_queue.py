@@ -68,6 +68,7 @@ class ReplyQueue:
         "_write",
         "disconnects_on_outage",
         "dropped",
+        "has_failed_write",
         "has_left",
         "held",
         "largest_bytes",
@@ -76,6 +77,7 @@ class ReplyQueue:
         "open_reads",
         "open_writes",
         "pending",
+        "published_bytes",
         "read_index",
         "read_window",
         "slots",
@@ -97,6 +99,8 @@ class ReplyQueue:
         self.waiting: ReplySlot | None = None
         """The slot of a command that waits for an item, perhaps for ever."""
         self.disconnects_on_outage = False
+        self.has_failed_write = False
+        """Whether the latest write was refused, or has an unknown outcome."""
         self.has_left = False
         """Whether no more requests will arrive. The client may be gone, or may only have closed its sending side."""
         self._write = write
@@ -109,6 +113,8 @@ class ReplyQueue:
         """Reads whose replies may have any size wait while this many requests are open."""
         self.open_writes = 0
         self.unsent_bytes = 0
+        self.published_bytes = 0
+        """The size of the messages of this client that are on their way to other nodes."""
         self.largest_bytes = 0
         """The size of the largest reply so far, among those that have left much unsent."""
 
@@ -290,7 +296,8 @@ class ReplySlot:
     def on_write(self, answer: Answer) -> None:
         """Handle the answer to a write that was counted as open."""
         self._queue.open_writes -= 1
-        self.fill(answer.response if answer.status is _OK else reply_to_write(answer))
+        has_failed = self._queue.has_failed_write = answer.status is not _OK
+        self.fill(reply_to_write(answer) if has_failed else answer.response)
 
     def on_logged_read(self, answer: Answer) -> None:
         """Handle the answer to a read that went through the log and was counted as an open write."""

@@ -26,6 +26,7 @@ from tfraft.resp.reply_queue import ConvertingSlot, ReplyQueue, ReplySlot, Then
 from tfraft.resp.statistics import Statistics
 from tfraft.resp.tracking import TrackedKeys, Tracking
 from tfraft.security.users import Users
+from tfraft.store.reply_sizes import values_in_reply_to
 from tfraft.store.transactions import replies_in, together
 from tfraft.store.waiters import SERVER_BYTES
 
@@ -446,7 +447,7 @@ class ClientState:
         queue = self.replies
         if queue.open_writes or (self.follows_writes and self.read_mode.consistency is Consistency.STALE):
             queue.open_writes += 1
-            self.server.gateway.write([command], slot.on_logged_read)
+            self.server.gateway.write([command], slot.on_logged_read, values_in_reply_to(command), is_read=True)
             return
         slot.query = command
         queue.open_reads.append(slot)
@@ -467,7 +468,8 @@ class ClientState:
             marked = replace(request, command=together([mark, request.command])) if mark else request
             gateway.request(marked, lambda answer: slot.on_write(_without_mark(answer)))
         else:
-            gateway.write([mark, request.command] if mark else [request.command], slot.on_write)
+            commands = [mark, request.command] if mark else [request.command]
+            gateway.write(commands, slot.on_write, values_in_reply_to(request.command))
 
 
 def _without_mark(answer: Answer) -> Answer:

@@ -2,8 +2,8 @@
 
 Celery pops a job, then stores a copy, and loses the job if that fails. So with `disconnect_on_outage`, the confirmation
 of a popped item is *held* until its client waits again, or for `HOLD_S`. The item is put back, although the client may
-have processed it, if the server fails meanwhile or then finds no leader, or if it refuses a request, as at the memory
-limit, and the client then disconnects.
+have processed it, if the server meanwhile fails, stops or sends its clients away, if it then finds no leader, or if it
+refuses a request, as at the memory limit, and the client then disconnects.
 """
 
 import asyncio
@@ -31,6 +31,8 @@ class TicketReports:
         self._gateway = gateway
         self._loop = loop
         self._unsent: dict[bytes, list[bytes]] = {}
+        self.open: set[bytes] = set()
+        """The tickets whose reports are held, unsent, or on their way."""
         self.count_refusals: Callable[[], int] = lambda: 0
         """The number of requests that this server has refused for lack of a leader or of room."""
         self._held: dict[object, tuple[bytes, asyncio.TimerHandle, int]] = {}
@@ -48,9 +50,8 @@ class TicketReports:
 
     def hold(self, client: object, ticket: bytes) -> None:
         """Confirm a ticket at `release`, or after a while."""
+        self.open.add(ticket)
         self._held[client] = ticket, self._loop.call_later(HOLD_S, self._end_hold, client), self.count_refusals()
-        if self._is_stopped:
-            self.release(client)
 
     def release(self, client: object) -> None:
         """Send the held confirmation of this client, if there is one."""
@@ -64,6 +65,13 @@ class TicketReports:
             del self._held[client]
             held[1].cancel()
             self.give_back(held[0])
+
+    def give_back_held(self) -> None:
+        """Put the items of all held tickets back, as their clients are about to lose their connections."""
+        held, self._held = self._held, {}
+        for ticket, timer, _ in held.values():
+            timer.cancel()
+            self.give_back(ticket)
 
     def _end_hold(self, client: object) -> None:
         self._doubtful.add(self._held[client][0])
@@ -79,8 +87,7 @@ class TicketReports:
 
     def stop(self) -> None:
         """Send all reports at once from now on, and only once, as the server is shutting down."""
-        for client in list(self._held):
-            self.release(client)
+        self.give_back_held()
         self._is_stopped = True
         for name in list(self._unsent):
             self._send(name)
@@ -94,6 +101,7 @@ class TicketReports:
                     await self._all_answered
 
     def _add(self, name: bytes, tickets: list[bytes], delay_s: float) -> None:
+        self.open.update(tickets)
         is_first = name not in self._unsent
         self._unsent.setdefault(name, []).extend(tickets)
         if self._is_stopped:
@@ -108,6 +116,7 @@ class TicketReports:
 
     def _on_answer(self, name: bytes, tickets: list[bytes], answer: Answer) -> None:
         self.unanswered -= 1
+        self.open.difference_update(tickets)
         if answer.status is not AnswerStatus.OK and not self._is_stopped:
             for ticket in tickets:
                 self._add(RETURN if ticket in self._doubtful else name, [ticket], RETRY_S)

@@ -17,6 +17,7 @@ from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp.server import MAX_CONNECTIONS, TcpServer, connector
 from tfraft.adapters.network.wire.identity import LeaderInfo, Versions
 from tfraft.adapters.state.slow_disk import SlowDisk
+from tfraft.adapters.thread_starts import limit_thread_starts
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import Unavailable
@@ -127,6 +128,7 @@ async def start_node(
         on_redis_port(redis_listener.redis_port)
     if host.owns_process:
         reduce_garbage_collection()
+        limit_thread_starts()
     return node
 
 

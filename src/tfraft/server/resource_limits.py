@@ -16,6 +16,9 @@ from tfraft.node.service.limits import UNLIMITED, Resources
 MIN_PAUSE_S: Final = 1.0
 PAUSE_FACTOR: Final = 50
 """Finding the free memory in the heaps takes time, so the pause until the next search is this many times as long."""
+AMPLE_BYTES: Final = 4 << 30
+AMPLE_S: Final = 1.0
+"""A disk with this much room is measured only at this interval. Each time, the event loop waits for a thread."""
 SYSTEM_SHARE: Final = 0.75
 """Commands that add far more than their size may fill this share of the memory that the system allows."""
 
@@ -28,7 +31,8 @@ def save_address_space() -> None:
 
 def resources_of(directory: Path, max_memory_bytes: int, min_free_disk_bytes: int) -> Resources:
     """Limits for the memory of this process, and for its use of the disk of `directory`; 0 for no limit."""
-    return Resources(ProcessGauge(directory, min_free_disk_bytes), max_memory_bytes, _system_limit_test(directory))
+    gauge = ProcessGauge(directory, min_free_disk_bytes)
+    return Resources(gauge, max_memory_bytes, _system_limit_test(directory), min_free_disk_bytes * 3 // 4)
 
 
 def _system_limit_test(directory: Path) -> Callable[[], bool] | None:
@@ -63,6 +67,7 @@ class ProcessGauge:
     def __init__(self, directory: Path, min_free_disk_bytes: int) -> None:
         self._directory = directory
         self._min_free_disk_bytes = min_free_disk_bytes
+        self._spare_disk_bytes, self._measure_at = 0, -inf
         self._free_bytes = BoundedCall(PLENTY_BYTES)
         self._reusable_bytes = 0
         self._search_at = -inf
@@ -88,4 +93,7 @@ class ProcessGauge:
         """The free space beyond the minimum."""
         if not self._min_free_disk_bytes:
             return UNLIMITED
-        return self._free_bytes.result_of(lambda: LogFiles().free_bytes(self._directory)) - self._min_free_disk_bytes
+        if self._spare_disk_bytes < AMPLE_BYTES or monotonic() >= self._measure_at:
+            free_bytes = self._free_bytes.result_of(lambda: LogFiles().free_bytes(self._directory))
+            self._spare_disk_bytes, self._measure_at = free_bytes - self._min_free_disk_bytes, monotonic() + AMPLE_S
+        return self._spare_disk_bytes

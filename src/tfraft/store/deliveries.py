@@ -42,7 +42,7 @@ class Delivery(NamedTuple):
     items: Items | None
     deadline_ms: int
     is_overdue: bool = False
-    """Whether the deadline is the second one."""
+    """Whether the deadline is the second one. From cluster version 5 on, neither has an effect."""
     is_claimed: bool = False
     """Whether the items must not be put back unless the server asks for it, as the client may have them."""
 

@@ -1,5 +1,6 @@
 """Puts back what was taken from lists and sorted sets for clients that have not received it (see `deliveries`)."""
 
+from bisect import bisect_right
 from itertools import islice, takewhile
 from zlib import crc32
 
@@ -9,18 +10,50 @@ from tfraft.store.types.list_value import ListValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
 
 
+class _Gap:
+    """The place in a list where items were inserted last. The search for the next place continues from there."""
+
+    def __init__(self) -> None:
+        self._last: Items | None = None
+        self._behind: set[int] = set()
+        self._skipped = 0
+
+    def insert(self, value: ListValue, items: Items) -> None:
+        """Insert items at their end of a list, behind those that were taken before them and are back already."""
+        last, self._last = self._last, items
+        is_rotated = items.moved_to is not None and items.moved_to[0] == items.key
+        if last is None or last.behind is not items.behind or last.from_start != items.from_start or is_rotated:
+            self._behind, self._skipped = set(items.behind), 0
+        rest = islice(value.items if items.from_start else reversed(value.items), self._skipped, len(items.behind))
+        self._skipped += sum(1 for _ in takewhile(self._behind.__contains__, map(crc32, rest)))
+        for member in reversed(items.members):
+            value.items.insert(self._skipped if items.from_start else len(value) - self._skipped, member)
+
+
 def put_back(database: Database, key: bytes, taken: list[Items]) -> None:
     """Put items back into the key from which they were taken, in their former order."""
-    returned = [items for items in sorted(taken, key=lambda items: -items.order) if _put_back(database, items)]
+    gap, latest_first = _Gap(), sorted(taken, key=_age)
+    returned = [items for items in latest_first if _put_back(database, items, gap)]
+    by_end = {end: [items for items in returned if items.from_start == end] for end in (True, False)}
     deliveries = database.shared.deliveries
+    last_cause = None
+    behind: tuple[int, ...] = ()
     for ticket, later in deliveries.items_at((database.number, key)):
-        before = [items for items in returned if items.order < later.order and items.from_start == later.from_start]
-        if before and later.scores is None:
-            behind = (*later.behind, *(crc32(member) for items in before for member in items.members))
+        back = by_end[later.from_start]
+        first = bisect_right(back, _age(later), key=_age)
+        if first < len(back) and later.scores is None:
+            cause = later.from_start, first, later.behind
+            if cause != last_cause:  # Thousands of deliveries in a row may be behind the same items.
+                behind = (*later.behind, *(crc32(member) for items in back[first:] for member in items.members))
+            last_cause = cause
             deliveries.set_items(ticket, later._replace(behind=behind))
 
 
-def _put_back(database: Database, items: Items) -> bool:
+def _age(items: Items) -> int:
+    return -items.order
+
+
+def _put_back(database: Database, items: Items, gap: _Gap) -> bool:
     """Returns False, without any effect, if the key has expired or has another type, or if the item has moved on."""
     kind = ListValue if items.scores is None else SortedSetValue
     has_expired = items.expires_ms is not None and items.expires_ms <= database.time_ms
@@ -31,7 +64,7 @@ def _put_back(database: Database, items: Items) -> bool:
     present = database.for_change(items.key)
     value = present if isinstance(present, kind) else kind()
     if isinstance(value, ListValue):
-        _insert(value, items)
+        gap.insert(value, items)
     else:
         assert items.scores is not None
         for member in items.members:
@@ -40,15 +73,6 @@ def _put_back(database: Database, items: Items) -> bool:
     if present is None and items.expires_ms is not None:
         database.set_deadline(items.key, items.expires_ms)
     return True
-
-
-def _insert(value: ListValue, items: Items) -> None:
-    """Insert items at their end of a list, behind those that were taken before them and are back already."""
-    behind = set(items.behind)
-    at_end = islice(value.items if items.from_start else reversed(value.items), len(items.behind))
-    skipped = sum(1 for _ in takewhile(lambda member: crc32(member) in behind, at_end))
-    for member in reversed(items.members):
-        value.items.insert(skipped if items.from_start else len(value) - skipped, member)
 
 
 def _take_out(database: Database, key: bytes, at_start: bool, member: bytes) -> bool:

@@ -46,8 +46,9 @@ from tfraft.store.snapshot import (
     set_versions,
 )
 from tfraft.store.snapshot_pieces import SnapshotGivenUp, StreamReader, write_stream
+from tfraft.store.types.list_value import ListValue
 from tfraft.store.waiters import WaitListener
-from tfraft.version import SCRIPT_EFFECTS_SINCE, SERVED_WAITERS_SINCE
+from tfraft.version import ABANDONED_DELIVERIES_SINCE, SCRIPT_EFFECTS_SINCE, SERVED_WAITERS_SINCE
 
 _ASK_FOR_IDLE_TIME: Final = [
     name for name, each in COMMANDS.items() if each.group == "stream" and "uses_time" in each.flags
@@ -227,6 +228,14 @@ class Store:
         database = self._shared.databases.get(number)
         return 0 if database is None else sum(len(value) for value in map(database.get, keys) if type(value) is bytes)
 
+    def item_bytes(self, number: int, key: bytes) -> int:
+        """The length of the string at this key, or of the longer end of its list; otherwise 0."""
+        database = self._shared.databases.get(number)
+        value = None if database is None else database.get(key)
+        if type(value) is ListValue:
+            return max(len(value.items[0]), len(value.items[len(value) - 1]))
+        return len(value) if type(value) is bytes else 0
+
     def script_counts(self) -> tuple[int, int, int]:
         """The numbers of stored scripts, libraries and functions."""
         shared = self._shared
@@ -323,7 +332,7 @@ class Store:
                 return True
         if shared.old_taken:
             put_back_late(shared, time_ms)
-        if shared.deliveries.by_ticket:
+        if shared.deliveries.by_ticket and shared.version < ABANDONED_DELIVERIES_SINCE:
             end_late_deliveries(shared, time_ms)
         if shared.waiters.ready:
             serve(shared)
@@ -333,12 +342,13 @@ class Store:
         """When the next key or field expires, or what was taken for a client is put back, in milliseconds since 1970;
         None if nothing will."""
         shared = self._shared
-        databases, taken, deliveries = shared.databases, shared.old_taken, shared.deliveries.by_ticket
+        databases, taken = shared.databases, shared.old_taken
+        deliveries = shared.deliveries.by_ticket.values() if shared.version < ABANDONED_DELIVERIES_SINCE else ()
         if len(databases) == 1 and not taken and not deliveries:  # Saves several calls for each write.
             return shared.first.next_deadline_ms()
         deadlines = [database.next_deadline_ms() for database in databases.values()]
         deadlines += (item.deadline_ms for item in islice(taken.values(), 1))
-        deadlines += (item.deadline_ms for item in islice(deliveries.values(), 1))
+        deadlines += (item.deadline_ms for item in islice(deliveries, 1))
         return min((deadline_ms for deadline_ms in deadlines if deadline_ms is not None), default=None)
 
     def needs_time(self, query: bytes, now_ms: int) -> bool:

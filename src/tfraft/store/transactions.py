@@ -14,11 +14,14 @@ from typing import Final
 
 from tfraft.errors import CommandError
 from tfraft.store import codec
+from tfraft.store.numbers import parse_integer
 
 EXEC: Final = b"TF.EXEC"
 EACH: Final = b"TF.EACH"
 LEFT_OUT: Final = b"-BUSY too much is read at a time\r\n"
 """Replaces the reply to a command of a TF.EACH whose replies are too large. The command was executed."""
+DISCARDED: Final = b"EXECABORT Transaction discarded because of: its replies would exceed 64 MiB"
+_CUT_OFF: Final = b"BUSY it was not executed, because the scripts before it have filled the log entry"
 _NAME_WITHIN = 16
 """The name of a command is within its first bytes. The rest may have megabytes."""
 
@@ -31,6 +34,24 @@ def transaction(watched: Iterable[tuple[bytes, int | bytes]], commands: list[byt
         word for key, version in watched for word in (key, version if isinstance(version, bytes) else b"%d" % version)
     ]
     return [EXEC, b"%d" % (len(pairs) // 2), *pairs, *commands]
+
+
+def may_have_transaction(command: bytes) -> bool:
+    """False for most encoded commands that neither are nor combine a TF.EXEC. The leader calls this for every write."""
+    return command.find(b"TF.E", 0, _NAME_WITHIN) >= 0 and command.find(EXEC) >= 0
+
+
+def is_transaction(command: bytes) -> bool:
+    """Whether an encoded command is a TF.EXEC."""
+    try:
+        return EXEC in command[:_NAME_WITHIN] and codec.decode(command)[0] == EXEC
+    except CommandError:
+        return False
+
+
+def commands_in(args: list[bytes]) -> list[bytes]:
+    """The encoded commands in the result of `transaction`."""
+    return args[2 + 2 * max(parse_integer(args[1]) or 0, 0) :]
 
 
 def version_in(database: int, version: int) -> int | bytes:
@@ -46,6 +67,20 @@ def together(commands: list[bytes]) -> bytes:
 def replies_in(reply: bytes) -> list[bytes]:
     """The reply to each command of `together`, given the reply to it. Raises CommandError if that is an error."""
     return codec.decode(reply)
+
+
+def cut_short(parts: list[bytes], count: int, reply_bytes: int) -> bytes:
+    """A TF.EACH that executes only the first `count` of `parts`, and whose reply has at least `reply_bytes`.
+
+    Each other part gets an error, and adds one more reply at the end. So the number of replies shows where the cut is,
+    even if some are `LEFT_OUT`."""
+    refusals = [codec.encode([b"TF.REFUSE", _CUT_OFF])] * (2 * (len(parts) - count) - 1)
+    return together([*parts[:count], *refusals, codec.encode([b"TF.REFUSE", bytes(reply_bytes)])])
+
+
+def count_before_cut(replies: list[bytes], count: int) -> int:
+    """How many parts of a TF.EACH with `count` parts were executed, given its replies. See `cut_short`."""
+    return 2 * count - len(replies)
 
 
 def apart(command: bytes) -> list[bytes]:

@@ -22,13 +22,15 @@ Queues = dict[bytes, OrderedDict[bytes, None]]
 class WaitListener:
     """Tells a server about its waiting clients. The callbacks run within a command, and must not use the store."""
 
-    __slots__ = ("on_added", "on_called")
+    __slots__ = ("is_open", "on_added", "on_called")
 
     def __init__(self) -> None:
         self.on_called: Callable[[Sequence[bytes] | None], None] = lambda tickets: None
         """Gets the tickets that were served or dismissed, or None if any may have been."""
         self.on_added: Callable[[], None] = lambda: None
         """Called for each new waiter."""
+        self.is_open: Callable[[bytes], bool] = frozenset[bytes]().__contains__
+        """Whether this server has yet to confirm or return a ticket. Only the node asks that, never a command."""
 
 
 class Waiter(NamedTuple):

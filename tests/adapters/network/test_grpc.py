@@ -4,6 +4,7 @@ import asyncio
 import socket
 from collections.abc import AsyncIterator
 from contextlib import suppress
+from functools import partial
 
 import grpc
 import pytest
@@ -100,6 +101,25 @@ def test_connection_to_an_unresponsive_peer_is_detected_and_replaced() -> None:
             await eventually(lambda: vote(2) in handler.messages, meanwhile=lambda: peer.send(vote(2)))
             assert relay.made == 2
             await peer.close()
+            await relay.stop()
+
+    run(story())
+
+
+@pytest.mark.slow
+def test_request_to_a_busy_server_outlasts_connections_for_messages():
+    async def story():
+        handler = Recorder()
+        async with serving(handler) as server:
+            address = await (relay := Relay(server.address)).start()
+            client, peer = connect("n2", address), connect("n2", address)
+            request = asyncio.create_task(client.request(ClientRequest(b""), 600))
+            await handler.until(lambda: handler.requests)
+            for message in map(vote, range(3)):
+                await eventually(partial(handler.messages.count, message), meanwhile=partial(peer.send, message))
+                await relay.freeze()
+            assert not request.done()
+            await asyncio.gather(client.close(), peer.close(), request)
             await relay.stop()
 
     run(story())

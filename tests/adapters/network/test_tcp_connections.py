@@ -16,6 +16,7 @@ import pytest
 
 from tests.adapters.network.relay import Relay
 from tests.adapters.network.tcp_lab import (
+    MIB,
     OK,
     WELCOME,
     LoopFactory,
@@ -31,11 +32,14 @@ from tests.adapters.network.tcp_lab import (
 from tests.support.recorder import DEADLINE_S, Recorder, eventually, vote
 from tests.support.systems import needs_linux
 from tfraft.adapters.network import sockets
-from tfraft.adapters.network.tcp import requester
+from tfraft.adapters.network.links import Links
+from tfraft.adapters.network.tcp import link, requester
 from tfraft.adapters.network.tcp.frames import GREETING, FrameKind, frame
 from tfraft.adapters.network.tcp.requests import write_request
 from tfraft.adapters.network.tcp.server import TcpServer, connect
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest
+from tfraft.ports import partial_reads_of
+from tfraft.server.moved_members import MovedMembers
 from tfraft.system import open_descriptors
 
 
@@ -112,6 +116,29 @@ def test_connection_without_a_welcome_is_closed_and_opened_again(
             await asked
 
     run(story(), loop_factory)
+
+
+@needs_linux("TCP_USER_TIMEOUT")
+def test_data_that_wait_for_a_server_that_does_not_read_have_no_time_limit(monkeypatch):
+    monkeypatch.setattr(link, "CHECK_EVERY_S", 0.05)
+    monkeypatch.setattr(link, "_CLOSE_AT_CHECK", 1_000_000)
+
+    async def story():
+        handler = Recorder()
+        async with serving(handler) as server:
+            relay = Relay(server.address)
+            peer = connect("n2", await relay.start())
+            peer.send(vote(1))
+            await handler.until(lambda: handler.messages)
+            await relay.freeze()
+            request = asyncio.create_task(peer.request(ClientRequest(bytes(16 * MIB)), DEADLINE_S))
+            sock = peer._link._transport.get_extra_info("socket")
+            await eventually(lambda: sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT) == 0)
+            await peer.close()
+            await request
+            await relay.stop()
+
+    run(story(), None)
 
 
 @needs_linux("TCP_USER_TIMEOUT")
@@ -197,6 +224,40 @@ def test_lost_connection_is_reopened_without_waiting_for_a_message(
             await eventually(lambda: vote(2) in handler.messages, meanwhile=lambda: peer.send(vote(2)))
             await peer.close()
             await relay.stop()
+
+    run(story(), loop_factory)
+
+
+@on_each_loop
+def test_connection_that_stays_open_and_passes_nothing_is_replaced(loop_factory, monkeypatch):
+    monkeypatch.setattr(link, "CHECK_EVERY_S", 0.005)
+
+    async def story():
+        handler = Recorder()
+        async with serving(handler) as server:
+            relay = Relay(server.address)
+            peer = connect("n2", await relay.start())
+            await eventually(lambda: handler.messages, meanwhile=lambda: peer.send(vote(1)))
+            await relay.freeze()
+            await eventually(lambda: vote(2) in handler.messages, meanwhile=lambda: peer.send(vote(2)))
+            await peer.close()
+            await relay.stop()
+
+    run(story(), loop_factory)
+
+
+@on_each_loop
+def test_link_that_only_sends_messages_gets_an_answer_to_its_ping(loop_factory):
+    async def story():
+        handler = Recorder()
+        async with serving(handler) as server:
+            peer = connect("n2", server.address)
+            peer.send(vote(1))
+            await handler.until(lambda: handler.messages)
+            for _ in range(link.PING_AT_CHECK):
+                peer._link._check_silence()
+            await eventually(lambda: not peer._link._silent_checks)
+            await peer.close()
 
     run(story(), loop_factory)
 
@@ -369,3 +430,30 @@ def test_stopped_server_receives_nothing_and_a_late_answer_is_ignored(
     with caplog.at_level(logging.WARNING):
         run(story(), loop_factory)
     assert caplog.messages == []
+
+
+def test_parts_of_a_large_answer_show_through_the_wrappers_of_a_server():
+    async def story():
+        async with serving(Recorder(lambda _: Answer(AnswerStatus.OK, bytes(8 * MIB)))) as server:
+            peer = Links().wrap(MovedMembers().wrap(connect))("n1", server.address)
+            await peer.request(ClientQuery(b"large"), DEADLINE_S)
+            assert partial_reads_of(peer) > 0
+            await peer.close()
+
+    run(story(), None)
+
+
+def test_parts_of_a_large_request_show_while_they_leave():
+    async def story():
+        handler = Recorder()
+        async with serving(handler) as server:
+            relay = Relay(server.address)
+            peer = connect("n2", await relay.start())
+            request = asyncio.create_task(peer.request(ClientRequest(bytes(16 * MIB)), DEADLINE_S))
+            while not (partial_reads_of(peer) or handler.requests):  # noqa: ASYNC110 - It looks in each iteration.
+                await asyncio.sleep(0)
+            assert partial_reads_of(peer) > 0
+            await relay.freeze()
+            await asyncio.gather(peer.close(), request, relay.stop())
+
+    run(story(), None)

@@ -116,13 +116,15 @@ def test_save_succeeds_in_a_directory_that_was_moved_back(tmp_path):
 
 
 @pytest.mark.parametrize("change", [shutil.rmtree, replace_with_a_copy])
-def test_busy_log_notices_the_loss_after_the_interval(change, tmp_path, monkeypatch):
+@pytest.mark.parametrize(("waited", "never"), [("CHECK_EVERY_S", "PAUSE_S"), ("PAUSE_S", "CHECK_EVERY_S")])
+def test_busy_log_notices_the_loss_after_the_interval_or_a_pause(waited, never, change, tmp_path, monkeypatch):
     clock = [0.0]
     monkeypatch.setattr(wal_writer, "monotonic", lambda: clock[0])
     monkeypatch.setattr(wal_writer, "CHECKS_IN_A_ROW", 0)
+    monkeypatch.setattr(wal_writer, never, 1000)
 
     def save_later(manager):
-        clock[0] += wal_writer.CHECK_EVERY_S
+        clock[0] += getattr(wal_writer, waited)
         return acknowledged(manager, Save(9, None))
 
     assert isinstance(answer_after(change, tmp_path / "data", save_later), StorageFailed)

@@ -24,6 +24,6 @@ if CA:
     login |= {"ssl": True, "ssl_ca_certs": CA}
 
 
-def find_leader():
+def find_leader(db=0):
     sentinel = redis.Sentinel(nodes, sentinel_kwargs={**login, "socket_timeout": 1}, **login)
-    return sentinel.master_for("mymaster", socket_timeout=5)
+    return sentinel.master_for("mymaster", db=db, socket_timeout=5)

@@ -12,10 +12,10 @@ from redis.exceptions import OutOfMemoryError
 from redis.retry import Retry
 
 if nodes:
-    client = find_leader()
+    client = find_leader(db=1)
 else:
     while_full = Retry(ConstantBackoff(0.5), -1, (OutOfMemoryError,))
-    client = redis.Redis.from_url(url, socket_timeout=10, retry=while_full)
+    client = redis.Redis.from_url(url, db=1, socket_timeout=10, retry=while_full)
 broker = RedisBroker(client=client, heartbeat_timeout=5000, maintenance_chance=1_000_000)
 dramatiq.set_broker(broker)
 

@@ -8,6 +8,7 @@ import pytest
 
 from tests.resp.resp_lab import STATUS, lab, on_both_loops, request, requests
 from tests.support.recorder import eventually
+from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp.commands.clients import _LINES_PER_STEP, _join_in_steps, verbatim
 from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.commands.registry import CONNECTION_COMMANDS
@@ -162,6 +163,15 @@ async def test_connection_commands_reply_as_in_redis(command: str, reply: str) -
         assert await client.replies_to(requests(command)) == reply.encode() + b"\r\n"
 
 
+@on_both_loops
+async def test_waitaof_waits_for_the_local_disk():
+    async with lab() as one:
+        client, one.gateway.answered_index = await one.client(), 5
+        await client.ask(requests("WAITAOF 1 0 1\nWAITAOF 1 0 0"), b"*2\r\n:0\r\n:1\r\n")
+        one.gateway.durable_index = 5
+        await client.expect(b"*2\r\n:1\r\n:1\r\n")
+
+
 def test_connection_commands_and_store_commands_have_different_names() -> None:
     """A command of the store is not searched among those of the connection."""
     assert not CONNECTION_COMMANDS.keys() & {name.partition(b" ")[0] for name in STORE_COMMANDS}
@@ -268,6 +278,14 @@ async def test_wait_returns_when_enough_servers_have_the_log_or_after_the_timeou
         await client.expect(b":2\r\n")
         one.gateway.lose_leader()
         await client.ask(requests("WAIT 2 0\nWAIT 1 0"), b":1\r\n:1\r\n")
+
+
+@on_both_loops
+async def test_wait_counts_no_replica_after_a_write_that_has_failed():
+    async with lab() as one:
+        client = await one.client()
+        one.gateway.refusals.append(Answer(AnswerStatus.TIMEOUT))
+        await client.ask(requests("CLIENT REPLY SKIP\nSET a 1\nWAIT 1 0\nSET a 1\nWAIT 1 0"), b":0\r\n+OK\r\n:1\r\n")
 
 
 @on_both_loops

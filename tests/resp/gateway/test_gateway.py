@@ -627,3 +627,14 @@ def test_a_write_that_is_refused_at_once_is_freed_without_the_garbage_collector(
 
     statuses = []
     run_steadily(scenario())
+
+
+def test_stale_read_at_a_node_that_has_stopped_fails_instead_of_being_repeated_without_a_pause():
+    async def story():
+        async with follower(leader_wait_s=0.05) as lab:
+            lab.node.halt()
+            lab.ask("read", ClientQuery(b"all", Consistency.STALE, 60.0))
+            await eventually(lambda: lab.answers)
+            assert lab.answers["read"].status is AnswerStatus.NOT_LEADER
+
+    run_steadily(story())

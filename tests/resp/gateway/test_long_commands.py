@@ -6,12 +6,12 @@ from types import SimpleNamespace
 
 from tests.resp.gateway_lab import follower
 from tests.resp.test_order_in_a_cluster import request_of, three_nodes
-from tests.support.recorder import run
+from tests.support.recorder import eventually, run
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
-from tfraft.resp.gateway.leader_queue import BATCH_BYTES, LeaderQueue, RequestTimeouts
+from tfraft.resp.gateway.leader_queue import BATCH_BYTES, LARGE_BATCHES_AHEAD, LeaderQueue, RequestTimeouts
 
 
-def time_of_timeout(moments):
+def time_of_timeout(moments, commits_others=False):
     """When a write that is never committed times out, if the event loop runs its timers only at these moments."""
     clock, timers, answers = SimpleNamespace(now=0.0), [], []
     loop = SimpleNamespace(time=lambda: clock.now, call_at=lambda when, *call: timers.append((when, *call)))
@@ -22,10 +22,14 @@ def time_of_timeout(moments):
             nodes["c"].halt()
             queue = LeaderQueue(nodes["a"], None, loop, RequestTimeouts(1.0, 5.0))
             queue.request(request_of("SET a 1"), lambda answer: answers.append((clock.now, answer.status)))
+            raft = nodes["a"].raft.state
+            committed = raft.commit_index
             for clock.now in moments:
+                raft.commit_index += commits_others
                 if timers and timers[0][0] <= clock.now:
                     _, callback, *arguments = timers.pop(0)
                     callback(*arguments)
+            raft.commit_index = committed
 
     run(scenario())
     return answers[0]
@@ -33,6 +37,10 @@ def time_of_timeout(moments):
 
 def test_a_write_times_out_after_five_seconds():
     assert time_of_timeout(step / 2 for step in range(1, 30)) == (5.0, AnswerStatus.TIMEOUT)
+
+
+def test_a_write_waits_a_minute_longer_while_the_leader_commits_others():
+    assert time_of_timeout((step / 2 for step in range(1, 200)), commits_others=True) == (66.0, AnswerStatus.TIMEOUT)
 
 
 def test_the_timeout_starts_again_after_a_long_command():
@@ -77,14 +85,33 @@ def test_a_write_waits_behind_others_for_as_long_as_the_leader_answers_them(monk
             for name in "xyz":
                 queue.request(ClientRequest(name.encode() * BATCH_BYTES), partial(lab.note, name))
             await lab.sent("b", 0)
-            clock.now = 99.0
+            clock.now = 101.0
+            queue._retry_waiting(clock.now)
             lab.answer("b", Answer(AnswerStatus.OK, b"done"))
             await lab.sent("b", 1)
-            clock.now = 198.0
+            monkeypatch.setattr(lab.node.lag, "is_behind", True)
+            clock.now = 200.0
             queue._retry_waiting(clock.now)
             assert "z" not in lab.answers
-            clock.now = 199.0
+            clock.now = 201.0
             queue._retry_waiting(clock.now)
             assert lab.answers["z"].status is AnswerStatus.NOT_LEADER
+
+    run(scenario())
+
+
+def test_a_follower_pauses_while_it_lacks_its_own_large_writes(monkeypatch):
+    async def scenario():
+        async with follower(leader_wait_s=1_000.0, answer_wait_s=1_000.0) as lab:
+            queue, now = lab.gateway._writes, asyncio.get_running_loop().time()
+            for number in range(LARGE_BATCHES_AHEAD):
+                queue.request(ClientRequest(bytes(BATCH_BYTES)), partial(lab.note, number))
+                await lab.sent("b", number)
+                lab.answer("b", Answer(AnswerStatus.OK, b"done", index=100 + number), number)
+            await eventually(lambda: not queue._in_flight)
+            assert not queue._may_send_batch(now)
+            with monkeypatch.context() as patch:
+                patch.setattr(lab.node.raft.state, "last_applied", 100)
+                assert queue._may_send_batch(now)
 
     run(scenario())

@@ -9,7 +9,7 @@ import msgspec
 from tests.resp.gateway_lab import Follower, follower, three_gateways
 from tests.support.recorder import eventually, run
 from tfraft.core.requests import Answer, AnswerStatus, PubSub
-from tfraft.resp.gateway.pubsub_peers import MAX_WAITING_BYTES, PeerReply
+from tfraft.resp.gateway.pubsub_peers import MAX_WAITING_BYTES, PROBE, PeerReply
 from tfraft.store import codec
 
 SILENCE = Answer(AnswerStatus.TIMEOUT)
@@ -91,6 +91,26 @@ def test_replies_to_queries_do_not_wait_for_an_unresponsive_server() -> None:
             lab.answer("b", answer_with([4]), 3)
             lab.answer("c", answer_with([4]), 3)
             await eventually(lambda: asked.replies.get(b"4") == [[4], [4]])
+
+    run(scenario())
+
+
+def test_server_that_has_missed_a_query_counts_for_the_first_one_after_its_return():
+    async def scenario():
+        async with follower() as lab:
+            asked = PeerQueries(lab)
+            asked.ask(b"1")
+            for server, answer in ("b", answer_with([1])), ("c", SILENCE):
+                await asked.until_received(server, 0, b"1")
+                lab.answer(server, answer)
+            await asked.until_received("c", 1, PROBE)
+            lab.answer("c", answer_with([]), 1)
+            await eventually(lambda: not lab.gateway._peer_queries._queues["c"]._is_unresponsive)
+            asked.ask(b"2")
+            for server, number in ("b", 1), ("c", 2):
+                await asked.until_received(server, number, b"2")
+                lab.answer(server, answer_with([2]), number)
+            await eventually(lambda: asked.replies.get(b"2") == [[2], [2]])
 
     run(scenario())
 

@@ -5,6 +5,8 @@ from collections.abc import Callable
 from functools import partial
 from typing import cast
 
+import pytest
+
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.ports import OnAnswer
 from tfraft.resp.gateway.leader_queue import BATCH_BYTES, BATCH_REQUESTS, LeaderQueue
@@ -182,3 +184,19 @@ def test_a_client_is_not_told_to_repeat_a_write_whose_reply_was_left_out() -> No
     stage.together.flush()
     stage.answer(0)
     assert stage.replies[1].startswith(b"-ERR the command was executed")
+
+
+@pytest.mark.parametrize(
+    ("requests", "sizes"),
+    [
+        ([(1, False)] * 30, [24, 6]),
+        ([(0, False), (100, False), (0, False)], [1, 1, 1]),
+        ([(1, False), (100, True), (100, True), (0, False), (1, False)], [4, 1]),
+    ],
+)
+def test_the_values_that_writes_return_fit_into_the_reply_to_their_batch(requests, sizes) -> None:
+    stage = BatcherLab()
+    for values, is_read in requests:
+        stage.together.write([b"command"], lambda answer: None, values, is_read)
+    stage.together.flush()
+    assert [*map(len, stage.groups)] == sizes

@@ -289,6 +289,13 @@ def test_at_the_memory_limit_a_script_is_refused_only_before_its_first_write(lea
     assert leader.evaluate(script).startswith(b"-OOM no room") is is_refused
 
 
+def test_on_a_nearly_full_disk_a_script_that_adds_data_changes_nothing(leader):
+    leader.run("SET", "old", 1)
+    leader.limits.is_reserve_used = True
+    reply = leader.evaluate("redis.call('DEL', 'old') redis.pcall('SET', 'new', 1)")
+    assert (b"nearly full" in reply, leader.run("EXISTS", "old")) == (True, b":1\r\n")
+
+
 # --- Large scripts of real programs ---
 
 

@@ -4,7 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from tfraft.node.lag import Lag
+from tfraft.node.lag import Lag, _LateAnswers
+from tfraft.node.stale_reads import StaleReads
 from tfraft.resp.gateway.leader_queue import LeaderQueue
 from tfraft.resp.gateway.write_session import PendingRequest
 from tfraft.testing.simulator.checks.service_checker import ServiceChecker
@@ -33,7 +34,10 @@ def hanging_follower(drills, leader, follower):
     drills._fail(follower, FaultKind.STALL_DISK, follower)
 
 
-@pytest.mark.parametrize("drill", [frozen_leader, hanging_follower, Drills._read_and_leave, Drills._depose])
+OTHER_DRILLS = Drills._read_and_leave, Drills._depose, Drills._crash_among_stale_reads, Drills._congest
+
+
+@pytest.mark.parametrize("drill", [frozen_leader, hanging_follower, *OTHER_DRILLS])
 def test_drill_breaks_no_rule(monkeypatch, drill):
     assert broken_rule(monkeypatch, drill) is None
 
@@ -41,6 +45,16 @@ def test_drill_breaks_no_rule(monkeypatch, drill):
 def test_gateway_that_waits_for_a_frozen_leader_is_detected(monkeypatch):
     monkeypatch.setattr(LeaderQueue, "_check_forwarded", lambda queue, due: None)
     assert broken_rule(monkeypatch, frozen_leader) == "a healthy server answers promptly"
+
+
+def test_stale_reads_that_prevent_an_election_are_detected(monkeypatch):
+    monkeypatch.setattr(StaleReads, "holds", lambda *_: False)
+    assert broken_rule(monkeypatch, Drills._crash_among_stale_reads) == "a healthy majority elects a leader"
+
+
+def test_follower_that_takes_delayed_messages_for_current_is_detected(monkeypatch):
+    monkeypatch.setattr(_LateAnswers, "late_s", lambda *_, **__: 0.0)
+    assert broken_rule(monkeypatch, Drills._congest) == "a server that is cut off says so"
 
 
 def test_follower_that_does_not_notice_its_lag_is_detected(monkeypatch):

@@ -115,6 +115,10 @@ ONCE_FAILED = {
     "slow cluster with the waiter of an earlier run": 6600182,
     "lagging server with the waiter of an earlier run": 6700054,
     "timeout of a waiter at a server that is cut off": 6700122,
+    "call that writes the same value as the pipeline before it": 8300724,
+    "slow snapshot that did not fit on a disk that has room again": 8400244,
+    "slow read that outlasts the drills": 8700294,
+    "drill that follows a congested link": 8800355,
 }
 
 

@@ -17,7 +17,7 @@ from tfraft.adapters.network.access.tls_listener import (
     listen_at_all_addresses,
 )
 from tfraft.errors import AddressUnavailable, SettingError
-from tfraft.system import set_keepalive
+from tfraft.system import limit_unacknowledged_time, set_keepalive
 
 KEEPALIVE_IDLE_S: Final = 2
 """Idle time before keepalive probes are sent, and the time until the connection is then considered lost."""
@@ -147,3 +147,10 @@ def enable_keepalive(transport: asyncio.BaseTransport, idle_s: int | None = None
     unacknowledged_ms = 0 if idle_s else 2000 * KEEPALIVE_IDLE_S
     idle_s = idle_s or KEEPALIVE_IDLE_S
     set_keepalive(transport.get_extra_info("socket"), idle_s, max(1, idle_s // 3), min(3, idle_s), unacknowledged_ms)
+
+
+def tolerate_busy_receiver(transport: asyncio.BaseTransport) -> None:
+    """Keep a connection whose data only wait for a busy process to read them. Call this every `KEEPALIVE_IDLE_S`.
+
+    Linux would close it, and the requests on it would be sent again, including the one that takes so long."""
+    limit_unacknowledged_time(transport.get_extra_info("socket"), 2000 * KEEPALIVE_IDLE_S)

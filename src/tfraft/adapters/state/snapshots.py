@@ -10,6 +10,7 @@ MiB, with pauses, and large files are freed in steps. With one sync at the end o
 a file of that size was deleted in one step, 87 ms.
 """
 
+import asyncio
 import errno
 import os
 import re
@@ -151,10 +152,14 @@ class FileSnapshotStore:
 
     def run(self, work: Callable[[], T], on_done: Callable[[T | TfRaftError], None]) -> None:
         """Run `work` on the thread; `on_done` gets its result or error, on the running loop."""
-        if self._is_open:
-            self._thread.submit(partial(self._outcome, work), on_done)
-        else:
+        if not self._is_open:
             on_done(StorageFailed(f"the snapshots in {self._directory} are not open"))
+            return
+        try:
+            self._thread.submit(partial(self._outcome, work), on_done)
+        except RuntimeError as error:  # The caller would wait for its snapshot forever.
+            failure = StorageFailed(f"there is no thread for snapshots; the node needs a restart: {error}")
+            asyncio.get_running_loop().call_soon(on_done, failure)
 
     # --- On the thread, or while there is none ---
 

@@ -49,10 +49,12 @@ SHARE_OF_FREE_SPACE: Final = 16
 """A new segment takes at most this part of the free space, so that a nearly full disk still has room for deletes, and
 for the snapshot after them."""
 
-CHECK_EVERY_S: Final = 0.01
+CHECK_EVERY_S: Final = 0.05
 CHECKS_IN_A_ROW: Final = 100
 """After this many saves in quick succession, the segment is checked only at that interval. Checking each save took
 3 to 5 % of the processor time of busy servers."""
+PAUSE_S: Final = 0.01
+"""A save that follows such a pause is always checked."""
 LIST_EVERY_S: Final = 1.0
 """A save also looks for the other files of the log, unless one has done so within this time."""
 
@@ -97,7 +99,7 @@ class LogWriter:
         self._file = files.open(self._path(end.segment.number))
         self._note_identity()
         self._listed_at = monotonic()
-        self._check_at = -inf
+        self._check_at = self._saved_at = -inf
 
     def append(self, save: Save) -> None:
         """Make `save` durable. One write and one sync, unless a new segment is needed or the save sets a new base."""
@@ -209,6 +211,9 @@ class LogWriter:
     def _check_files(self, record: bytes) -> None:
         """Make the checks that are due, now that `record` is written at the current offset."""
         now = monotonic()
+        if now - self._saved_at >= PAUSE_S:
+            self._check_at = min(self._check_at, now)
+        self._saved_at = now
         if now >= self._check_at:
             self._check_at = max(self._check_at, now - CHECKS_IN_A_ROW * CHECK_EVERY_S) + CHECK_EVERY_S
             self._check_segment()

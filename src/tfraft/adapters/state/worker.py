@@ -14,6 +14,8 @@ from queue import SimpleQueue
 from time import perf_counter
 from typing import Any, Final, Generic, Protocol, TypeVar
 
+from tfraft.adapters.thread_starts import start_within_limit
+
 T = TypeVar("T")
 
 Work = Callable[[], object]
@@ -63,8 +65,9 @@ class Worker:
         assert not self._closed, "the thread has already stopped"
         if self._thread is None:
             # The thread refers only to the queue: a reference to the worker would keep it alive as long as the thread.
-            self._thread = threading.Thread(target=_run_tasks, args=(self._tasks,), name=self._name, daemon=True)
-            self._thread.start()
+            thread = threading.Thread(target=_run_tasks, args=(self._tasks,), name=self._name, daemon=True)
+            start_within_limit(thread)
+            self._thread = thread
         self._is_quick = self._latest is not None and self._latest.took_s < MAX_WAIT_S
         self._latest = _Task(work, on_done, afterwards, asyncio.get_running_loop())
         self._tasks.put(self._latest)

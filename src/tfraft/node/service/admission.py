@@ -2,7 +2,8 @@
 
 1. All servers must understand it (`cluster_version`). While that is unknown, it waits, and so do all later writes.
 2. If it adds data, all voters must have room for them (`limits`, `shortage`).
-3. If it has a script, the leader runs that first (`drafts`). Later writes must not overtake it.
+3. If it has a script, or a transaction with large replies, the leader runs that first (`drafts`). Later writes must not
+   overtake it.
 """
 
 from dataclasses import replace
@@ -13,14 +14,17 @@ from tfraft.core.entry import EntryKind
 from tfraft.core.requests import AnswerStatus, ClientRequest
 from tfraft.core.state import Role
 from tfraft.node.service.cluster_version import ClusterVersion
-from tfraft.node.service.drafts import DraftStage, Preparer
+from tfraft.node.service.drafts import Draft, DraftStage, Prepared, Preparer
+from tfraft.node.service.large_transactions import may_return_too_much, prepare_or_refuse
 from tfraft.node.service.limits import Limits
 from tfraft.node.service.plain import NodeParts, Write
 from tfraft.node.service.script_stops import SharedTime
 from tfraft.node.service.scripts import Scripts
 from tfraft.ports import OnAnswer
-from tfraft.store.envelope import numbers_in
+from tfraft.store.envelope import CommandEnvelope, numbers_in
 from tfraft.store.scripting.finding import needs_draft
+from tfraft.store.store import Store
+from tfraft.store.transactions import may_have_transaction
 from tfraft.version import IN_ORDER_SINCE, SCRIPT_EFFECTS_SINCE
 
 MAX_SEARCHED_ENTRIES: Final = 1024
@@ -31,14 +35,22 @@ class Admission:
     """The admission of one node."""
 
     def __init__(
-        self, node: NodeParts, version: ClusterVersion, limits: Limits, drafts: DraftStage, scripts: Scripts
+        self,
+        node: NodeParts,
+        store: Store,
+        version: ClusterVersion,
+        limits: Limits,
+        drafts: DraftStage,
+        scripts: Scripts,
     ) -> None:
         self._node = node
+        self._store = store
         self._version = version
         self._limits = limits
         self._drafts = drafts
         self._scripts = scripts
         self._shared = SharedTime()
+        self._effect_bytes = 0
         self.undecided: list[Write] = []
         """Writes that wait until the cluster version is known, and all that arrived after them."""
 
@@ -58,18 +70,29 @@ class Admission:
             if (admitted := shortage.admit(request, on_answer, version.allowed)) is None:
                 return None
             request, on_answer = admitted
-        has_drafts = version.logged >= SCRIPT_EFFECTS_SINCE
-        is_drafted = has_drafts and needs_draft(request.command, self._limits.has_memory_limit)
+        is_drafted = version.logged >= SCRIPT_EFFECTS_SINCE and self._needs_draft(request.command)
         if is_drafted or self._drafts.held:
             self._drafts.hold(request, on_answer, self._preparer_of(request) if is_drafted else None)
             return None
         return request, on_answer
 
+    def _needs_draft(self, command: bytes) -> bool:
+        return needs_draft(command, self._limits.has_memory_limit) or (
+            may_have_transaction(command)
+            and may_return_too_much(command, self._store, self._node.raft.state, self._drafts.held_bytes)
+        )
+
     def _preparer_of(self, request: ClientRequest) -> Preparer:
         arrival = request.client_id, self._node.raft.state.now
         if arrival != self._shared.arrival or not (request.client_id and self._drafts.held):
             self._shared = SharedTime(arrival)
-        return partial(self._scripts.prepare, shared=self._shared)
+        return partial(prepare_or_refuse, partial(self._prepare, self._shared))
+
+    def _prepare(self, shared: SharedTime, draft: Draft, entry: CommandEnvelope) -> Prepared:
+        self._limits.shortage_for(self._effect_bytes)  # A short script may have added a large entry.
+        prepared = self._scripts.prepare(draft, entry, shared)
+        self._effect_bytes = len(prepared.command)
+        return prepared
 
     def _repeats(self, request: ClientRequest) -> bool:
         """Whether the log already has this write. It then adds no data, and a refusal would deny its execution."""

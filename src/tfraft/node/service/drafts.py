@@ -26,6 +26,7 @@ from tfraft.core.state import Role
 from tfraft.ports import OnAnswer
 from tfraft.record import record
 from tfraft.store.envelope import CommandEnvelope
+from tfraft.store.session import Outcome
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
 
@@ -50,6 +51,7 @@ class Draft:
         self._executed = 0
         """How many of the entries have been executed."""
         self._time_ms = self._first_ms
+        self._outcome: Outcome | None = None
         self._build()
 
     def add(self, entry: CommandEnvelope, *, is_executed: bool) -> None:
@@ -93,7 +95,12 @@ class Draft:
         if session is None:
             session = self._sessions[entry.client_id] = self._real.draft(self.store, self._time_ms, [entry.client_id])
         session.time_ms = self._time_ms
-        session.apply(entry.encode())
+        self._outcome = session.apply(entry.encode())
+
+    def take_response(self) -> bytes:
+        """The response to the entry that was executed last."""
+        outcome, self._outcome = self._outcome, None
+        return b"" if outcome is None else outcome.response
 
 
 @record
@@ -128,7 +135,7 @@ class DraftStage:
         self.held: deque[tuple[ClientRequest, OnAnswer, Preparer | None]] = deque()
         """While there are any, all writes must be passed to `hold`."""
         self._others: list[tuple[bytes, OnAnswer, EntryKind]] = []
-        self._held_bytes = 0
+        self.held_bytes = 0
         self._unprepared = 0
         self._draft: Draft | None = None
         """The draft of the last round, if another one may continue on it."""
@@ -140,11 +147,11 @@ class DraftStage:
     def hold(self, request: ClientRequest, on_answer: OnAnswer, prepare: Preparer | None) -> None:
         """Propose `request` after all that are held; with `prepare`, its effects instead."""
         raft = self._raft.state
-        if len(self.held) >= raft.config.max_waiting or self._held_bytes >= raft.config.max_uncommitted_bytes:
+        if len(self.held) >= raft.config.max_waiting or self.held_bytes >= raft.config.max_uncommitted_bytes:
             raft.settle(on_answer, AnswerStatus.OVERLOADED, f"{len(self.held)} proposals are already waiting")
             return
         self.held.append((request, on_answer, prepare))
-        self._held_bytes += len(request.command)
+        self.held_bytes += len(request.command)
         self._unprepared += prepare is not None
 
     def propose(self, data: bytes, on_answer: OnAnswer, kind: EntryKind) -> None:
@@ -200,7 +207,8 @@ class DraftStage:
             return False
         self._draft, is_open = draft, True
         while self.held and (is_open or not self._unprepared):
-            is_open &= self._append(draft, time_ms)
+            # Writes behind the end of a round need no draft. Their deadlines must not count from before a slow script.
+            is_open &= self._append(draft, time_ms if is_open else self._now_ms())
             took_s = self._clock() - began
             is_open &= took_s <= self._left_s and not overload(raft)
             if self._unprepared and len(self.held) <= left_for_later and took_s >= HALVED_FROM_S:
@@ -239,7 +247,7 @@ class DraftStage:
 
     def _take(self) -> tuple[ClientRequest, OnAnswer, Preparer | None]:
         request, _, prepare = taken = self.held.popleft()
-        self._held_bytes -= len(request.command)
+        self.held_bytes -= len(request.command)
         self._unprepared -= prepare is not None
         return taken
 

@@ -1,6 +1,11 @@
 """Frees the memory of large values and flushed databases in steps, so that turns can run in between."""
 
+from collections import deque
 from collections.abc import Callable, Iterator
+from typing import Final
+
+MAX_PENDING: Final = 4
+"""Further values are freed at once. One entry may create and replace a thousand, and no step runs in between."""
 
 
 class LazyFreeing:
@@ -12,7 +17,9 @@ class LazyFreeing:
 
     def free(self, steps: Iterator[None]) -> None:
         """Run the first of the steps that free something now, and the others later."""
-        if self._advance(steps):
+        if self.pending >= MAX_PENDING:
+            self.done += len(deque(steps, maxlen=1))
+        elif self._advance(steps):
             self.pending += 1
 
     def _continue(self, steps: Iterator[None]) -> None:

@@ -22,6 +22,7 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, Consistency
 from tfraft.core.snapshot import moving
 from tfraft.core.state import Role
 from tfraft.node.counters import Sample
+from tfraft.node.service.drafts import DraftStage
 from tfraft.node.service.plain import NodeParts
 from tfraft.node.service.shortage import NO_MEMORY, Shortage
 from tfraft.node.snapshots import SnapshotTaker
@@ -47,6 +48,8 @@ TRANSFER_FACTOR: Final = 2
 """While a snapshot is being sent, the log may be this many times as large as the room that is left."""
 PAUSE_FACTOR: Final = 4
 """The pause before an early snapshot is this many times as long as the last snapshot took."""
+MAX_PAUSE_S: Final = 60.0
+"""The last snapshot may have taken long only because the disk hung, or the process was suspended."""
 SHORT_PAUSE_S: Final = 1.0
 """The minimum of that pause during a shortage, when any change is a reason for a snapshot."""
 RETRY_S: Final = 5.0
@@ -72,6 +75,8 @@ class Resources:
     """The initial memory limit, which CONFIG SET can change; 0 if there is none."""
     is_near_system_limit: Callable[[], bool] | None = None
     """Whether the process has used most of the memory that the system allows it; None if that has no limit."""
+    script_reserve_bytes: int = UNLIMITED
+    """The disk space beyond the limit that scripts may take, since they are not refused once they have written."""
 
 
 @record
@@ -96,15 +101,19 @@ class Room:
 class Limits:
     """One server's view of the memory and disk space of the cluster. Without `resources`, nothing is ever short."""
 
-    def __init__(self, node: NodeParts, store: Store, resources: Resources | None) -> None:
+    def __init__(self, node: NodeParts, store: Store, drafts: DraftStage, resources: Resources | None) -> None:
         self.gauge = resources.gauge if resources else None
         self.max_memory_bytes = resources.max_memory_bytes if resources else 0
         self.is_near_system_limit = resources.is_near_system_limit if resources else None
         self.shortage: Shortage | None = None
         """Why the leader refuses to add data; None if there is room."""
+        self.is_reserve_used = False
+        """Whether a voter is beyond its disk limit by more than `Resources.script_reserve_bytes`."""
+        self._reserve_bytes = resources.script_reserve_bytes if resources else UNLIMITED
         self._room = Room(UNLIMITED, UNLIMITED, 0)
         self._raft = node.raft.state
         self._store = store
+        self._drafts = drafts
         self._taker = node.snapshot_taker
         self._peers = node.peers
         self._time = node.loop.time
@@ -167,11 +176,13 @@ class Limits:
         memory_bytes = self.gauge.spare_memory_bytes(self.max_memory_bytes)
         self._room = Room(memory_bytes, self._disk_room(self.gauge), raft.last_applied)
         self.shortage = self._own_shortage = self._shortage_of(raft.server_id, self._room)
+        self.is_reserve_used = self._lacks_reserve(self._room)
         for server in self._other_voters():
             room, answered_at = self._answers.get(server, (self._room, -inf))
             heard_at = present_at(raft.progress[server]) if server in raft.progress else inf
-            if self.shortage is None and self._time() < min(answered_at, heard_at) + FORGET_AFTER_S:
-                self.shortage = self._shortage_of(server, room)
+            if self._time() < min(answered_at, heard_at) + FORGET_AFTER_S:
+                self.shortage = self.shortage or self._shortage_of(server, room)
+                self.is_reserve_used |= self._lacks_reserve(room)
         if self.shortage is not None and self.shortage != before:
             logger.error("writes are now refused: %s", self.shortage.reason)
         elif self.shortage is None and before is not None:
@@ -197,12 +208,20 @@ class Limits:
         return min(room, spare_bytes, -1 if taker.did_not_fit else UNLIMITED)
 
     def _shortage_of(self, server: ServerId, room: Room) -> Shortage | None:
-        """What `server` will lack when it has applied our whole log."""
-        log = self._raft.log
-        coming_bytes = log.size_bytes(max(room.index, log.base_index) + 1, log.last_index)
-        if room.disk_bytes < 2 * coming_bytes:
+        """What `server` will lack when it has applied our whole log, and the writes that wait behind a script."""
+        coming_bytes = self._coming_bytes(room)
+        if room.disk_bytes < 2 * (coming_bytes + self._drafts.held_bytes):
             return Shortage("disk", f"the disk of {server} has no room for more data and the next snapshot")
         return NO_MEMORY if room.memory_bytes < coming_bytes else None
+
+    def _lacks_reserve(self, room: Room) -> bool:
+        if self.shortage is None:
+            return False
+        return room.disk_bytes + self._reserve_bytes < 2 * (self._coming_bytes(room) + self._drafts.held_bytes)
+
+    def _coming_bytes(self, room: Room) -> int:
+        log = self._raft.log
+        return log.size_bytes(max(room.index, log.base_index) + 1, log.last_index)
 
     def _other_voters(self) -> list[ServerId]:
         """The servers that a leader must consider. A learner that is full does not endanger the cluster."""
@@ -233,13 +252,14 @@ class Limits:
         """Start a snapshot if it helps, unless the last one has only just ended."""
         now = self._time()
         if taker.is_busy:
-            self._snapshot_at = max(self._snapshot_at, now + PAUSE_FACTOR * (now - self._idle_at))
+            self._snapshot_at = max(self._snapshot_at, now + min(PAUSE_FACTOR * (now - self._idle_at), MAX_PAUSE_S))
             self._retry_at = now + RETRY_S
             return
         self._idle_at = now
         changes = self._store.changes
         is_retry = taker.failure is not None and now >= self._retry_at and self._has_spare_disk
-        if now >= self._snapshot_at and (is_retry or self._may_help(taker, changes)) and taker.take_early():
+        is_due = now >= self._snapshot_at or (is_retry and taker.did_not_fit)  # All writes are refused until it fits.
+        if is_due and (is_retry or self._may_help(taker, changes)) and taker.take_early():
             self._changes, self._retry_at = changes, now + RETRY_S
             self._snapshot_at = now if self.shortage is None else now + SHORT_PAUSE_S
 

@@ -2,6 +2,7 @@
 
 `store/scripting/effects.py` explains what enters the log. A script that is stopped leaves only its error: the draft is
 rewound, and the request is executed again, with the recorded effects in place of the scripts that have already run.
+If the scripts of several Redis clients do not fit into one entry, their batch is cut short (see `write_session`).
 A request that has only calls of methods takes a shorter way (see `call_batch`).
 """
 
@@ -33,7 +34,7 @@ from tfraft.node.service.slow_log import SlowLog
 from tfraft.node.settings import NodeSettings
 from tfraft.objects.runner import MethodRunner
 from tfraft.record import record
-from tfraft.store import codec, repeats
+from tfraft.store import codec, repeats, session
 from tfraft.store.command import Command
 from tfraft.store.database import Database
 from tfraft.store.envelope import CommandEnvelope
@@ -43,10 +44,12 @@ from tfraft.store.scripting.finding import has_script, is_repetitive, is_script,
 from tfraft.store.scripting.runner import ScriptLimits, ScriptResult, ScriptRunner
 from tfraft.store.selection import in_database
 from tfraft.store.store import Store
-from tfraft.store.transactions import apart
+from tfraft.store.transactions import apart, cut_short
 
 logger = logging.getLogger(__name__)
 
+SHARED_BYTES: Final = 4 * 1024 * 1024
+"""The room in an entry for the scripts of several requests. All other clients wait for a large entry."""
 _MISPLACED: Final = [b"TF.REFUSE", b"ERR a script cannot be part of this command"]
 
 
@@ -74,6 +77,7 @@ class Scripts:
     ) -> None:
         own = ScriptLimits(settings.script_time_limit_s, settings.script_memory_bytes, settings.script_effect_bytes)
         self.runner = ScriptRunner(own, clock)
+        self.runner.may_add = lambda: not limits.is_reserve_used
         self.methods = MethodRunner(settings.script_effect_bytes)
         """Runs the methods of replicated objects, which are scripts in Python."""
         self._limits = limits
@@ -98,6 +102,8 @@ class Scripts:
             return self._prepare_calls(draft, entry, calls)
         expansions = Expansions(self._limits.may_expand) if self._limits.has_memory_limit else None
         request = _Request(entry.command, self, self._shortage_error, expansions, _time_for_methods_s(entry))
+        if entry.in_order:
+            request.allow_cut()
         shared = shared or SharedTime()
         request.ends_at -= shared.spent_s
         while True:  # Each repetition has one more script whose outcome is known, or one more refused part.
@@ -201,11 +207,21 @@ class _Request:
         """Whether the draft may have writes of a script that was stopped, or of a part that was refused."""
         self.has_stopped_script = False
         self._room_bytes = MAX_ENTRY_BYTES - len(self.command) - FRAME_BYTES * len(self.scripts)
+        self._shared_bytes = inf
+        """What is left of `SHARED_BYTES`."""
+        self._in_first_part: set[bytes] = set()
+        """The scripts that are known to allow no cut. A transaction may have thousands."""
         if expansions is not None:
             self.command = expansions.take_out(self.command)
         self.began = began = runner.clock()
         self.ends_at = began + LIMITS_PER_REQUEST * runner.limits.time_s
         self._methods_end_at = began + methods_s
+
+    def allow_cut(self) -> None:
+        """Leave the parts of a TF.EACH unexecuted from the first whose scripts do not fit beside the earlier ones."""
+        if len(self.scripts) > 1:
+            self._shared_bytes = SHARED_BYTES
+            self._room_bytes -= session.MAX_STORED_BYTES
 
     def _numbered(self, args: list[bytes]) -> list[bytes]:
         if not is_script(args):
@@ -266,7 +282,37 @@ class _Request:
     def _record(self, number: bytes, result: ScriptResult) -> bytes:
         if not self._is_query:
             effects = result.effects.as_command(result.sha, result.reply)
+            self._shared_bytes -= sum(map(len, effects))
+            if self._shared_bytes < 0 and self._cut_before(number):
+                return result.reply
             self._room_bytes = room_after(effects, self._room_bytes)
             self._effects[number] = effects
             self._messages[number] = result.effects.messages
         return result.reply
+
+    def _cut_before(self, number: bytes) -> bool:
+        """Cut the request short before the part with this script, unless that is the first part with scripts."""
+        if self.scripts[number][0].upper().startswith(b"EVALMETHOD"):  # It may be in the middle of a pipelined run.
+            return False
+        if number in self._in_first_part:
+            return False
+        parts = apart(self.command)
+        place = next(place for place, part in enumerate(parts) if number in _numbers_in(part))
+        if b"0" in (numbers := _numbers_in(parts[place])):
+            self._in_first_part = set(numbers)
+            return False
+        self.command, self.is_spoiled = cut_short(parts, place, session.MAX_STORED_BYTES), True
+        return True
+
+
+def _numbers_in(command: bytes) -> list[bytes]:
+    """The number of each TF.EVAL in an encoded command."""
+    numbers: list[bytes] = []
+
+    def collect(args: list[bytes]) -> list[bytes]:
+        if args[0] == b"TF.EVAL":
+            numbers.append(args[-1])
+        return args
+
+    replace_scripts(command, collect)
+    return numbers

@@ -13,6 +13,7 @@ from tfraft.node.service.cluster_version import QUESTION, ClusterVersion
 from tfraft.node.service.drafts import DraftStage
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.freeing import LazyFreeing
+from tfraft.node.service.late_deliveries import LateDeliveries
 from tfraft.node.service.limits import ROOM_QUESTION, Limits
 from tfraft.node.service.lock_waits import OWNER, LockWaits
 from tfraft.node.service.objects import ServedObjects
@@ -52,18 +53,19 @@ class StoreService(Service):
             store.free_in_steps(self.freeing.free)
 
         self.version = ClusterVersion(node, store)
-        self.limits = Limits(node, store, equipment.resources)
         self.drafts = DraftStage(node.raft, node.sessions, store, node.clock.now_ms, node.work_clock)
+        self.limits = Limits(node, store, self.drafts, equipment.resources)
         self.scripts = Scripts(store, node.settings, self.limits, node.work_clock, self.slow_log)
         self.scripts.connect(equipment.script_server)
         self._objects = ServedObjects(node, self.scripts.methods, equipment)
-        self._admission = Admission(node, self.version, self.limits, self.drafts, self.scripts)
+        self._admission = Admission(node, store, self.version, self.limits, self.drafts, self.scripts)
         self.admit = self._admission.admit  # type: ignore[method-assign]  # Saves a call for each write.
         self.pending_writes = self.drafts.held
 
         self.watches = Watches(node, store, self.version, equipment.cluster_id)
         self.lock_waits = LockWaits(node, store, self.version)
         self._waits = Waits(node, store, self.version, self.lock_waits)
+        self.late_deliveries = LateDeliveries(node, store)
         self._queries: dict[bytes, Callable[[ClientQuery, OnAnswer], None]] = {
             POLL: self.watches.ask,
             AWAIT: self._waits.ask,
@@ -100,6 +102,8 @@ class StoreService(Service):
         self._waits.sweep(now)
         if is_behind:
             self.watches.end_all()
+        else:
+            self.late_deliveries.sweep(now)
 
     # --- The turn ---
 

@@ -13,6 +13,7 @@ from tfraft.resp.gateway.pubsub_peers import PeerReply, add_counts, answer_query
 from tfraft.resp.limits import MAX_PATTERNS, MAX_SUBSCRIBED_BYTES
 from tfraft.resp.protocol.resp2 import to_resp2
 from tfraft.resp.pubsub import ALL_COMMANDS, SubscriptionKind, push
+from tfraft.resp.reply_queue import OPEN_BYTES
 from tfraft.resp.state import ClientState
 from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
@@ -79,7 +80,19 @@ def sunsubscribe(client: ClientState, args: list[bytes]) -> bytes:
     return _unsubscribe(client, args, SubscriptionKind.SHARD_CHANNEL)
 
 
-@command("PUBLISH channel message", arity=3, flags="pubsub loading stale fast", rank=Rank.WRITE, order=Order.LAST)
+def may_publish(client: ClientState, args: list[bytes]) -> bool:
+    """A pipeline waits for its earlier messages, or it would overflow the queues for the other nodes."""
+    return client.replies.published_bytes < OPEN_BYTES
+
+
+@command(
+    "PUBLISH channel message",
+    arity=3,
+    flags="pubsub loading stale fast",
+    rank=Rank.WRITE,
+    order=Order.LAST,
+    is_due=may_publish,
+)
 def publish(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Publish a message to a channel, on all servers. Returns the number of receivers."""
     return _publish(client, args, SubscriptionKind.CHANNEL)
@@ -91,6 +104,7 @@ def publish(client: ClientState, args: list[bytes]) -> DelayedReply:
     flags="pubsub loading stale fast",
     rank=Rank.WRITE,
     order=Order.LAST,
+    is_due=may_publish,
     keys=ONE_KEY,
 )
 def spublish(client: ClientState, args: list[bytes]) -> DelayedReply:
@@ -200,15 +214,26 @@ def _numsub(client: ClientState, args: list[bytes], kind: SubscriptionKind) -> D
 
 def _everywhere(client: ClientState, query: list[bytes], shown: Callable[[list[PeerReply]], bytes]) -> DelayedReply:
     """The reply created from the answers of all servers. In a transaction, it does not wait for the other servers."""
-    server = client.server
+    server, queue = client.server, client.replies
+
+    def send(on_replies: Callable[[list[PeerReply]], None]) -> None:
+        def on_arrival(peer_replies: list[PeerReply]) -> None:
+            queue.published_bytes -= len(encoded)
+            on_replies(peer_replies)
+            if client.unprocessed:
+                queue.on_change()
+
+        encoded = codec.encode(query)
+        queue.published_bytes += len(encoded)
+        server.gateway.query_peers(encoded, on_arrival)
 
     def ask(fill: Callable[[bytes], None]) -> None:
         here = answer_query(server.subscribers, query)
-        server.gateway.query_peers(codec.encode(query), lambda peer_replies: fill(shown([here, *peer_replies])))
+        send(lambda peer_replies: fill(shown([here, *peer_replies])))
 
     def at_once() -> bytes:
         here = answer_query(server.subscribers, query)
-        server.gateway.query_peers(codec.encode(query), lambda peer_replies: None)
+        send(lambda peer_replies: None)
         return shown([here])
 
     return DelayedReply(ask, at_once)

@@ -37,7 +37,9 @@ def wait(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     return _wait(client, args, replies.integer)
 
 
-def _wait(client: ClientState, args: list[bytes], show: Callable[[int], bytes]) -> bytes | DelayedReply:
+def _wait(
+    client: ClientState, args: list[bytes], show: Callable[[int], bytes], is_saved: Callable[[], bool] = lambda: True
+) -> bytes | DelayedReply:
     if not _INTEGER.fullmatch(args[1]):
         raise NotAnInteger
     if not _INTEGER.fullmatch(args[2]):
@@ -45,13 +47,15 @@ def _wait(client: ClientState, args: list[bytes], show: Callable[[int], bytes]) 
     wanted, timeout_ms = int(args[1]), int(args[2])
     if timeout_ms < 0:
         raise CommandFailed(b"ERR timeout is negative")
+    if client.replies.has_failed_write:
+        return show(0)
     status = client.server.gateway.status()
     index = status.commit_index
     count = holders(status, index)
-    if count >= wanted or client.transaction is not None:
+    if (count >= wanted and is_saved()) or client.transaction is not None:
         return show(count)
     deadline_s = client.server.loop.time() + timeout_ms / 1000 if timeout_ms else None
-    waiting = _ReplicaWait(client, index, wanted, deadline_s, show)
+    waiting = _ReplicaWait(client, index, wanted, deadline_s, show, is_saved)
     return DelayedReply(waiting.start, waiting.reply)
 
 
@@ -59,26 +63,40 @@ def _wait(client: ClientState, args: list[bytes], show: Callable[[int], bytes]) 
 def waitaof(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     """Wait until this many servers have all previous writes on disk.
 
-    It also returns whether this server stores its log on disk, which it then does before each confirmation."""
+    It also returns whether this server has, and waits for that if `numlocal` is 1."""
     if args[1] not in (b"0", b"1"):
         raise CommandFailed(b"ERR value is out of range, value must between 0 and 1")
     if args[1] == b"1" and not client.server.durable:
         raise CommandFailed(b"ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.")
-    local = replies.integer(client.server.durable)
-    return _wait(client, args[1:], lambda count: replies.array([local, replies.integer(count)]))
+    gateway, index = client.server.gateway, client.server.gateway.answered_index
+
+    def is_saved() -> bool:
+        return client.server.durable and not client.replies.has_failed_write and gateway.has_on_disk(index)
+
+    def show(count: int) -> bytes:
+        return replies.array([replies.integer(is_saved()), replies.integer(count)])
+
+    return _wait(client, args[1:], show, lambda: args[1] == b"0" or is_saved())
 
 
 class _ReplicaWait:
-    """The `Blocker` of a client that waits until `wanted` other servers have the log up to `index`."""
+    """The `Blocker` of a client that waits until `wanted` others have the log up to `index`, and it `is_saved`."""
 
     def __init__(
-        self, client: ClientState, index: int, wanted: int, deadline_s: float | None, show: Callable[[int], bytes]
+        self,
+        client: ClientState,
+        index: int,
+        wanted: int,
+        deadline_s: float | None,
+        show: Callable[[int], bytes],
+        is_saved: Callable[[], bool],
     ) -> None:
         self._client = client
         self._index = index
         self._wanted = wanted
         self._deadline_s = deadline_s
         self._show = show
+        self._is_saved = is_saved
         self._timer: asyncio.TimerHandle | None = None
         self.is_blocked = True
 
@@ -100,8 +118,8 @@ class _ReplicaWait:
         server = self._client.server
         status = server.gateway.status()
         # The number rises only at a leader. Elsewhere, a command without a timeout would wait forever.
-        is_over = not status.peers if self._deadline_s is None else server.loop.time() >= self._deadline_s
-        if is_over or holders(status, self._index) >= self._wanted:
+        has_all = holders(status, self._index) >= self._wanted or (self._deadline_s is None and not status.peers)
+        if (has_all and self._is_saved()) or (self._deadline_s is not None and server.loop.time() >= self._deadline_s):
             self.end(TIMED_OUT)
         elif self._client.is_closing or server.blocked_clients.is_stopped:
             self.end(None)

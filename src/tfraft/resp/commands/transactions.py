@@ -8,6 +8,7 @@ from functools import partial
 
 from tfraft.core.requests import ClientQuery, ClientRequest
 from tfraft.resp.commands.declaration import ClusterReply, Declarations, DelayedReply, Order, Result
+from tfraft.resp.commands.pubsub import may_publish
 from tfraft.resp.protocol.resp2 import NIL_ARRAY, end_of_reply
 from tfraft.resp.state import ClientState, QueuedTransaction
 from tfraft.security.rank import Rank
@@ -57,6 +58,7 @@ def _has_writes(client: ClientState) -> bool:
     flags="noscript loading stale skip_slowlog checks_arity not_queued",
     rank=Rank.READ,
     order=Order.WRITE,
+    is_due=may_publish,
     is_write=_has_writes,
 )
 def exec_(client: ClientState, args: list[bytes]) -> Result:

@@ -64,9 +64,11 @@ class Gateway(Protocol):
 
         If `on_answer` is a method of an object whose `has_left` is true, a read is not repeated."""
 
-    def write(self, commands: list[bytes], on_answer: OnAnswer) -> None:
+    def write(self, commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
         """Like `request`, for commands without a session, which are most of the load. They are executed one after
-        another, and the response contains all their replies, joined. They must fit into one batch."""
+        another, and the response contains all their replies, joined. They must fit into one batch.
+
+        `values` is the sum of their `values_returned`, and `is_read` says that they change nothing."""
 
     def withdraw_writes(self, is_withdrawn: Callable[[OnAnswer], bool]) -> None:
         """Send no further attempts of the commands of `write` whose callbacks are chosen. Their answers mean nothing.
@@ -87,6 +89,13 @@ class Gateway(Protocol):
     @property
     def cluster_version(self) -> int:
         """The version up to which commands may be sent."""
+
+    @property
+    def answered_index(self) -> int:
+        """A committed index that includes the answered writes of this node's clients."""
+
+    def has_on_disk(self, index: int) -> bool:
+        """Whether this node has saved the log up to the committed `index`."""
 
     def is_absent(self, server: str) -> bool:
         """Whether this node leads, and another `server` is no member or has been silent for an election timeout."""
@@ -159,7 +168,8 @@ class NodeGateway:
         """See `Gateway`."""
         self._peers = PeerConnections(connect)
         timeouts = RequestTimeouts(leader_wait_s, answer_wait_s)
-        self._reads = LeaderQueue(node, self._peers, loop, timeouts, batches=READ_BATCHES)
+        self._postponed = LeaderQueue(node, self._peers, loop, timeouts)
+        self._reads = LeaderQueue(node, self._peers, loop, timeouts, batches=READ_BATCHES, postponed=self._postponed)
         self._writes = LeaderQueue(node, self._peers, loop, timeouts, ordered=True, register=self._reads.request)
         self._batcher = WriteBatcher(self._writes, loop)
         self.write = self._batcher.write
@@ -174,6 +184,7 @@ class NodeGateway:
         self.upgrade = None if service.version.is_newest else UpgradeInProgress(service.version)
         """See `Gateway`."""
         service.version.observers.append(self._end_upgrade)
+        service.late_deliveries.request = self.request
         self._cancelled: list[asyncio.Task[None]] = []
         self._transfers: list[asyncio.Task[None]] = []
 
@@ -207,6 +218,16 @@ class NodeGateway:
     def cluster_version(self) -> int:
         """See `Gateway`."""
         return self._service.version.allowed
+
+    @property
+    def answered_index(self) -> int:
+        """See `Gateway`."""
+        return max(self._batcher.answered_index, self._node.raft.state.commit_index)
+
+    def has_on_disk(self, index: int) -> bool:
+        """See `Gateway`. Until the node knows that its entry is committed, it may be that of another leader."""
+        raft = self._node.raft.state
+        return min(raft.durable_index, raft.commit_index) >= index
 
     def is_absent(self, server: str) -> bool:
         """See `Gateway`."""
@@ -266,9 +287,10 @@ class NodeGateway:
         """Answer all open requests now, with what is known about them. No request may follow.
 
         Requests that were not sent to a leader are not executed."""
+        self._service.late_deliveries.request = self._node.request
         self._batcher.flush()
         self._read_batcher.abort()
-        for queue in (self._writes, self._reads, self._local_reads):
+        for queue in (self._writes, self._reads, self._postponed, self._local_reads):
             self._cancelled += queue.close()
 
     async def close(self) -> None:

@@ -25,6 +25,7 @@ from itertools import count, repeat
 from math import inf
 from typing import Final
 
+from tfraft.client.session import IDLE_S
 from tfraft.core.busy import LIMIT_S, follower_is_busy, leader_is_busy
 from tfraft.core.configuration import ServerId
 from tfraft.core.overlap import Overlap
@@ -40,6 +41,7 @@ from tfraft.core.requests import (
 )
 from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
+from tfraft.node.postponing import POSTPONED
 from tfraft.node.service.store_service import StoreService
 from tfraft.ports import OnAnswer, PeerConnection, partial_reads_of
 from tfraft.record import record
@@ -63,6 +65,10 @@ MAX_REPEATS: Final = 3
 BATCH_REQUESTS: Final = 1024
 BATCH_BYTES: Final = 1024 * 1024
 """Limits of a batch: the number of requests, and the bytes of their commands. A single larger request is sent alone."""
+LARGE_BYTES: Final = 512 * 1024
+LARGE_BATCHES_AHEAD: Final = 4
+"""A follower pauses when it has not applied this many of its own large writes. The leader and another follower may be
+faster, and would leave it so far behind that it has to send its clients away."""
 
 
 @record
@@ -95,7 +101,7 @@ class ForwardedBatch:
     partial_reads: int = 0
 
     def is_arriving(self) -> bool:
-        """Whether a part of a large answer has arrived from `peer` since the last call."""
+        """Whether a part of a large answer or request has crossed the connection to `peer` since the last call."""
         before, self.partial_reads = self.partial_reads, partial_reads_of(self.peer)
         return self.partial_reads != before
 
@@ -109,7 +115,8 @@ class LeaderQueue:
     """A queue of requests for the leader, or for this node in any role if `local_only` is set.
 
     An unordered queue has up to `batches` batches in flight. An `ordered` one has a single batch or one chain in
-    flight, and sends writes in a session opened with `register`."""
+    flight, and sends writes in a session opened with `register`. Reads that the leader has postponed, since earlier
+    replies were large, move to the queue `postponed`, if there is one, so that they do not hold up later reads."""
 
     def __init__(
         self,
@@ -122,6 +129,7 @@ class LeaderQueue:
         local_only: bool = False,
         batches: int = 1,
         register: Register | None = None,
+        postponed: "LeaderQueue | None" = None,
     ) -> None:
         assert batches == 1 or not ordered, "concurrent batches can overtake each other"
         assert register is None or ordered, "a session needs ordered requests"
@@ -134,11 +142,13 @@ class LeaderQueue:
         self._ordered = ordered
         self._local_only = local_only
         self._max_batches = batches
+        self._postponed = postponed
         self._session = None if register is None else WriteSession(register, self._send_soon)
+        self._session_used_at = inf
         self._numbers = count()
         self._waiting: list[tuple[int, PendingRequest]] = []  # A heap, ordered by number.
         self._local: deque[PendingRequest] = deque()  # Sent to this node, oldest first; some may be answered.
-        self._local_term = 0
+        self._local_term = self._checked_index = 0
         self._in_flight: dict[asyncio.Task[None], ForwardedBatch] = {}
         self._overlap = Overlap(self._raft.config.overlap_from_s)
         self._chain: Chain | None = None
@@ -146,7 +156,9 @@ class LeaderQueue:
         self._send_due = False
         self._must_wait = False
         """Whether an attempt has just failed, so that the next one is made after a pause."""
-        self._patient_until = 0.0
+        self._patient_until = self._catch_up_until = 0.0
+        self._large_indexes = deque([0], maxlen=LARGE_BATCHES_AHEAD)
+        """The log indexes of the latest large batches of writes."""
         self._retry_timer: asyncio.TimerHandle | None = None
         self._timeout_timer: asyncio.TimerHandle | None = None
         self._overlap_timer: asyncio.TimerHandle | None = None
@@ -158,6 +170,10 @@ class LeaderQueue:
             on_answer(Answer(AnswerStatus.OVERLOADED, reason=f"{len(self._waiting)} requests are waiting for a leader"))
             return None
         now = self._loop.time()
+        if self._session is not None and type(request) is ClientRequest and not request.client_id:
+            if now - self._session_used_at > IDLE_S:
+                self._session.abandon()
+            self._session_used_at = now
         pending = PendingRequest(
             next(self._numbers), request, on_answer, now + self._timeouts.leader_wait_s, self._handle_answer
         )
@@ -165,6 +181,15 @@ class LeaderQueue:
             heappush(self._waiting, (pending.number, pending))
             self._send_soon()
         return pending
+
+    def request_rest(self, answered: PendingRequest, request: ClientRequest, on_answer: OnAnswer) -> PendingRequest:
+        """Execute the rest of a batch that was just `answered` in part, before all later requests."""
+        deadline = self._loop.time() + self._timeouts.leader_wait_s
+        rest = PendingRequest(answered.number, request, on_answer, deadline, self._handle_answer)
+        if answered.session is not None and answered.in_session is not None:
+            answered.session.number_rest(answered.in_session, rest)
+        self._retry(rest, Answer(AnswerStatus.OK))
+        return rest
 
     def close(self) -> list[asyncio.Task[None]]:
         """Answer all open requests, and return the tasks that are being cancelled. No request may follow."""
@@ -198,6 +223,8 @@ class LeaderQueue:
             if not self._execute_locally(first[1], now):
                 heappush(self._waiting, first)
                 break
+            if first[1].state is RequestState.WAITING:  # A node that stops refuses at once, and would do so forever.
+                break
         if self._waiting and self._may_send_batch(now):
             leader = self._raft.leader_id
             if leader not in (None, self._node.server_id):
@@ -215,8 +242,9 @@ class LeaderQueue:
         self._must_wait = False
         now = self._loop.time()
         # Requests that queue behind a long command, such as a script, do not lack a leader.
-        was_busy = now - due > SUSPENSION_S
-        if leader_is_busy(self._raft) or (self._raft.role is Role.LEADER and (was_busy or self._has_local())):
+        was_busy = now - due > SUSPENSION_S and self._raft.leader_id is not None
+        leader_will_answer = (leader_is_busy(self._raft) or self._has_first_attempt()) and not self._node.lag.is_behind
+        if leader_will_answer or (self._raft.role is Role.LEADER and self._has_local()) or was_busy:
             self._patient_until = now + self._timeouts.leader_wait_s
         late = {
             number: pending
@@ -263,7 +291,7 @@ class LeaderQueue:
         return pending.without_session() if self._session is None else self._session.request_for(pending)
 
     def _schedule_check(self, now: float) -> None:
-        due = min(self._local[0].ends_at, now + CHECK_INTERVAL_S)
+        due, self._checked_index = min(self._local[0].ends_at, now + CHECK_INTERVAL_S), self._raft.commit_index
         self._timeout_timer = self._loop.call_at(due, self._check_timeouts, due)
 
     def _check_timeouts(self, due: float) -> None:
@@ -276,6 +304,10 @@ class LeaderQueue:
             for pending in self._local:
                 pending.ends_at = now + self._timeouts.answer_wait_s
         still_leads = self._raft.role is Role.LEADER and self._local_term == self._raft.current_term
+        if still_leads and self._raft.commit_index > self._checked_index:  # They only wait for earlier requests.
+            for pending in self._local:
+                latest = min(now, pending.deadline + LIMIT_S) + self._timeouts.answer_wait_s
+                pending.ends_at = max(pending.ends_at, latest)
         while self._has_local() and self._local[0].ends_at <= now:
             pending = self._local.popleft()
             if still_leads or self._local_only:
@@ -287,7 +319,17 @@ class LeaderQueue:
 
     # --- Requests to another server ---
 
+    def _has_first_attempt(self) -> bool:
+        """Whether the current leader has a batch that has not failed yet."""
+        leader = self._raft.leader_id, self._raft.current_term
+        return any(
+            (batch.leader, batch.term) == leader and batch.requests and not batch.requests[0].repeats
+            for batch in self._in_flight.values()
+        )
+
     def _may_send_batch(self, now: float) -> bool:
+        if now < self._catch_up_until and self._raft.last_applied < self._large_indexes[0]:
+            return False
         if self._ordered and self._has_local():
             return False
         if len(self._in_flight) >= self._max_batches:
@@ -371,6 +413,9 @@ class LeaderQueue:
         for pending, one in zip(batch.take(), answers, strict=False):
             if one.status is AnswerStatus.OK:  # The requests that queue behind this one do not lack a leader.
                 self._patient_until = patient_until
+                if self._ordered and size_of(pending.request) + len(one.response) >= LARGE_BYTES:
+                    self._large_indexes.append(one.index)
+                    self._catch_up_until = self._loop.time() + self._timeouts.leader_wait_s / 2
             self._handle_answer(pending, one)
 
     def _check_forwarded_later(self, now: float) -> None:
@@ -415,6 +460,9 @@ class LeaderQueue:
     def _handle_answer(self, pending: PendingRequest, answer: Answer) -> None:
         """Pass the answer to the client, or try again."""
         match answer.status:
+            case AnswerStatus.NOT_LEADER if self._postponed is not None and answer.reason == POSTPONED.reason:
+                pending.state = RequestState.ANSWERED
+                self._postponed.request(pending.request, pending.on_answer)
             case AnswerStatus.NOT_LEADER:
                 self._retry(pending, answer)
             case AnswerStatus.TIMEOUT if pending.may_retry and pending.repeats < MAX_REPEATS:

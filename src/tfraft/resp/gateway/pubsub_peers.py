@@ -12,8 +12,9 @@ message may be in Redis.
 """
 
 import asyncio
+import logging
 from collections.abc import Callable, Iterable
-from functools import partial
+from math import inf
 from typing import Final
 
 import msgspec
@@ -22,10 +23,11 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, PubSub
 from tfraft.core.state import RaftState
 from tfraft.errors import CommandError
-from tfraft.ports import PeerConnection
 from tfraft.resp.gateway.peer_connections import PeerConnections
 from tfraft.resp.pubsub import Subscribers, SubscriptionKind
 from tfraft.store import codec
+
+logger = logging.getLogger(__name__)
 
 PeerReply = list[int | bytes]
 """The reply of one server to one query."""
@@ -78,8 +80,12 @@ def merge_names(replies: Iterable[PeerReply]) -> list[bytes]:
 
 WAIT_S: Final = 1.0
 """Timeout for an answer. After it, queries to this server are not waited for until it answers again."""
+PROBE_AFTER_S: Final = 0.1
+"""The pause before such a server is asked again, so that its return is known before the next query of a client."""
+PROBE: Final = codec.encode([b"PING"])
 MAX_WAITING_BYTES: Final = 16 * 1024 * 1024
 """Maximum size of the queries that wait for one server; further ones are dropped."""
+WARNING_INTERVAL_S: Final = 60.0
 BATCH_BYTES: Final = 1024 * 1024
 
 OnPeerReply = Callable[[PeerReply], None]
@@ -108,11 +114,8 @@ class PeerQueries:
 
         for server in others:
             if server not in self._queues:
-                self._queues[server] = PeerQueryQueue(partial(self._reach, server), self._loop)
+                self._queues[server] = PeerQueryQueue(server, self._raft, self._peers, self._loop)
             self._queues[server].add(query, on_reply)
-
-    def _reach(self, server: ServerId) -> PeerConnection:
-        return self._peers.connection_to(server, self._raft.address_of(server))
 
     def close(self) -> list[asyncio.Task[None]]:
         """Stop sending, and return the tasks that are being cancelled."""
@@ -120,20 +123,29 @@ class PeerQueries:
 
 
 class PeerQueryQueue:
-    """The query queue for one server; `reach` returns the connection to it."""
+    """The query queue for one server."""
 
-    def __init__(self, reach: Callable[[], PeerConnection], loop: asyncio.AbstractEventLoop) -> None:
-        self._reach = reach
+    def __init__(
+        self, server: ServerId, raft: RaftState, peers: PeerConnections, loop: asyncio.AbstractEventLoop
+    ) -> None:
+        self._server = server
+        self._raft = raft
+        self._peers = peers
         self._loop = loop
         self._waiting: list[tuple[bytes, OnPeerReply]] = []
         self._waiting_bytes = 0
+        self._warned_at = -inf
         self._task: asyncio.Task[None] | None = None
+        self._probe_timer: asyncio.TimerHandle | None = None
         self._is_unresponsive = False
         """Whether the last batch was not answered. Then callers do not wait for the answer to the next one."""
 
     def add(self, query: bytes, on_reply: OnPeerReply) -> None:
         """Queue a query. `on_reply` gets the reply, or an empty one."""
         if self._waiting and self._waiting_bytes + len(query) > MAX_WAITING_BYTES:
+            if self._loop.time() - self._warned_at >= WARNING_INTERVAL_S:
+                self._warned_at = self._loop.time()
+                logger.warning("subscribers at %s miss messages: more is published than it receives", self._server)
             on_reply([])
             return
         if self._is_unresponsive:
@@ -146,6 +158,8 @@ class PeerQueryQueue:
 
     def close(self) -> asyncio.Task[None] | None:
         """Stop sending without answering the waiting callers. Returns the task that is being cancelled, if any."""
+        if self._probe_timer is not None:
+            self._probe_timer.cancel()
         if self._task is not None:
             self._task.cancel()
         return self._task
@@ -155,7 +169,8 @@ class PeerQueryQueue:
             while self._waiting:
                 batch = self._next_batch()
                 request = PubSub(tuple(query for query, _ in batch))
-                answer = await self._reach().request(request, WAIT_S)
+                peer = self._peers.connection_to(self._server, self._raft.address_of(self._server))
+                answer = await peer.request(request, WAIT_S)
                 self._is_unresponsive = answer.status is not AnswerStatus.OK
                 for (_, on_reply), reply in zip(batch, decode_replies(answer, len(batch)), strict=True):
                     on_reply(reply)
@@ -163,6 +178,14 @@ class PeerQueryQueue:
                     self._release_callers()
         finally:
             self._task = None
+        if self._is_unresponsive and self._probe_timer is None:
+            self._probe_timer = self._loop.call_later(PROBE_AFTER_S, self._probe)
+
+    def _probe(self) -> None:
+        self._probe_timer = None
+        self._is_unresponsive &= self._server in self._raft.peers
+        if self._is_unresponsive and self._task is None:
+            self.add(PROBE, _ignore)
 
     def _release_callers(self) -> None:
         """Give the waiting callers empty replies now; their queries are still sent."""

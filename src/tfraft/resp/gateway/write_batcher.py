@@ -23,7 +23,7 @@ from tfraft.ports import OnAnswer
 from tfraft.resp.gateway.leader_queue import BATCH_BYTES, BATCH_REQUESTS, LeaderQueue
 from tfraft.resp.gateway.write_session import STORED_BYTES, PendingRequest
 from tfraft.store import codec, replies
-from tfraft.store.transactions import LEFT_OUT, replies_in, together
+from tfraft.store.transactions import LEFT_OUT, count_before_cut, replies_in, together
 
 _USUAL: Final = {reply: Answer(AnswerStatus.OK, reply) for reply in (replies.OK, replies.NIL, b":0\r\n", b":1\r\n")}
 """The answers to most writes, created once: creating one takes as long as everything else here."""
@@ -36,6 +36,10 @@ GATHER_S: Final = 0.001
 """Maximum time that writes wait for the answer to earlier ones, which may be lost or come over a slow network; with a
 good disk it takes less. Also the maximum time that they wait for further writes."""
 
+BATCH_VALUES: Final = 24
+"""How many values a batch may return up to its last write that returns any. Even the longest then fit into the reply
+to a TF.EACH, beside those of scripts. A command that may return more is sent alone, and so has no such limit."""
+
 _NO_EFFECT: Final = codec.encode([b"DBSIZE"])
 """Replaces a command that is withdrawn, so that the others in its batch keep their places."""
 
@@ -46,6 +50,10 @@ class _SentBatch:
     requests: list[BatchedRequest]
     pending: PendingRequest | None = None
 
+    @property
+    def request(self) -> ClientRequest:
+        return ClientRequest(self.commands[0] if len(self.commands) == 1 else together(self.commands))
+
 
 class WriteBatcher:
     """Sends writes to `queue`, combining those that arrive together or while earlier ones are unanswered."""
@@ -55,20 +63,26 @@ class WriteBatcher:
         self._loop = loop
         self._commands: list[bytes] = []
         self._requests: list[BatchedRequest] = []
-        self._size_bytes = 0
+        self._size_bytes = self._values = 0
         self._unanswered: set[_SentBatch] = set()
         """The batches that are sent and not yet answered."""
         self._answered_several = False
         """Whether the last answered batch contained more than one request."""
         self._due: asyncio.Handle | None = None
+        self.answered_index = 0
+        """The latest log entry with a write that was answered."""
 
-    def write(self, commands: list[bytes], on_answer: OnAnswer) -> None:
+    def write(self, commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
         """Execute `commands`, which belong to no session, after all earlier requests.
 
         See `Gateway`."""
         count = len(commands)
         size_bytes = len(commands[0]) if count == 1 else sum(map(len, commands))
-        if len(self._commands) + count > BATCH_REQUESTS or self._size_bytes + size_bytes > BATCH_BYTES:
+        if (
+            len(self._commands) + count > BATCH_REQUESTS
+            or self._size_bytes + size_bytes > BATCH_BYTES
+            or (values and not is_read and self._values + values > BATCH_VALUES)
+        ):
             self.flush()
         if self._due is None:
             if self._unanswered:
@@ -78,6 +92,10 @@ class WriteBatcher:
         self._commands += commands
         self._requests.append((count, on_answer))
         self._size_bytes += size_bytes
+        if values:
+            self._values += values
+            if values > BATCH_VALUES and not is_read:
+                self._size_bytes += BATCH_BYTES  # The batch is full.
 
     def flush(self) -> None:
         """Send the collected writes now. Must be called before anything else is sent to the queue."""
@@ -107,22 +125,36 @@ class WriteBatcher:
     def _send(self) -> None:
         self._due = None
         commands, requests = self._commands, self._requests
-        self._commands, self._requests, self._size_bytes = [], [], 0
+        self._commands, self._requests, self._size_bytes, self._values = [], [], 0, 0
         batch = _SentBatch(commands, requests)
         self._unanswered.add(batch)
-        if len(commands) == 1:
-            command, on_answer = commands[0], requests[0][1]
-        else:
-            command, on_answer = together(commands), partial(answer_each, requests)
-        pending = self._queue.request(ClientRequest(command), partial(self._answered, batch, on_answer))
+        pending = self._queue.request(batch.request, partial(self._answered, batch))
         if batch in self._unanswered:  # A full leader refuses at once.
             batch.pending = pending
 
-    def _answered(self, batch: _SentBatch, on_answer: OnAnswer, answer: Answer) -> None:
+    def _send_rest(self, batch: _SentBatch, executed: int, answered: PendingRequest) -> None:
+        """Move the requests with a command that was not `executed` to a batch of their own (see `write_session`)."""
+        rest = _SentBatch([], [])
+        while len(batch.commands) > executed:
+            count, _ = request = batch.requests.pop()
+            rest.requests.insert(0, request)
+            rest.commands[:0], batch.commands[-count:] = batch.commands[-count:], []
+        self._unanswered.add(rest)
+        rest.pending = self._queue.request_rest(answered, rest.request, partial(self._answered, rest))
+
+    def _answered(self, batch: _SentBatch, answer: Answer) -> None:
         self._unanswered.remove(batch)
-        batch.pending = None  # It refers to the batch: only the garbage collector would free the two.
+        self.answered_index = max(self.answered_index, answer.index)
+        pending, batch.pending = batch.pending, None  # Only the garbage collector would free the two otherwise.
         self._answered_several = len(batch.requests) > 1
-        on_answer(answer)
+        if answer.status is not AnswerStatus.OK or len(batch.commands) == 1:
+            for _, on_answer in batch.requests:
+                on_answer(answer)
+        else:
+            each, count = replies_in(answer.response), len(batch.commands)
+            if pending is not None and (executed := count_before_cut(each, count)) < count:
+                self._send_rest(batch, executed, pending)
+            _answer_each(batch.requests, each)
         if len(answer.response) >= STORED_BYTES:
             # All servers keep the response until the next write of the session confirms it. None may come, and at the
             # memory limit, one that adds data would not even enter the log.
@@ -143,13 +175,8 @@ def _blank(commands: list[bytes], requests: list[BatchedRequest], is_withdrawn: 
     return has_changed
 
 
-def answer_each(requests: list[BatchedRequest], answer: Answer) -> None:
-    """Pass each request the replies to its commands. An answer other than OK applies to all requests."""
-    if answer.status is not AnswerStatus.OK:
-        for _, on_answer in requests:
-            on_answer(answer)
-        return
-    each = replies_in(answer.response)
+def _answer_each(requests: list[BatchedRequest], each: list[bytes]) -> None:
+    """Pass each request the replies to its commands."""
     if LEFT_OUT in each:  # BUSY would tell the client to send the command again.
         each = [_REPLY_LOST if reply == LEFT_OUT else reply for reply in each]
     left = iter(each)

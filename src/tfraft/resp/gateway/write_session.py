@@ -12,6 +12,10 @@ were answered, and that number doubles while the responses are small.
 
 A leader may also refuse a write, for example at the memory limit, and execute the next one. Another copy of the
 first may still arrive: a repetition, or an attempt that was delayed. It is refused, as all writes are `in_order`.
+
+If the scripts of a batch do not fit into one entry, the leader executes only its first parts, and pads the response so
+that the session is full. No later write can then overtake the rest, which is sent with the next sequence number. The
+numbers of writes are `NUMBER_STEP` apart to leave room for that.
 """
 
 from collections import OrderedDict
@@ -27,6 +31,8 @@ from tfraft.ports import OnAnswer
 
 STORED_BYTES: Final = 512 * 1024
 """The session pauses after this many bytes of responses, well before the state machine refuses requests."""
+NUMBER_STEP: Final = 1024
+"""At least the number of commands in a batch."""
 MAX_EXPIRATIONS: Final = 3
 """After this many sessions in a row have expired unused, the cluster evidently keeps too few sessions for all its
 clients."""
@@ -201,9 +207,9 @@ class WriteSession:
             return sent  # Its session has expired. In this one, it could be executed a second time.
         else:
             number = self._next
-            self._next += 1
+            self._next += NUMBER_STEP
             self._unanswered[number] = None
-            if self._next - self._lowest >= MAX_UNANSWERED:
+            if self._next - self._lowest >= MAX_UNANSWERED * NUMBER_STEP:
                 self.must_pause = True
             pending.session = self
         self._sent += 1
@@ -211,6 +217,13 @@ class WriteSession:
             self.must_pause = True
         pending.in_session = ClientRequest(request.command, self._client_id, number, self._lowest, True)
         return pending.in_session
+
+    def number_rest(self, answered: ClientRequest, rest: PendingRequest) -> None:
+        """Give `rest` the number that follows that of a request which was just `answered`."""
+        if answered.client_id == self._client_id:
+            number = answered.sequence_num + 1
+            self._unanswered = OrderedDict.fromkeys(sorted([number, *self._unanswered]))
+            rest.session, rest.in_session = self, replace(answered, sequence_num=number)
 
     def answered(self, request: ClientRequest, response: bytes = b"") -> None:
         """Note that `request` will not be sent again."""
@@ -235,6 +248,11 @@ class WriteSession:
             self._unanswered.clear()
             self.must_pause = True
         return self._expirations < MAX_EXPIRATIONS
+
+    def abandon(self) -> None:
+        """Let the next write open another session, unless this one has unanswered requests."""
+        if not self._unanswered:
+            self._client_id, self.must_pause = 0, True
 
     def _open(self) -> None:
         if not self._is_opening:

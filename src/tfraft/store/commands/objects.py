@@ -135,10 +135,11 @@ def memory_usage(database: Database, args: list[bytes]) -> bytes:
         if samples < 0:
             raise BadSyntax
     value = database.get(args[2])
-    return replies.NIL if value is None else replies.integer(_KEY_BYTES + len(args[2]) + _value_bytes(value, samples))
+    return replies.NIL if value is None else replies.integer(_KEY_BYTES + len(args[2]) + value_bytes(value, samples))
 
 
-def _value_bytes(value: Value, samples: int) -> int:
+def value_bytes(value: Value, samples: int) -> int:
+    """The approximate size of a value, from this many of its members; 0 means all."""
     if isinstance(value, bytes):
         return len(value)
     sizes = value.sizes() if isinstance(value, ChunkedValue) else map(_member_bytes, value.items())

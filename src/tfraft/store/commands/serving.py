@@ -5,9 +5,8 @@ of a client, which may be a whole transaction or script, `serve` executes the wa
 order. So no later command can overtake them. The reply stays in the state as a *delivery*, where the server of the
 client finds it when it applies the entry. TF.DELIVERED confirms the delivery, and TF.RETURN puts its items back.
 
-A server may fail in between, and no other one can know whether it has replied. Its deliveries are then put back after
-two periods of `CONFIRM_MS`. The second one starts with an entry, so that a server also has time to confirm after an
-outage of the whole cluster. What such a failure can cost depends on the waiter:
+A server may fail in between, and no other one can know whether it has replied. TF.ABANDON then puts its deliveries
+back (see `node/service/late_deliveries.py`). What such a failure can cost depends on the waiter:
 
 * At least once: the server replies at once. If it fails before it confirms, another client gets the items, too.
 * At most once: the server *claims* the reply through the log first, by sending the TF.BLOCK again. Claimed items are
@@ -31,17 +30,18 @@ from tfraft.store.shared import Shared
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.stream_value import StreamValue, awaited_in
 from tfraft.store.waiters import LATER, SERVER_BYTES, Place, Waiter
-from tfraft.version import SERVED_WAITERS_SINCE
+from tfraft.version import ABANDONED_DELIVERIES_SINCE, SERVED_WAITERS_SINCE
 
 command = Declarations("key")
 
 BLOCK: Final = b"TF.BLOCK"
 UNBLOCK: Final = b"TF.UNBLOCK"
+ABANDON: Final = b"TF.ABANDON"
 AT_MOST_ONCE: Final = b"<=1"
 AT_LEAST_ONCE: Final = b">=1"
 
 CONFIRM_MS: Final = 5_000
-"""Two periods must outlast the 5 s for which a confirmation can be stuck at a leader that has frozen."""
+"""Before cluster version 5, a delivery is given up after two such periods. The second one starts with an entry."""
 
 _NOTHING: Final = (replies.NIL, replies.NULL_ARRAY)
 
@@ -129,15 +129,17 @@ def serve(shared: Shared) -> None:
     """Serve the waiters of the keys that have changed. Call this after each command while `waiters.ready` has any."""
     waiters = shared.waiters
     served: list[bytes] = []
+    known_replies: dict[int, bytes] = {}
     while waiters.ready:  # BLMOVE makes further keys ready.
         place, _ = waiters.ready.popitem(last=False)
         for awaited in sorted(waiters.queues.get(place, ())):
-            served += _serve_queue(shared, place, awaited)
+            served += _serve_queue(shared, place, awaited, known_replies)
     if served:
         shared.wait_listener.on_called(served)
 
 
-def _serve_queue(shared: Shared, place: Place, awaited: bytes) -> Iterable[bytes]:
+def _serve_queue(shared: Shared, place: Place, awaited: bytes, known_replies: dict[int, bytes]) -> Iterable[bytes]:
+    """`known_replies` has an earlier reply of each length. The readers of a stream share one: they may be many."""
     database, key = shared.database(place[0]), place[1]
     is_of_group = awaited.startswith(awaited_in(b""))  # The readers of a group get an error if it is gone.
     for ticket in shared.waiters.tickets_at(place, awaited):
@@ -151,6 +153,9 @@ def _serve_queue(shared: Shared, place: Place, awaited: bytes) -> Iterable[bytes
         name_next_client(database, ticket)
         delivery = _execute(database, inner, words, waiter.attempt, waiter.at_most_once)
         if delivery is not None:
+            known = known_replies.setdefault(len(delivery.reply), delivery.reply)
+            if known is not delivery.reply and known == delivery.reply:
+                delivery = delivery._replace(reply=known)
             shared.waiters.remove(ticket)
             shared.deliveries.put(ticket, delivery)
             yield ticket
@@ -195,19 +200,33 @@ def take_back(shared: Shared, tickets: Iterable[bytes]) -> None:
         put_back(shared.database(number), key, items)
 
 
+@command("TF.ABANDON ticket [ticket …]", since=ABANDONED_DELIVERIES_SINCE, arity=-2, flags="write", keys=None)
+def tf_abandon(database: Database, args: list[bytes]) -> bytes:
+    """Give up unconfirmed deliveries. Their items are put back, unless they are claimed."""
+    _abandon(database.shared, args[1:])
+    return replies.OK
+
+
 def end_late_deliveries(shared: Shared, time_ms: int) -> None:
-    """Start the second period of deliveries, or end them. A server that has not confirmed in it loses its waiters."""
+    """Before cluster version 5: start the second period of deliveries, or give them up."""
     deliveries = shared.deliveries
     late = []
     for ticket, delivery in list(takewhile(lambda pair: pair[1].deadline_ms <= time_ms, deliveries.by_ticket.items())):
         if not delivery.is_overdue:
             deliveries.put(ticket, delivery._replace(deadline_ms=time_ms + CONFIRM_MS, is_overdue=True))
             deliveries.by_ticket.move_to_end(ticket)
-        elif delivery.is_claimed:
-            deliveries.pop(ticket)
         else:
             late.append(ticket)
-    if late:
+    _abandon(shared, late)
+
+
+def _abandon(shared: Shared, tickets: list[bytes]) -> None:
+    """The servers whose items are put back also lose their waiters, which would take the items again."""
+    deliveries = shared.deliveries
+    for ticket in tickets:
+        if ticket in deliveries.by_ticket and deliveries.by_ticket[ticket].is_claimed:
+            deliveries.pop(ticket)
+    if late := [ticket for ticket in tickets if ticket in deliveries.by_ticket]:
         servers = {ticket[:SERVER_BYTES] for ticket in late}
         dismiss(shared, [ticket for ticket in shared.waiters.by_ticket if ticket[:SERVER_BYTES] in servers])
         take_back(shared, late)

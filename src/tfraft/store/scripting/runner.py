@@ -73,6 +73,8 @@ class ScriptRunner(ScriptCalls):
         self._compiled: dict[bytes, tuple[Flags, LuaFunction]] = {}
         self._libraries: dict[bytes, tuple[bytes, dict[bytes, LuaFunction]]] = {}
         """The code and the functions of each library that the interpreter has loaded."""
+        self.may_add: Callable[[], bool] = lambda: True
+        """If this is false, a script that adds data is stopped, even if it has written or has the flag `allow-oom`."""
 
     def run(self, database: Database, args: list[bytes], shortage: bytes = b"") -> ScriptResult:
         """Execute a command with the flag `runs_lua` on a draft. Raises ScriptStopped.
@@ -239,6 +241,8 @@ class ScriptRunner(ScriptCalls):
         if command.grows:
             if self._shortage:
                 return replies.error(self._shortage)
+            if not self.may_add():
+                raise ScriptStopped("it adds data, and the disk of a server is nearly full")
             self._added_bytes += MEMBER_BYTES * (len(words) - 2)
         self._shortage = b""  # As in Redis, a script that has written is not refused halfway.
         reply = self._effects.write(database, command.handler, words)

@@ -71,7 +71,20 @@ class Response:
         for transition in self.writes:
             if search_state.freedom & transition.pending_bit and transition.kind not in kinds:
                 kinds.add(transition.kind)
-                yield transition
+                if transition.has_returned or not self._has_answered_twin(transition, search_state):
+                    yield transition
+
+    def _has_answered_twin(self, unanswered: Transition, search_state: SearchState) -> bool:
+        """Whether the same commands, with a reply that is correct now, can take effect instead.
+
+        In any order that has them later, the two can be swapped. Trying both takes exponential time with INCR."""
+        return any(
+            other.has_returned
+            and search_state.freedom & other.pending_bit
+            and other.operation.commands == unanswered.operation.commands
+            and other.after(search_state.state) == unanswered.after(search_state.state)
+            for other in self.writes
+        )
 
     def apply(self, transition: Transition, search_state: SearchState) -> SearchState | None:
         """The state after `transition`; None if its reply, or that of a pending read, can no longer be correct."""

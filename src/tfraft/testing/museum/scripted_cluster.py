@@ -40,7 +40,7 @@ MAX_SERVERS: Final = 9
 OTHERS_WAIT: Final = 4.0
 """The additional election timeout of all servers except the next leader, which may need several elections."""
 KEY: Final = (b"a",)
-CLOCK_CHECK: Final = ClientQuery(b"", Consistency.STALE)
+CLOCK_CHECK: Final = ClientQuery(b"", Consistency.STALE, max_staleness_s=1e-9)
 
 
 class FixedRandom(Random):

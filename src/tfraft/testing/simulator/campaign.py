@@ -1,12 +1,14 @@
 """Runs many seeds, in one or several processes, and adds up the results."""
 
 import gc
+import os
+import threading
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Executor, Future, ProcessPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from multiprocessing import get_context
+from multiprocessing import get_context, parent_process
 from typing import Final
 
 from tfraft.testing.simulator.coverage import Coverage, RareState, add, empty_coverage
@@ -82,12 +84,24 @@ def forked_workers(workers: int) -> Iterator[Executor]:
 
     Disables the garbage collection of existing objects in the copies: gRPC would wait forever for threads that do not
     exist there."""
+    executor = ProcessPoolExecutor(workers, get_context("fork"), _end_with_parent)
     gc.freeze()
     try:
-        with ProcessPoolExecutor(workers, get_context("fork")) as executor:
-            yield executor
+        yield executor
     finally:
         gc.unfreeze()
+        executor.shutdown(cancel_futures=True)  # Or it can wait forever for cancelled ones (python/cpython#94440).
+
+
+def _end_with_parent() -> None:
+    """A worker would wait forever for further seeds if its parent is killed."""
+
+    def wait() -> None:
+        if (parent := parent_process()) is not None:
+            parent.join()
+            os._exit(1)
+
+    threading.Thread(target=wait, daemon=True).start()
 
 
 def run_on(

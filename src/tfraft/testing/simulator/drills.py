@@ -13,7 +13,10 @@ from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, Consistency, TransferLeadership
 from tfraft.core.state import Role
-from tfraft.store import codec
+from tfraft.node.service.late_deliveries import LATE_S
+from tfraft.ports import OnAnswer
+from tfraft.store import codec, replies
+from tfraft.store.commands.waiting import DELIVERED
 from tfraft.store.transactions import transaction
 from tfraft.testing.judge.history import Words
 from tfraft.testing.simulator.checks.service_checker import LET_GO_S, Awaited
@@ -39,9 +42,15 @@ REST_S: Final = 2.0
 """The time in which a server catches up after its fault."""
 SLOW_S: Final = 6.5
 """The duration of a slow read, which exceeds the timeout of gateways, and half that of the Python client."""
+STALE_READ: Final = ClientQuery(codec.encode([b"GET", b"slow and stale"]), Consistency.STALE, 600.0)
+STALE_READ_S: Final = 0.7
+LAST_STALE_READS_S: Final = 3.0
+"""After the election, a server may finish one such read, rest, and execute another."""
 FILLING_WRITES: Final = 14
 """More than a leader sends to a follower without an acknowledgement (see `with_drills`)."""
 LOOK_AGAIN_S: Final = 0.05
+CONGESTION_STEPS: Final = 70
+"""How often the delay of a link grows by `LOOK_AGAIN_S`."""
 _FOR_LONG_MS: Final = b"60000"
 
 
@@ -101,7 +110,9 @@ class Drills:
 
         def strike() -> None:
             if kind in CUT_OFF and victim is not self._world.leader():
-                self._loop.call_later(LET_GO_S, self._check_knows_its_trouble, victim)
+                self._loop.call_later(LET_GO_S, self._check_knows_its_trouble, victim, LET_GO_S)
+            if kind is FaultKind.STALL_DISK and victim is self._world.leader():
+                self._loop.call_later(LOOK_AGAIN_S, self._check_stays_out_of_election, victim)
             self._inject(kind, victim)
             writes = pick(self._draw, (0, FILLING_WRITES, FILLING_WRITES))
             for number in range(writes):
@@ -110,11 +121,17 @@ class Drills:
 
         self._after_lead(strike)
 
-    def _check_knows_its_trouble(self, host: SimulatedHost) -> None:
+    def _check_knows_its_trouble(self, host: SimulatedHost, after_s: float) -> None:
         if host.node is not None and self._loop.now < self._world.plan.duration_s:
             status = host.node.status(metrics=False)
             if status.leader_id is not None and not status.is_behind:
-                raise Violation("a server that is cut off says so", f"{host.server_id} is ready after {LET_GO_S:g} s")
+                raise Violation("a server that is cut off says so", f"{host.server_id} is ready after {after_s:g} s")
+
+    def _check_stays_out_of_election(self, host: SimulatedHost) -> None:
+        if self._service.is_on and not self._service.has_service:
+            if host.raft.role in (Role.PRE_CANDIDATE, Role.CANDIDATE):
+                raise Violation("a server whose disk hangs starts no election", f"{host.server_id} has started one")
+            self._loop.call_later(LOOK_AGAIN_S, self._check_stays_out_of_election, host)
 
     def _write(self) -> None:
         if (leader := self._world.leader()) is not None and self._service.has_service:
@@ -146,6 +163,29 @@ class Drills:
                 self._loop.call_later(LOOK_AGAIN_S, keep_busy, until)
 
         self._after_lead(strike)
+
+    def _congest(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
+        """Delay the leader's messages to a follower more and more, as a link does that is slower than the writes."""
+        link = self._world.network.link(leader.server_id, follower.server_id)
+        lasts_s = FAULT_S + CONGESTION_STEPS * LOOK_AGAIN_S + REST_S  # The last delayed messages must arrive first.
+
+        def strike() -> None:
+            self._service.trouble(follower, self._loop.now + lasts_s, leads=False)
+            self._loop.call_later(FAULT_S, end)
+            for step in range(CONGESTION_STEPS):
+                self._loop.call_later(step * LOOK_AGAIN_S, grow_queue)
+            for second in range(int(FAULT_S)):
+                self._loop.call_later(second, self._write)
+
+        def grow_queue() -> None:
+            if self._service.is_on:
+                link.slow_down(LOOK_AGAIN_S)
+
+        def end() -> None:
+            self._check_knows_its_trouble(follower, FAULT_S)
+            link.extra_delay_s = 0.0
+
+        self._after_lead(strike, lasts_s)
 
     # --- Clients that wait ---
 
@@ -187,6 +227,34 @@ class Drills:
         client.send(words, wait_s)
         return client
 
+    def _delay_confirmation(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
+        """Let the confirmation of a delivered job wait, as it does behind slow writes. Its server may also crash."""
+        host, crashes = pick(self._draw, ((leader, False), (follower, False), (follower, True)))
+        queue, gateway = b"confirmed late %d" % self._number, host.redis_server.state.gateway
+        write, ends_at = gateway.write, self._loop.now + LATE_S + REST_S
+
+        def write_late(commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
+            if DELIVERED not in commands[0] or self._loop.now >= ends_at:
+                write(commands, on_answer, values, is_read)
+            elif not crashes:
+                self._loop.call_at(ends_at, host.call, "confirmation", write, commands, on_answer)
+
+        def check() -> None:
+            is_back = leader.service.store.query(codec.encode([b"LLEN", queue])) == replies.integer(1)
+            if is_back != crashes:
+                raise Violation("a job is put back if, and only if, its server fails", f"{queue!r} at {host.server_id}")
+
+        if ends_at >= self._world.plan.duration_s:
+            self._next()
+            return
+        vars(gateway)["write"] = write_late
+        self._send_once(leader, (b"RPUSH", queue, b"job"))
+        self._loop.call_later(LEAD_S, self._send_once, host, (b"BLPOP", queue, b"1"))
+        if crashes:
+            self._loop.call_later(2 * LEAD_S, self._inject, FaultKind.CRASH, host)
+        self._loop.call_at(ends_at, check)
+        self._loop.call_at(ends_at, self._next)
+
     # --- Slow reads ---
 
     def _new_slow_read(self) -> tuple[SlowRead, Words]:
@@ -215,8 +283,35 @@ class Drills:
 
         self._after_lead(send, 3 * LEAD_S + FAULT_S + REST_S)
 
+    def _crash_among_stale_reads(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
+        """Crash the leader, and send each other server one slow stale read after another until there is a new one."""
+
+        def strike() -> None:
+            self._inject(FaultKind.CRASH, leader)
+            for host in (one for one in self._world.hosts.values() if one is not leader):
+                self._service.trouble(host, self._loop.now + FAULT_S + REST_S, leads=False)
+                read(host)
+            let_reads_end()
+
+        def read(host: SimulatedHost) -> None:
+            if self._world.leader() is None and host.node is not None and self._service.is_on:
+                host.call("stale read", host.node.request, STALE_READ, partial(read_again, host))
+
+        def read_again(host: SimulatedHost, answer: Answer) -> None:
+            self._loop.call_later(0.0 if answer.status is AnswerStatus.OK else LOOK_AGAIN_S, read, host)
+
+        def let_reads_end() -> None:
+            if self._service.has_service:
+                self._service.busy(self._loop.now + LAST_STALE_READS_S)
+            elif self._service.is_on:
+                self._loop.call_later(LOOK_AGAIN_S, let_reads_end)
+
+        self._after_lead(strike)
+
     def _on_query(self, server: str, query: bytes) -> None:
         """Keep a server busy that has executed a slow read. Raises Violation if that was needless work."""
+        if query == STALE_READ.query:
+            self._world.long_commands.compute(self._world.hosts[server], STALE_READ_S)
         for read in (one for one in self._slow_reads if one.key in query):
             host = self._world.hosts[server]
             place = server, host.raft.current_term
@@ -232,8 +327,8 @@ class Drills:
 
 DRILLS: Final = (
     *(Drills._fail_leader, Drills._fail_follower) * 3,
-    *(Drills._read_slowly,) * 2,
-    *(Drills._read_and_leave, Drills._depose, Drills._transfer),
+    *(Drills._read_slowly, Drills._delay_confirmation) * 2,
+    *(Drills._read_and_leave, Drills._depose, Drills._transfer, Drills._crash_among_stale_reads, Drills._congest),
 )
 """Repeated drills are more likely."""
 

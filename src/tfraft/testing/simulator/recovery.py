@@ -148,6 +148,8 @@ def what_is_missing(world: World, prober: Prober) -> str:
         return unanswered
     if leader.has_deadlines:  # The longest time limit is 2 s.
         return "a key has outlived its time limit"
+    if tickets := list(leader.service.store.served_tickets):
+        return f"the deliveries {tickets} are neither confirmed nor given up"
     if world.watch_client is not None and (unfinished := world.watch_client.what_is_missing()):
         return unfinished
     if unfinished := world.upgrades.what_is_missing(leader):

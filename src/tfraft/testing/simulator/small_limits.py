@@ -6,9 +6,10 @@ from threading import RLock
 from types import ModuleType
 from typing import Final
 
+from tfraft.client import session_writes
 from tfraft.core import raft
 from tfraft.node import batch, pacing, snapshot_watch, snapshots
-from tfraft.node.service import drafts, limits
+from tfraft.node.service import drafts, large_transactions, limits, scripts
 from tfraft.resp.gateway import leader_queue, write_batcher, write_session
 from tfraft.store import session
 from tfraft.testing.simulator.plan import Plan
@@ -31,6 +32,11 @@ SMALL_LIMITS: Final[tuple[tuple[ModuleType, str, float], ...]] = (
     (raft, "SAVED_BYTES", 100),
     (raft, "MAX_HELD_REPLIES", 3),
     (snapshot_watch, "HANGS_AFTER_S", 1.0),
+    (leader_queue, "IDLE_S", 2.0),
+    (session_writes, "IDLE_S", 1.0),
+    (write_batcher, "BATCH_VALUES", 1),
+    (large_transactions, "TRIED_FROM_VALUES", 1),
+    (large_transactions, "TRIED_FROM_BYTES", 100),
 )
 _ONE_RUN: Final = RLock()
 """The limits are those of the whole process, and a worker of Dask may have several threads."""
@@ -43,6 +49,8 @@ def limits_of(plan: Plan) -> Iterator[None]:
     chosen = [limit for limit in SMALL_LIMITS if plan.has_small_limits and draw() < 0.5]
     if plan.has_small_limits:
         chosen.append((snapshots, "MIN_ROOM_BYTES", 1))  # The setting snapshot_log_bytes then decides about pacing.
+    if any(module is session for module, _, _ in chosen):  # A batch that is cut short is padded to that limit.
+        chosen.append((scripts, "SHARED_BYTES", 200))
     with _ONE_RUN:
         usual = [(module, name, getattr(module, name)) for module, name, _ in chosen]
         try:

@@ -18,7 +18,7 @@ from tfraft.store.scripting.finding import contains_script
 from tfraft.store.session import Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
-from tfraft.store.transactions import apart
+from tfraft.store.transactions import apart, count_before_cut
 from tfraft.testing.simulator.ledger import money_in
 from tfraft.testing.simulator.message_ledger import MessageLedger
 from tfraft.testing.simulator.violation import Violation
@@ -213,6 +213,9 @@ def holds(kind: EntryKind, data: bytes, request: NodeRequest) -> bool:
     logged, sent = apart(command.command), apart(request.command)
     if len(logged) == 1 and calls_in(request.command):
         return b"TF.E" in command.command
+    if len(logged) > len(sent) and contains_script(request.command):  # It was cut short.
+        logged = logged[: count_before_cut(logged, len(sent))]
+        sent = sent[: len(logged)]
     return len(logged) == len(sent) and all(map(_is_same_or_refused, logged, sent))
 
 
@@ -296,7 +299,11 @@ class CheckedSessions(Sessions):
         self._restored_index = restored_index
         self._applied = 0
         self._outcome = 0
-        self.query_at = self._observed_query_at
+        self.query_at, self.query_locally = self._observed_query_at, self._observed_query_locally
+
+    def _observed_query_locally(self, query: bytes, now_ms: int) -> bytes:
+        self._state_machine_checker.on_query(self._server, query)
+        return self.store.query_locally(query, now_ms)
 
     def _observed_query_at(self, query: bytes, now_ms: int) -> bytes | None:
         if (reply := self.store.query_at(query, now_ms)) is not None:

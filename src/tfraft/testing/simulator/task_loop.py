@@ -86,7 +86,8 @@ class TaskLoop(SimulatedNodeLoop):
             coroutine = task.get_coro()
             assert inspect.iscoroutine(coroutine)
             if inspect.getcoroutinestate(coroutine) == inspect.CORO_SUSPENDED:
-                with suppress(asyncio.CancelledError, StopIteration):
+                # A timeout that is just expiring absorbs the cancellation. The next one then finds no task, and raises.
+                with suppress(asyncio.CancelledError, StopIteration, RuntimeError):
                     coroutine.throw(asyncio.CancelledError())
             coroutine.close()
 

@@ -307,6 +307,8 @@ class World:
             case "start":
                 self.oracle.started(raft)
                 self.turn_observer.started(host)
+                if self.plan.queue_clients or self.plan.has_drills:  # It gives up the deliveries of earlier lives.
+                    self.loop.call_soon(host.call, "Redis port", self._redis_server_of, host)
             case "crash":
                 self.turn_observer.crashes(host)
             case "resume":

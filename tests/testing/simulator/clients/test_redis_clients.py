@@ -10,7 +10,7 @@ from tfraft.resp.gateway.write_session import WriteSession
 from tfraft.store import transactions
 from tfraft.store.commands import transactions as transaction_commands
 from tfraft.testing.museum.exhibit import Patch, patched
-from tfraft.testing.simulator.clients.redis_clients import check_order
+from tfraft.testing.simulator.clients.redis_clients import COUNTER, check_order
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
@@ -76,7 +76,7 @@ def test_replies_to_redis_clients_reveal_a_bug(bug):
         assert any(violation is not None for violation in found)
 
 
-SET, SET_AGAIN, GET, INCR = (b"SET", b"k", b"1"), (b"SET", b"k", b"2"), (b"GET", b"k"), (b"INCR", b"n")
+SET, SET_AGAIN, GET, INCR = (b"SET", b"k", b"1"), (b"SET", b"k", b"2"), (b"GET", b"k"), (b"INCR", COUNTER)
 
 
 def test_pipeline_may_see_concurrent_writes_of_others():
@@ -84,7 +84,14 @@ def test_pipeline_may_see_concurrent_writes_of_others():
 
 
 @pytest.mark.parametrize(
-    ("requests", "received"), [((SET, SET_AGAIN, GET), ("OK", "OK", b"1")), ((INCR, INCR), (2, 1))]
+    ("requests", "received"),
+    [
+        ((SET, SET_AGAIN, GET), ("OK", "OK", b"1")),
+        ((GET, SET), (b"1", "OK")),
+        ((INCR, INCR), (2, 1)),
+        ((INCR, (b"GET", COUNTER)), (2, b"1")),
+        (((b"GET", COUNTER), INCR), (b"2", 2)),
+    ],
 )
 def test_pipeline_executed_out_of_order_is_reported(requests, received):
     with pytest.raises(Violation, match="a pipeline is executed in order"):

@@ -11,6 +11,7 @@ from grpc import ChannelConnectivity
 from tfraft.adapters.network import use_grpc
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.raft_pb2_grpc import RaftNodeStub
+from tfraft.core.busy import LIMIT_S
 from tfraft.core.configuration import ServerId
 from tfraft.security.tls import Tls
 
@@ -18,6 +19,11 @@ Context: TypeAlias = grpc.aio.ServicerContext[Any, Any]
 
 MAX_MESSAGE_BYTES: Final = 32 * 1024 * 1024
 """Maximum size of a gRPC message: the largest entry (core/config.py) with some room."""
+
+PING_TIMEOUT_MS: Final = 2_000
+BUSY_PING_TIMEOUT_MS: Final = int(1000 * LIMIT_S) + 5_000
+"""For connections with requests. Pings pass through the event loop of a node, so they wait for a long command, which
+would be sent again if its connection ended. TCP still notices a machine that has vanished."""
 
 _LIMITS: Final = (
     ("grpc.max_receive_message_length", MAX_MESSAGE_BYTES),
@@ -37,7 +43,7 @@ SERVER_OPTIONS: Final = (
     ("grpc.max_concurrent_streams", 1_000),
     # Detects clients whose machine has failed, and ends their calls.
     ("grpc.keepalive_time_ms", 5_000),
-    ("grpc.http2.ping_timeout_ms", 5_000),
+    ("grpc.http2.ping_timeout_ms", BUSY_PING_TIMEOUT_MS),
 )
 
 CHANNEL_OPTIONS: Final = (
@@ -49,10 +55,8 @@ CHANNEL_OPTIONS: Final = (
     ("grpc.min_reconnect_backoff_ms", 2_000),
     # A name may have a new address after a restart; by default gRPC resolves it again only after 30 s.
     ("grpc.dns_min_time_between_resolutions_ms", 1_000),
-    # Detects machines that have failed: ping after 2 s of silence, and give up 2 s later. The option that should set
-    # the latter, keepalive_timeout_ms, has no effect (grpc/grpc#39239).
+    # Detects machines that have failed: ping after 2 s of silence.
     ("grpc.keepalive_time_ms", 2_000),
-    ("grpc.http2.ping_timeout_ms", 2_000),
     ("grpc.http2.max_pings_without_data", 0),
     # Only the caller knows whether a retry is safe.
     ("grpc.enable_retries", 0),
@@ -63,17 +67,21 @@ CHANNEL_OPTIONS: Final = (
 )
 
 
-def channel_to(address: str, credentials: Credentials, server_id: ServerId = "") -> grpc.aio.Channel:
+def channel_to(
+    address: str, credentials: Credentials, server_id: ServerId = "", ping_timeout_ms: int = PING_TIMEOUT_MS
+) -> grpc.aio.Channel:
     """A channel to `address`, encrypted if `credentials` have TLS; `server_id` is the expected server, if known."""
     use_grpc()
     # Invalid Unicode would raise here. Escaped, it fails later, like any other unknown address.
     target = address.encode(errors="backslashreplace").decode()
+    # The option that should set this, keepalive_timeout_ms, has no effect (grpc/grpc#39239).
+    options = (*CHANNEL_OPTIONS, ("grpc.http2.ping_timeout_ms", ping_timeout_ms))
     if credentials.tls is None:
-        return grpc.aio.insecure_channel(target, options=CHANNEL_OPTIONS)
+        return grpc.aio.insecure_channel(target, options=options)
     pem = credentials.tls.pem()
     tls_credentials = grpc.ssl_channel_credentials(pem.authority, pem.key, pem.certificate)
     name = ("grpc.ssl_target_name_override", credentials.expected_name(server_id, address))
-    return grpc.aio.secure_channel(target, tls_credentials, options=(*CHANNEL_OPTIONS, name))
+    return grpc.aio.secure_channel(target, tls_credentials, options=(*options, name))
 
 
 class GrpcChannel:
@@ -83,8 +91,14 @@ class GrpcChannel:
     Use `stub` for calls. A channel keeps the certificates it was created with, so if connecting fails and the files
     have changed since, it is replaced by a new one."""
 
-    def __init__(self, address: str, credentials: Credentials = NO_CREDENTIALS, server_id: ServerId = "") -> None:
-        self._new_channel = partial(channel_to, address, credentials, server_id)
+    def __init__(
+        self,
+        address: str,
+        credentials: Credentials = NO_CREDENTIALS,
+        server_id: ServerId = "",
+        ping_timeout_ms: int = PING_TIMEOUT_MS,
+    ) -> None:
+        self._new_channel = partial(channel_to, address, credentials, server_id, ping_timeout_ms)
         self._tls = credentials.tls
         self._open()
         self._change: asyncio.Task[None] | None = None

@@ -17,7 +17,12 @@ from grpc import StatusCode
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.connector import Connector
-from tfraft.adapters.network.grpc.channel import MAX_MESSAGE_BYTES, GrpcChannel, cancelled_from_outside
+from tfraft.adapters.network.grpc.channel import (
+    BUSY_PING_TIMEOUT_MS,
+    MAX_MESSAGE_BYTES,
+    GrpcChannel,
+    cancelled_from_outside,
+)
 from tfraft.adapters.network.outbox import Outbox
 from tfraft.adapters.network.wire import protobuf_requests
 from tfraft.adapters.network.wire.identity import Claim, Identification
@@ -99,6 +104,8 @@ class GrpcPeerConnection:
         self._claim = claim
         self._credentials = credentials
         self._connection = GrpcChannel(address, credentials, server_id)
+        self._patient = GrpcChannel(address, credentials, server_id, BUSY_PING_TIMEOUT_MS)
+        """The channel for requests until the first Raft message is sent. Each channel connects on first use."""
         self._outbox = Outbox()
         self._wake = asyncio.Event()
         self._sender: asyncio.Task[None] | None = None
@@ -129,12 +136,12 @@ class GrpcPeerConnection:
             return Answer(AnswerStatus.REFUSED, reason=str(error))
         if message.ByteSize() > MAX_MESSAGE_BYTES:
             return Answer(AnswerStatus.REFUSED, reason=f"a request can have at most {MAX_MESSAGE_BYTES} bytes")
-        delivered = False
+        delivered, channel = False, self._patient if self._sender is None else self._connection
         try:
             async with asyncio.timeout(timeout_s):
-                if await self._connection.connect():
+                if await channel.connect():
                     delivered = True
-                    return await self._call(message)
+                    return await self._call(channel, message)
         except grpc.aio.AioRpcError as error:
             if error.code() in _REFUSALS_OF_CALLS:
                 return Answer(AnswerStatus.REFUSED, reason=_error_text(error))
@@ -152,14 +159,15 @@ class GrpcPeerConnection:
         if self._sender is not None:
             self._sender.cancel()
             await asyncio.wait([self._sender])
+        await self._patient.close()
         await self._connection.close()
 
-    async def _call(self, message: RequestMessage) -> Answer:
+    async def _call(self, channel: GrpcChannel, message: RequestMessage) -> Answer:
         """Make the call that corresponds to the type of the request."""
         if isinstance(message, pb.ClientBatch):
-            parts = self._connection.stub.clientBatch(message, metadata=self._metadata())
+            parts = channel.stub.clientBatch(message, metadata=self._metadata())
             return protobuf_requests.read_answers([part async for part in parts])
-        call: Callable[..., Awaitable[pb.Answer]] = getattr(self._connection.stub, call_of(type(message)))
+        call: Callable[..., Awaitable[pb.Answer]] = getattr(channel.stub, call_of(type(message)))
         return protobuf_requests.read_answer(await call(message, metadata=self._metadata()))
 
     def _metadata(self) -> tuple[tuple[str, str | bytes], ...]:

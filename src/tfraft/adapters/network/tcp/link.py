@@ -3,6 +3,9 @@
 It sends the greeting, an optional LOGIN and HELLO, and waits for WELCOME. After that, messages are sent without an
 answer. Requests are numbered, so that many can be open at once; their answers may arrive in any order, and in several
 parts.
+
+TCP keepalive does not notice a proxy or a tunnel that keeps the connection open and passes nothing on. So a link that
+has sent something and received nothing sends a *ping*, and closes if even a busy server would have answered.
 """
 
 import asyncio
@@ -11,7 +14,7 @@ from typing import Final, cast
 
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.futures import settle
-from tfraft.adapters.network.sockets import enable_keepalive
+from tfraft.adapters.network.sockets import KEEPALIVE_IDLE_S, enable_keepalive, tolerate_busy_receiver
 from tfraft.adapters.network.tcp.frames import (
     GREETING,
     MAX_FRAME_BYTES,
@@ -23,15 +26,25 @@ from tfraft.adapters.network.tcp.frames import (
     write_hello,
     write_login,
 )
-from tfraft.adapters.network.tcp.requests import read_number, read_part
+from tfraft.adapters.network.tcp.requests import read_number, read_part, write_identify
 from tfraft.adapters.network.wire import protobuf_requests
 from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.identity import Claim
+from tfraft.core.busy import LIMIT_S
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Unavailable
 from tfraft.security.login import Login
+from tfraft.system import unacknowledged_bytes
 
 UNKNOWN: Final = Answer(AnswerStatus.TIMEOUT)
+CHECK_EVERY_S: Final = KEEPALIVE_IDLE_S
+PING_AT_CHECK: Final = 5
+_CLOSE_AT_CHECK: Final = PING_AT_CHECK + 2 + int(LIMIT_S / CHECK_EVERY_S)
+"""Checks are counted instead of seconds, since this process may have been suspended."""
+_PING: Final = frame(FrameKind.REQUEST, write_identify(2**64 - 1))
+"""Every release answers it, and no other request has its number."""
+_BACKLOG_BYTES: Final = 16 * 1024
+"""Fewer unsent bytes do not count as a large frame in transit."""
 _REQUEST: Final = FrameKind.REQUEST
 _ANSWER: Final = FrameKind.ANSWER
 """Looking up a member of an enum is slow."""
@@ -66,10 +79,13 @@ class TcpLink(asyncio.Protocol):
         self._loop = loop
         self._on_room = on_room
         self._reader = FrameReader(MAX_HELLO_BYTES)
-        self.partial_reads = 0
-        """How often data have arrived that did not complete a frame."""
+        self._parts = self._backlog_bytes = 0
         self._transport: asyncio.Transport | None = None
         self._pending: dict[int, tuple[asyncio.Future[Answer], list[pb.Answers]]] = {}
+        self._has_sent = False
+        """Whether anything was sent since data last arrived."""
+        self._silent_checks = 0
+        self._timer: asyncio.TimerHandle | None = None
 
     def send(self, messages: Iterable[bytes]) -> None:
         """Send messages in the format of `wire`."""
@@ -78,12 +94,14 @@ class TcpLink(asyncio.Protocol):
             for message in messages:
                 parts += header(FrameKind.MESSAGE, len(message)), message
             self._transport.writelines(parts)
+            self._has_sent = True
 
     def ask(self, number: int, request: bytes, answer: asyncio.Future[Answer]) -> None:
         """Send the REQUEST of this number. `answer` gets its answer, or `UNKNOWN` if the connection ends first."""
         assert self._transport is not None, "requests need an open connection"
         self._pending[number] = answer, []
         self._transport.write(header(_REQUEST, len(request)) + request)
+        self._has_sent = True
 
     def forget(self, number: int) -> None:
         """Stop waiting for the answer to a request. Call this for each one."""
@@ -94,10 +112,29 @@ class TcpLink(asyncio.Protocol):
         """Whether requests can be sent."""
         return self._transport is not None and not self._transport.is_closing()
 
+    def count_parts(self) -> int:
+        """How often a part of a large frame has arrived, or was seen to leave."""
+        if self._transport is not None and self.is_open:
+            in_system = unacknowledged_bytes(self._transport.get_extra_info("socket"))
+            before, self._backlog_bytes = self._backlog_bytes, self._transport.get_write_buffer_size() + in_system
+            self._parts += _BACKLOG_BYTES < self._backlog_bytes < before
+        return self._parts
+
     def close(self) -> None:
         """Close the connection at once."""
         if self._transport is not None:
             self._transport.abort()
+
+    def _check_silence(self) -> None:
+        if self._transport is None or not self.is_open:
+            return
+        self._timer = self._loop.call_later(CHECK_EVERY_S, self._check_silence)
+        tolerate_busy_receiver(self._transport)
+        self._silent_checks += self._has_sent
+        if self._silent_checks == PING_AT_CHECK:
+            self._transport.write(_PING)
+        elif self._silent_checks >= _CLOSE_AT_CHECK:
+            self.close()
 
     # --- Callbacks of asyncio ---
 
@@ -108,9 +145,10 @@ class TcpLink(asyncio.Protocol):
         stream.write(GREETING + login + frame(FrameKind.HELLO, write_hello(self._claim)))
 
     def data_received(self, data: bytes) -> None:
+        self._has_sent, self._silent_checks = False, 0
         try:
             if not (frames := self._reader.feed(data)):
-                self.partial_reads += 1
+                self._parts += 1
             for kind, body in frames:
                 if kind == _ANSWER:
                     self._handle_answer(body)
@@ -128,6 +166,8 @@ class TcpLink(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._transport = None
+        if self._timer is not None:
+            self._timer.cancel()
         self._fail(Unavailable("the connection was closed"))
         for answer, _ in self._pending.values():
             settle(answer, UNKNOWN)
@@ -139,6 +179,7 @@ class TcpLink(asyncio.Protocol):
         match kind:
             case FrameKind.WELCOME:
                 self._reader.max_frame_bytes = MAX_FRAME_BYTES
+                self._check_silence()
                 settle(self.welcomed, None)
             case FrameKind.REFUSED:
                 self._end(ConnectionRefused(body.decode(errors="backslashreplace")))

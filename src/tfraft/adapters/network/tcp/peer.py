@@ -56,7 +56,7 @@ class TcpPeerConnection(TcpRequester):
     @property
     def partial_reads(self) -> int:
         """See `ports.partial_reads_of`."""
-        return 0 if self._link is None else self._link.partial_reads
+        return 0 if self._link is None else self._link.count_parts()
 
     def samples(self) -> Iterable[Sample]:
         """The number of dropped messages."""

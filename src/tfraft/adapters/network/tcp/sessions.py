@@ -299,8 +299,7 @@ class PeerSession(asyncio.Protocol):
             self._open_requests += 1
             if self._open_requests >= MAX_OPEN_REQUESTS:
                 self._pause_or_resume()
-            # A server forwards the reads of many clients, and limits each of them itself.
-            if only_reads(request) and not (self._claim is not None and self._claim.caller):
+            if only_reads(request):
                 self._read(number, request)
             else:
                 self._context.handler.request(request, partial(self._answer, number))

@@ -1,7 +1,7 @@
 """The real Python client, on simulated connections. As from a real cluster, it gets announcements of new leaders.
 
-It often makes several calls at once, which it combines. Some are cancelled, and some have a short timeout and are
-retried.
+It often makes several calls at once, which it combines, or sends a pipeline. Some are cancelled, and some have a short
+timeout and are retried.
 
 Now and then it is told to follow a recovered cluster. That is the same cluster under a new id, as after a `recover`
 that loses nothing, so the history must stay linearizable: a write that it repeats in a new session is executed twice.
@@ -12,8 +12,10 @@ from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from functools import partial
 from typing import Any, Final, TypeVar, cast
 
+from tfraft.client.pipeline import AsyncPipeline
 from tfraft.client.retry import Result
 from tfraft.client.routing import ClusterClient
+from tfraft.client.settings import CallSettings
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest, NodeRequest, RegisterClient
 from tfraft.errors import OutcomeUnknown, TfRaftError
@@ -22,7 +24,7 @@ from tfraft.store import replies
 from tfraft.testing.judge.history import History, Words
 from tfraft.testing.simulator.checks.service_checker import ServiceChecker
 from tfraft.testing.simulator.clients.operations import as_recorded
-from tfraft.testing.simulator.clients.redis_clients import COUNTER, KEYS
+from tfraft.testing.simulator.clients.redis_clients import COUNTER, KEYS, check_order
 from tfraft.testing.simulator.clients.stream_connection import StreamConnection
 from tfraft.testing.simulator.clients.workloads import AMOUNTS, MOVED
 from tfraft.testing.simulator.ledger import OWNERS, TOTAL_MOVED, result_of_method, transfer
@@ -39,10 +41,13 @@ THINK_TIME_S: Final = 0.6
 BURST_SHARE: Final = 0.3
 BURST_CALLS: Final = (3, 4, 6)
 """The first call of a burst is sent alone."""
+PIPELINE_SHARE: Final = 0.25
+PIPELINE_LENGTHS: Final = (2, 4, 10)
+"""With small limits, the longest one fills a session."""
 TIMEOUT_S: Final = 10.0
 SHORT_TIMEOUTS_S: Final = (0.002, 0.01, 0.2)
 IMPATIENT_SHARE: Final = 0.4
-"""The share of the bursts with a short timeout."""
+"""The share of the bursts and pipelines with a short timeout."""
 MAX_RETRIES: Final = 3
 RETRY_AFTER_S: Final = 0.02
 CANCELLED_SHARE: Final = 0.05
@@ -53,6 +58,7 @@ REPLACED_SHARE: Final = 0.15
 REPLACED_AFTER_S: Final = 0.01
 """The share of the calls during which the cluster is replaced, and the average time from their start."""
 OWN_SESSIONS: Final = "a session is used only in the cluster that has opened it"
+_COUNTS: Final[tuple[Words, ...]] = ((b"GET", COUNTER), *((b"INCR", COUNTER),) * 4)
 
 
 class _Peer:
@@ -123,11 +129,23 @@ class PythonClient:
     def _next(self) -> None:
         if self._is_stopped:
             return
-        draw, count, timeout_s = self._draw, 1, TIMEOUT_S
-        if draw() < BURST_SHARE:
-            count = pick(draw, BURST_CALLS)
-            if draw() < IMPATIENT_SHARE and not self._service.is_on:  # Drills allow no errors.
-                timeout_s = pick(draw, SHORT_TIMEOUTS_S)
+        draw, kind = self._draw, self._draw()
+        if kind < PIPELINE_SHARE:
+            self._start(self._pipeline(pick(draw, PIPELINE_LENGTHS), self._draw_timeout_s()))
+        elif kind < PIPELINE_SHARE + BURST_SHARE:
+            self._make_calls(pick(draw, BURST_CALLS), self._draw_timeout_s())
+        else:
+            self._make_calls(1, TIMEOUT_S)
+        self._loop.call_later(about(draw, THINK_TIME_S), self._next)
+        if draw() < REPLACED_SHARE:
+            self._loop.call_later(about(draw, REPLACED_AFTER_S), self._run, "", self._replace_cluster)
+
+    def _draw_timeout_s(self) -> float:
+        is_impatient = self._draw() < IMPATIENT_SHARE and not self._service.is_on  # Drills allow no errors.
+        return pick(self._draw, SHORT_TIMEOUTS_S) if is_impatient else TIMEOUT_S
+
+    def _make_calls(self, count: int, timeout_s: float) -> None:
+        draw = self._draw
         only_methods = self._calls_methods and draw() < 0.5
         for _ in range(count):
             task = self.call(self._draw_words(only_methods), timeout_s)
@@ -135,9 +153,6 @@ class PythonClient:
                 self._loop.call_later(about(draw, CANCELLED_AFTER_S), self._run, "", task.cancel)
             if count > 1 and self._calls_methods and draw() < 0.1:
                 self._start(self._execute(transfer(*OWNERS[:2], 1, fails=True)))
-        self._loop.call_later(about(draw, THINK_TIME_S), self._next)
-        if draw() < REPLACED_SHARE:
-            self._loop.call_later(about(draw, REPLACED_AFTER_S), self._run, "", self._replace_cluster)
 
     def _draw_words(self, is_method: bool) -> Words:
         if is_method:
@@ -147,7 +162,7 @@ class PythonClient:
         return pick(self._draw, ((b"GET", key), (b"GET", COUNTER), *writes, *writes))
 
     def _replace_cluster(self) -> None:
-        if not self._service.is_on:  # Drills allow no errors.
+        if not (self._service.is_on or self._is_stopped):  # Drills allow no errors, and no repeated reads.
             self._sessions = set()
             self._client.follow(f"cluster {len(self._client.former_ids) + 1}")
 
@@ -169,6 +184,30 @@ class PythonClient:
         reply = replies.parse(result)
         self._history.complete(operation, as_recorded(reply if sent is words else result_of_method(reply)))
         self.done[sent[0].decode()] = self.done.get(sent[0].decode(), 0) + 1
+
+    async def _pipeline(self, length: int, timeout_s: float) -> None:
+        """Each command is an operation in the history, and they must be executed in order."""
+        pipeline = AsyncPipeline(self._client, CallSettings(timeout_s), raise_errors=False)
+        only_counts = self._draw() < 0.5  # Each change of their order shows.
+        requests: list[Words] = []
+        operations: list[int] = []
+        for _ in range(length):
+            words = pick(self._draw, _COUNTS) if only_counts else self._draw_words(is_method=False)
+            self._calls += 1
+            requests.append(words)
+            operations.append(self._history.invoke(f"{NAME}.{self._calls}", words))
+            pipeline.execute(*words)
+        awaited = self._service.sent(f"the pipeline {requests} of the Python client", None)
+        values = await pipeline.send_all(raise_on_error=False)
+        self._service.ended(awaited, next((value for value in values if isinstance(value, TfRaftError)), None))
+        for operation, value in zip(operations, values, strict=True):
+            if not isinstance(value, TfRaftError):
+                self._history.complete(operation, value)
+            elif not isinstance(value, OutcomeUnknown):
+                self._history.discard(operation)
+        answered = [place for place, value in enumerate(values) if not isinstance(value, TfRaftError)]
+        check_order([requests[place] for place in answered], [values[place] for place in answered])
+        self.done["pipeline"] = self.done.get("pipeline", 0) + (len(answered) == length)
 
     async def _execute(self, words: Words, timeout_s: float = TIMEOUT_S) -> Result:
         awaited, result = self._service.sent(f"{words} of the Python client", None), None

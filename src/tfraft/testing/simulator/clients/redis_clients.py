@@ -359,14 +359,18 @@ def _is_failure(reply: bytes) -> bool:
 
 
 def check_order(requests: list[Words], received: list[replies.Reply]) -> None:
-    """Raise Violation if a command in a pipeline did not see the effect of an earlier one."""
+    """Raise Violation if a command in a pipeline missed the effect of an earlier one, or saw that of a later one."""
     written: dict[bytes, list[bytes]] = {}
     count = 0
-    for words, reply in zip(requests, received, strict=True):
-        if words[0] == b"SET" and not isinstance(reply, replies.ErrorReply):
+    for place, (words, reply) in enumerate(zip(requests, received, strict=True)):
+        if isinstance(reply, replies.ErrorReply):
+            continue
+        is_wrong = False
+        if words[1] == COUNTER and isinstance(reply, bytes | int | None):
+            is_wrong, count = int(reply or 0) < count + (words[0] == b"INCR"), int(reply or 0)
+        elif words[0] == b"SET":
             written.setdefault(words[1], []).append(words[2])
-        is_old = words[0] == b"GET" and reply in written.get(words[1], [])[:-1]
-        if is_old or (words[0] == b"INCR" and isinstance(reply, int) and reply <= count):
+        else:
+            is_wrong = reply in written.get(words[1], [])[:-1] or (b"SET", words[1], reply) in requests[place:]
+        if is_wrong:
             raise Violation("a pipeline is executed in order", f"{requests} were told {received}")
-        if words[0] == b"INCR" and isinstance(reply, int):
-            count = reply

@@ -1,0 +1,70 @@
+"""Decides when to give up an unconfirmed delivery, so that its items are put back (see `store.commands.serving`).
+
+Time alone cannot decide that: a reply or its confirmation may wait behind slow scripts or large values, and a healthy
+cluster would then deliver jobs twice. So a delivery is given up only in these cases:
+
+* by its own server, if that does not know the ticket, as after a restart;
+* by the leader after `LATE_S`, if that server has been silent for `SILENT_S`;
+* by the leader after `LATE_S`, if it is for a Python client. That claims its items first, so none is doubled;
+* by the leader after `LATEST_S`, if it is for any other server.
+"""
+
+from collections.abc import Callable
+from typing import Final
+
+from tfraft.core.busy import present_at
+from tfraft.core.requests import Answer, ClientRequest
+from tfraft.core.state import Role
+from tfraft.node.service.plain import NodeParts
+from tfraft.ports import OnAnswer
+from tfraft.store import codec
+from tfraft.store.commands.serving import ABANDON
+from tfraft.store.store import Store
+from tfraft.version import ABANDONED_DELIVERIES_SINCE
+
+UNKNOWN_S: Final = 2.0
+"""A server waits this long with a ticket that it does not know: it may be about to apply the confirmation."""
+LATE_S: Final = 10.0
+SILENT_S: Final = 5.0
+LATEST_S: Final = 300.0
+"""After this time, the leader gives up any delivery. Its server may answer heartbeats, but be unable to send writes."""
+SWEEP_S: Final = 0.2
+MAX_STEP_S: Final = 1.0
+"""A longer pause of this node counts only as this much: the confirmation may be waiting in its socket."""
+
+
+class LateDeliveries:
+    """Watches the deliveries in the store of one node. Their ages count only the time in which it has a leader."""
+
+    def __init__(self, node: NodeParts, store: Store) -> None:
+        self._raft = node.raft.state
+        self._store = store
+        self.request: Callable[[ClientRequest, OnAnswer], None] = node.request
+        """A gateway replaces this, as it also reaches a leader on another server."""
+        self._ages_s: dict[bytes, float] = {}
+        self._swept_at = 0.0
+        self._is_sent = False
+
+    def sweep(self, now: float) -> None:
+        """Give up the deliveries whose server or client has failed. Call this often."""
+        if now < self._swept_at + SWEEP_S or self._store.version < ABANDONED_DELIVERIES_SINCE:
+            return
+        step_s = 0.0 if self._raft.leader_id is None else min(now - self._swept_at, MAX_STEP_S)
+        self._swept_at = now
+        self._ages_s = {ticket: self._ages_s.get(ticket, -step_s) + step_s for ticket in self._store.served_tickets}
+        late = [ticket for ticket, age_s in self._ages_s.items() if self._is_abandoned(ticket, age_s)]
+        if late and not self._is_sent:
+            self._is_sent = True
+            self.request(ClientRequest(codec.encode([ABANDON, *late])), self._on_answer)
+
+    def _is_abandoned(self, ticket: bytes, age_s: float) -> bool:
+        raft, server = self._raft, ticket.partition(b"@")[2].decode(errors="replace")
+        if server == raft.server_id:
+            return age_s >= UNKNOWN_S and not self._store.wait_listener.is_open(ticket)
+        if raft.role is not Role.LEADER or age_s < LATE_S:
+            return False
+        progress = raft.progress.get(server)
+        return progress is None or raft.now - present_at(progress) >= SILENT_S or age_s >= LATEST_S
+
+    def _on_answer(self, answer: Answer) -> None:
+        self._is_sent = False

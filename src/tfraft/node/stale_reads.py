@@ -1,0 +1,93 @@
+"""Keeps slow stale reads from starving elections and writes.
+
+Other requests wait for messages, and so leave gaps for other work. Stale reads do not: a few clients can keep a node
+busy in every iteration of its event loop. A write needs dozens of iterations on several nodes, and busy time does not
+count towards the election timeout (`core/busy.py`). So after stale reads have kept it busy, a node *rests*: further
+ones wait, while all other work continues.
+"""
+
+from collections.abc import Callable
+from math import inf
+from typing import Final
+
+from tfraft.core.busy import follower_is_busy
+from tfraft.core.requests import Answer, AnswerStatus, ClientQuery
+from tfraft.core.state import RaftState, Role
+from tfraft.node.busy import BEAT_S, BusyWatch
+from tfraft.ports import OnAnswer, Scheduler
+
+SHORT_REST_S: Final = 0.01
+"""Enough to read the messages that have arrived meanwhile, and to pass on the writes of clients."""
+LONGEST_WAIT_TIMEOUTS: Final = 2
+"""No read waits for longer than this many election timeouts."""
+ELECTION_FACTOR: Final = 2
+"""Without a leader, a rest is this much longer than the reads before it, so that the rests of two nodes overlap."""
+
+
+class StaleReads:
+    """The rests of one node. `request` passes a read to the node again."""
+
+    def __init__(
+        self, raft: RaftState, loop: Scheduler, busy: BusyWatch, request: Callable[[ClientQuery, OnAnswer], None]
+    ) -> None:
+        self._raft, self._loop, self._busy, self._request = raft, loop, busy, request
+        self._longest_wait_s = LONGEST_WAIT_TIMEOUTS * raft.config.election_timeout_s
+        self._held: list[tuple[ClientQuery, OnAnswer]] = []
+        self._held_since = self._admitted_at = self._rests_since = -inf
+        self._busy_s = 0.0
+        self._is_releasing = False
+        busy.on_busy = self._begin_rest
+
+    def holds(self, read: ClientQuery, on_answer: OnAnswer) -> bool:
+        """Whether this stale read has to wait. It is then requested again later, or refused."""
+        now = self._loop.time()
+        if not self._is_releasing:
+            self._busy.catch_up_if_late(now)
+            if self._held or self._is_resting(now):
+                if not self._held:
+                    self._held_since = now
+                    self._loop.call_at(now + SHORT_REST_S, self._check)
+                self._held.append((read, on_answer))
+                return True
+        self._admitted_at = now
+        return False
+
+    def release(self) -> None:
+        """Pass on all reads that wait."""
+        held, self._held, self._is_releasing = self._held, [], True
+        try:
+            for read in held:
+                self._request(*read)
+        finally:
+            self._is_releasing = False
+
+    def _begin_rest(self, since: float, until: float) -> None:
+        if self._admitted_at >= since - BEAT_S:
+            self._rests_since, self._busy_s = until, until - since
+
+    def _is_resting(self, now: float) -> bool:
+        rested_s, raft = now - self._rests_since, self._raft
+        if rested_s >= ELECTION_FACTOR * self._busy_s:
+            return False
+        has_writes = raft.last_applied < raft.log.last_index
+        wanted_s = min(self._busy_s, self._longest_wait_s) if has_writes else SHORT_REST_S
+        return rested_s < wanted_s or self._lacks_leader(now)
+
+    def _lacks_leader(self, now: float) -> bool:
+        raft = self._raft
+        if raft.role is Role.LEADER:  # It needs a rest to find out whether it has to step down.
+            return now - raft.heard_majority_at() >= raft.config.election_timeout_s and not follower_is_busy(raft)
+        return now - raft.leader_heard_at >= raft.config.election_timeout_s
+
+    def _check(self) -> None:
+        now = self._loop.time()
+        is_overdue = now - self._held_since >= self._longest_wait_s
+        if not self._is_resting(now) or (is_overdue and not self._lacks_leader(now)):
+            self.release()
+        elif is_overdue:
+            reason = f"{self._raft.server_id} has no leader, and leaves time for an election after slow reads"
+            held, self._held = self._held, []
+            for _, on_answer in held:
+                on_answer(Answer(AnswerStatus.NOT_LEADER, reason=reason))
+        elif self._held:
+            self._loop.call_at(now + SHORT_REST_S, self._check)

@@ -1,0 +1,140 @@
+"""Bounds the reply to a command before it is executed.
+
+The replies to a TF.EACH and to a transaction have a limit, beyond which they are replaced by errors. That would lose
+what a pop has removed. The store cannot prevent it, since an entry must have the same reply in every release. So such
+entries are not created: see `resp/gateway/write_batcher.py` and `node/service/large_transactions.py`.
+"""
+
+from collections.abc import Callable, Iterator
+from functools import cache
+from typing import Final
+
+from tfraft.errors import CommandError
+from tfraft.store import codec, registry
+from tfraft.store.command import AS_NULL_ARRAY, ONE_KEY, Command
+from tfraft.store.commands.objects import value_bytes
+from tfraft.store.database import Database
+from tfraft.store.numbers import parse_integer
+from tfraft.store.selection import IN
+from tfraft.store.transactions import commands_in
+from tfraft.store.types.values import Value
+
+ANY_NUMBER: Final = 1 << 30
+IN_TRANSACTION: Final = 8
+"""This many of the longest values exceed `replies.MAX_TOGETHER_BYTES`."""
+_MEASURED_MEMBERS: Final = 128
+_GET: Final = codec.encode([b"GET", b""])[:6]
+_PLAIN_SET: Final = codec.encode([b"SET", b"", b""])[:6]
+
+
+def _one(args: list[bytes]) -> int:
+    return 1
+
+
+def _any_number(args: list[bytes]) -> int:
+    return ANY_NUMBER
+
+
+def _last_number(args: list[bytes]) -> int:
+    return 1 if len(args) == 2 else max(1, parse_integer(args[-1]) or 1)
+
+
+def _with_get(args: list[bytes]) -> int:
+    is_usual = len(args) == 3 or (len(args) == 5 and args[3] in (b"EX", b"PX"))
+    return not is_usual and b"GET" in map(bytes.upper, args[3:])
+
+
+def _entries_of_one_stream(args: list[bytes]) -> int:
+    """An entry may have the size of two values."""
+    words = [*map(bytes.upper, args[4:])]
+    if words[0] != b"COUNT" or b"COUNT" in words[1:] or b"STREAMS" in words[:-3]:
+        return ANY_NUMBER
+    return 2 * max(0, parse_integer(words[1]) or 0) or ANY_NUMBER
+
+
+COUNTERS: Final[dict[str, Callable[[list[bytes]], int]]] = {
+    name: counter
+    for names, counter in (
+        ("GET GETRANGE GETDEL GETEX GETSET HGET LINDEX", _one),
+        ("LMOVE RPOPLPUSH BLPOP BRPOP BLMOVE BRPOPLPUSH BZPOPMIN BZPOPMAX", _one),
+        ("LPOP RPOP SPOP ZPOPMIN ZPOPMAX LMPOP ZMPOP BLMPOP BZMPOP", _last_number),
+        ("MGET HMGET HGETDEL HGETEX", len),
+        ("SET", _with_get),
+        ("XREADGROUP", _entries_of_one_stream),
+        ("XCLAIM XAUTOCLAIM SORT GEORADIUS GEORADIUSBYMEMBER", _any_number),
+    )
+    for name in names.split()
+}
+"""What counts the values that a command returns, by its name. Other writes, and other fast reads, return none."""
+
+
+def values_returned(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> int:
+    """How many values or members the reply can contain. Scripts count as none: they have limits of their own."""
+    command = registry.resolve(args)
+    if isinstance(command, bytes):
+        return 0
+    if command.wraps is None:
+        counter = _counter_of(command)
+        return 0 if counter is None else counter(args)
+    if not depth_left:
+        return ANY_NUMBER
+    if command.name == "TF.EXEC":
+        count = 0
+        for part in commands_in(args):
+            if (count := count + values_in_reply_to(part, depth_left - 1)) >= IN_TRANSACTION:
+                return IN_TRANSACTION
+        return count
+    return sum(values_returned(inner, depth_left - 1) for inner in command.wraps(args))
+
+
+def values_in_reply_to(command: bytes, depth_left: int = registry.MAX_DEPTH) -> int:
+    """Like `values_returned`, for an encoded command."""
+    if command.startswith(_GET):
+        return 1
+    if command.startswith(_PLAIN_SET) or command[1 : 3 + int.from_bytes(command[2:3])] in _names_without_values():
+        return 0
+    try:
+        return values_returned(codec.decode(command), depth_left)
+    except CommandError:
+        return 0
+
+
+def _counter_of(command: Command) -> Callable[[list[bytes]], int] | None:
+    has_none = command.writes or command.needs_draft or "fast" in command.flags
+    return COUNTERS.get(command.name.removeprefix("TF."), None if has_none else _any_number)
+
+
+@cache
+def _names_without_values() -> set[bytes]:
+    """As they are encoded. This saves decoding most commands."""
+    return {codec.encode([name])[1:] for name, command in registry.COMMANDS.items() if _counter_of(command) is None}
+
+
+def sizes_of_keys(database: Database, transaction: bytes) -> Iterator[int]:
+    """The size of each value that an encoded transaction may return or move; `ANY_NUMBER` if it is unknown."""
+    for part in commands_in(codec.decode(transaction)):
+        if part.startswith(_PLAIN_SET):
+            continue
+        try:
+            args = codec.decode(part)
+        except CommandError:
+            continue
+        chosen: Database | None = database
+        if args[0] == IN and len(args) > 2:
+            chosen, args = database.shared.databases.get(parse_integer(args[1]) or 0), args[2:]
+        if args[0] == AS_NULL_ARRAY and len(args) > 1:
+            args = args[1:]
+        command = registry.resolve(args)
+        if isinstance(command, bytes) or chosen is None:
+            continue
+        if command.keys is None or "reads_others" in command.flags:
+            yield ANY_NUMBER
+        if command.keys is not ONE_KEY or command.name == "MOVE" or _counter_of(command) is not None:
+            for key in command.keys_in(args):
+                yield _size_of(chosen.get(key))
+
+
+def _size_of(value: Value | None) -> int:
+    if value is None or isinstance(value, bytes):
+        return len(value or b"")
+    return ANY_NUMBER if len(value) > _MEASURED_MEMBERS else value_bytes(value, 0)

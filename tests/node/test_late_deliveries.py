@@ -1,0 +1,41 @@
+"""An unconfirmed item is put back when its server or client has failed, or after five minutes."""
+
+import pytest
+
+from tests.support.node_lab import Lab
+from tests.support.script_lab import encoded
+from tfraft.core.messages import AppendEntriesReply
+from tfraft.core.requests import ClientRequest
+
+
+def seconds_until_put_back(server, *, is_open=False):
+    """`a` leads, `b` answers it, and `c` is silent."""
+    lab = Lab().lead()
+    lab.machine.wait_listener.is_open = lambda ticket: is_open
+    lab.ask(ClientRequest(encoded("RPUSH", "jobs", "job")))
+    lab.ask(ClientRequest(encoded("TF.BLOCK", "BLPOP", "jobs", 0, f"a ticket@{server}", 1, ">=1")))
+    for step in range(1240):
+        while lab.disk.saves:
+            lab.saved()
+        lab.receive(AppendEntriesReply(1, "b", True, match_index=lab.node.raft.state.log.last_index))
+        if lab.machine.query(encoded("LLEN", "jobs")) == b":1\r\n":
+            return step // 4
+        lab.loop.advance(lab.loop.now + 0.25)
+    return None
+
+
+@pytest.mark.parametrize("server", ["c", "d", ""], ids=["silent", "removed", "Python client"])
+def test_the_item_of_a_failed_server_or_client_is_put_back_after_ten_seconds(server):
+    assert seconds_until_put_back(server) == 10
+
+
+def test_a_server_soon_gives_up_the_deliveries_from_before_its_restart():
+    assert seconds_until_put_back("a") == 2
+
+
+def test_a_follower_that_answers_has_five_minutes():
+    assert seconds_until_put_back("b") == 300
+
+
+def test_the_leader_keeps_its_own_open_deliveries():
+    assert seconds_until_put_back("a", is_open=True) is None
