@@ -229,7 +229,8 @@ def _argument_codec(name: str, annotation: Any) -> ValueCodec:
 def _is_stub(function: Callable[..., Any]) -> bool:
     """Whether the body is only `...`. Such a method returns None, whatever it declares."""
     steps = (step for step in dis.get_instructions(function) if step.opname not in ("RESUME", "NOP"))
-    return all(step.argval is None and step.opname.startswith(("LOAD_CONST", "RETURN")) for step in steps)
+    allowed = "LOAD_CONST", "LOAD_COMMON_CONSTANT", "RETURN"
+    return all(step.argval is None and step.opname.startswith(allowed) for step in steps)
 
 
 def _type_of_argument(parameter: inspect.Parameter, hints: dict[str, Any]) -> Any:
