@@ -56,8 +56,8 @@ start: $(RUNTIME_READY) ## start a cluster and a prompt; `make start TCP 5` for 
 test: $(DEV_READY) ## run the quick tests, or all below a path: ARGS="tests/paper"
 	@$(BIN)/python $(RUN_UNDER) $(PYTEST) $(ARGS)
 
-check: lint types layers ## run everything that CI runs: format, lint, types, layers, all tests, coverage of core and store
-	@$(MAKE) pure impure
+check: lint types layers ## run lint, types, layers, and all tests, with coverage and the oldest dependencies
+	@$(MAKE) --keep-going pure impure lowest
 
 # Measuring coverage triples the time of a test. The properties run without it: no line should depend on random inputs.
 pure: $(DEV_READY) ## run the tests of core and store, and check that they cover every line and branch
@@ -74,13 +74,15 @@ impure: $(DEV_READY) ## run all tests that `make pure` does not run, except the 
 SAME_WITH_LOWEST := $(PURE_TESTS) tests/course tests/node tests/testing/museum tests/testing/judge \
     tests/testing/simulator/clients $(filter-out %/test_dask.py,$(wildcard tests/testing/simulator/test_*.py)) \
     $(filter-out %/test_backup_places.py,$(wildcard tests/adapters/state/test_*.py)) \
-    tests/contracts/test_state_manager.py tests/differential/test_arguments.py tests/tooling/test_sources.py
+    tests/contracts/test_state_manager.py tests/differential/test_arguments.py tests/tooling/test_sources.py \
+    tests/deploy/test_wheel.py
+TESTS_OF_CI := not campaign and not slow and (ci or not process)
 WITH_LOWEST := VENV=build/lowest CONSTRAINTS=constraints-lowest.txt PYTHON=$(BIN)/python
 # redis-py 5.0.0 leaves the socket of a failed connection open.
 WITH_LEAKS := -W ignore::ResourceWarning
-lowest: build/lowest-ready ## run the quick tests with the oldest dependencies that pyproject.toml allows
-	@$(MAKE) test $(WITH_LOWEST) ARGS="$(addprefix --ignore=,$(SAME_WITH_LOWEST)) $(ARGS)"
-	@# Only import and export use redis-py, and their tests are not among the quick ones.
+lowest: build/lowest-ready ## run the tests of CI with the oldest dependencies that pyproject.toml allows
+	@$(MAKE) test $(WITH_LOWEST) ARGS="-m '$(TESTS_OF_CI)' $(addprefix --ignore=,$(SAME_WITH_LOWEST)) $(ARGS)"
+	@# Only import and export use redis-py, and their tests are not among those.
 	@$(MAKE) test $(WITH_LOWEST) ARGS="tests/move -k 'tls or certificate or round_trip_keeps_all' $(WITH_LEAKS)"
 
 build/lowest-ready: $(RUNTIME_READY) FORCE
@@ -205,7 +207,9 @@ $(DEV_READY): $(RUNTIME_READY)
 # A server can be up to 2.7 times slower with one build of Python than with another, and the faster build depends on the
 # processor. Therefore it is measured, which takes a third of a second.
 # On macOS, python3 is often the system's 3.9, and a newer one has its version in its name.
-fastest_python = $(or $(call fastest_of,python3 /usr/bin/python3),$(call fastest_of,python3.14 python3.13 python3.12 python3.11))
+# Of these, 3.15 is the last choice, because it gets no Lua.
+fastest_python = $(or $(call fastest_of,python3 /usr/bin/python3),$(call fastest_of,python3.14 python3.13 python3.12 python3.11), \
+    $(call fastest_of,python3.15))
 fastest_of = $(shell for python in $(1); do $$python -c '$(HOW_FAST)' $$python 2>/dev/null; done | sort -n | sed -n '1s/.* //p')
 HOW_FAST = import ensurepip, sys, time, timeit; assert sys.version_info >= (3, 11); \
     print(min(timeit.repeat("for i in r: f(i)", "r = range(9999); f = lambda i: i + 1", time.process_time, number=50)), sys.argv[1])

@@ -6,8 +6,10 @@ import faulthandler
 import gc
 import logging
 import os
+import shlex
 import signal
 import sys
+import tempfile
 from asyncio.selector_events import BaseSelectorEventLoop
 from collections import Counter
 from collections.abc import Generator
@@ -15,8 +17,10 @@ from itertools import count
 
 import pytest
 from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
 
 from tfraft.clusters.local import ports, redis_ports
+from tfraft.store.scripting.runtime import has_lua
 
 # `ci` and `quick` use the same examples on every machine, and no example fails because a busy machine is slow.
 settings.register_profile(
@@ -26,6 +30,16 @@ settings.register_profile("quick", settings.get_profile("ci"), max_examples=15)
 # `make test ARGS="--hypothesis-profile=thorough"`: many examples, and different ones in each run.
 settings.register_profile("thorough", deadline=None, max_examples=2_000, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("quick")
+# Hypothesis also draws the constants of all modules that happen to be imported. The examples would then depend on which
+# tests have run before, and finding the constants takes each process several seconds.
+providers._get_local_constants = lambda: providers._local_constants
+
+# Other programs can hold up a real disk for seconds, and a leader then steps down. Set TMPDIR to test with a disk.
+IN_MEMORY = "/dev/shm"
+if "TMPDIR" not in os.environ and os.access(IN_MEMORY, os.W_OK):
+    memory = os.statvfs(IN_MEMORY)
+    if memory.f_bavail * memory.f_frsize >= 4 << 30 and not memory.f_flag & os.ST_NOEXEC:
+        os.environ["TMPDIR"] = tempfile.tempdir = IN_MEMORY
 
 faulthandler.enable()
 
@@ -36,11 +50,11 @@ os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
 
 # asyncio leaks a connection that it accepts just before its server is closed (python/cpython#109564). The warning would
 # fail whichever test runs when the garbage collector finds it.
-async def _accept_unless_closed(loop, factory, connection, extra, context=None, server=None, *timeouts):
+async def _accept_unless_closed(loop, factory, connection, extra, tls=None, server=None, *more, **named):
     if server is not None and not server.sockets:
         connection.close()
     else:
-        await _accept(loop, factory, connection, extra, context, server, *timeouts)
+        await _accept(loop, factory, connection, extra, tls, server, *more, **named)
 
 
 _accept = BaseSelectorEventLoop._accept_connection2
@@ -77,7 +91,8 @@ def pytest_xdist_auto_num_workers() -> int:
     return (os.cpu_count() or 1) + 1
 
 
-QUICK = "not campaign and not slow and (smoke or not process)"
+HAS_LUA = has_lua()
+QUICK = "not campaign and not slow and not process and not ci"
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -85,10 +100,23 @@ def pytest_configure(config: pytest.Config) -> None:
     names_a_path = config.args_source is pytest.Config.ArgsSource.ARGS
     if not names_a_path and config.option.markexpr == "not campaign":
         config.option.markexpr = QUICK
+    elif config.option.markexpr == "ci":  # A marked test may have further parameters for the later tiers.
+        config.option.markexpr = "ci and not slow and not campaign"
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """Leave the comparisons with Redis out of `make test`, which needs no other programs."""
+    if "redis_socket" in item.fixturenames and not any(map(item.get_closest_marker, ("slow", "process"))):
+        item.add_marker(pytest.mark.ci)
+
+
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    if not HAS_LUA and item.get_closest_marker("lua"):
+        pytest.skip("needs Lua: pip install lupa")
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Skip tests that the coverage of their processes would disturb; `make test` runs them."""
+    """Skip tests that the coverage of their processes would disturb; `make check` runs them."""
     if "COVERAGE_PROCESS_CONFIG" in os.environ or "COVERAGE_PROCESS_START" in os.environ:
         for item in items:
             if item.name.startswith(UNMEASURED):
@@ -104,12 +132,19 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """Print one line per reason for skipping; `-rs` prints one per test."""
+    """Print one line per reason for skipping, and the command that repeats each failed test."""
     reasons = Counter(
         report.longrepr[2].removeprefix("Skipped: ") for report in terminalreporter.stats.get("skipped", ())
     )
     for reason, tests in reasons.most_common():
         terminalreporter.line(f"{tests} skipped: {reason}", yellow=True)
+    command = [sys.executable.removeprefix(os.getcwd() + os.sep), "-m", "pytest"]
+    if profile := terminalreporter.config.getoption("hypothesis_profile"):
+        command.append(f"--hypothesis-profile={profile}")
+    failed = [*terminalreporter.stats.get("failed", ()), *terminalreporter.stats.get("error", ())]
+    for test, report in {report.nodeid: report for report in failed}.items():
+        marker = ["-m", "campaign"] if "campaign" in getattr(report, "keywords", ()) else []
+        terminalreporter.line(f"repeat: {shlex.join([*command, *marker, test])}")
 
 
 @pytest.hookimpl(wrapper=True)
@@ -126,6 +161,7 @@ def pytest_collection_finish() -> None:
     """Exclude the thousands of tests and their modules from garbage collection, as they exist until the end."""
     gc.collect()
     gc.freeze()
+    gc.set_threshold(20_000)  # Most objects of a test are gone by then.
 
 
 NUMBERS = count()
@@ -139,3 +175,10 @@ def state_home(tmp_path_factory, monkeypatch):
     path = tmp_path_factory.getbasetemp() / f"state-{next(NUMBERS)}"
     monkeypatch.setenv("XDG_STATE_HOME", str(path))
     return path
+
+
+@pytest.fixture
+def without_lua(monkeypatch):
+    """Hides the package lupa from this process, as on Python 3.15."""
+    for name in ("lupa", "lupa.lua51"):
+        monkeypatch.setitem(sys.modules, name, None)

@@ -1,16 +1,18 @@
-# The quick tests on Linux and macOS, and the course on Windows. .ci/run has all checks, for Linux.
+# For each change: the quick tests on Linux and macOS, the course on Windows, and .ci/run. Each night: `make check`.
 name: tests
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
@@ -19,7 +21,7 @@ jobs:
       fail-fast: false
       matrix:
         system: [ubuntu-latest, macos-latest]
-        python: ["3.11", "3.14"]
+        python: ["3.11", "3.14", "3.15"]
     runs-on: ${{ matrix.system }}
     timeout-minutes: 45
     steps:
@@ -30,15 +32,36 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: ${{ matrix.python }}
-      # With CI set, tests fail if a program such as Redis 7.4 is missing. Here they are skipped, as on a laptop.
-      - run: env -u CI make test PYTHON=python
-      - run: env -u CI make test PYTHON=python ARGS=tests/systems
+      - run: make test PYTHON=python
+        env:
+          PIP_ONLY_BINARY: ":all:" # The install must need no compiler.
+      - run: make test PYTHON=python ARGS=tests/systems
+
+  linux:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    env:
+      PYTHON: python
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - if: github.event_name != 'schedule'
+        run: .ci/run
+      - if: github.event_name == 'schedule'
+        run: |
+          .ci/install
+          sudo --preserve-env env "PATH=$PATH" make check # Some tests mount disks.
 
   course:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.14"]
+        python: ["3.11", "3.14", "3.15"]
     runs-on: windows-latest
     timeout-minutes: 20
     steps:

@@ -1,8 +1,9 @@
-"""`.ci/run` runs all parts of `make check` and `make lowest`, and fails if any of them does, even in the background."""
+"""`.ci/run` fails if any of its parts does, and ends with the commands that repeat the failures."""
 
 import os
-import re
+import shutil
 import subprocess
+import sys
 
 import pytest
 
@@ -11,24 +12,46 @@ from tests.tooling.test_makefile import write_program
 
 pytestmark = pytest.mark.process
 
-CHECK = re.search(r"^check:(.*?)##.*\n\t@\$\(MAKE\)(.*)\n\n", (ROOT / "Makefile").read_text(encoding="utf-8"), re.M)
-TARGETS = [*CHECK[1].split(), *CHECK[2].split(), "lowest"]
-MAKE = '#!/bin/sh\nfor word; do if [ "$word" = "$FAILING" ]; then echo "$word failed"; exit 2; fi; done\n'
+TARGETS = ["lint", "types", "layers", "test", "test ARGS=-mci"]
+TESTS = """
+import pytest
+
+@pytest.mark.parametrize("text", ["right", "it's $wrong"])
+def test_text(text):
+    assert text == "right"
+"""
 
 
-def run_ci(folder, failing):
-    """Run the script with a make in which only this target fails, and without installing anything."""
-    write_program(folder / "make", MAKE)
-    write_program(folder / "apt-get", "#!/bin/sh\n")
-    environ = {**os.environ, "PATH": f"{folder}:{os.environ['PATH']}", "REDIS_SERVER": "given", "FAILING": failing}
-    done = subprocess.run([ROOT / ".ci" / "run"], env=environ, capture_output=True, text=True, timeout=120)
-    return done.returncode, done.stdout
+def shell(folder, command):
+    environ = {**os.environ, "PATH": f"{folder}:{os.environ['PATH']}"}
+    done = subprocess.run(["sh", "-c", command], cwd=folder, env=environ, capture_output=True, text=True, timeout=120)
+    return done.returncode, done.stdout.splitlines()
+
+
+def run_ci(folder, make):
+    """Run a copy of the script with this shell command as make, and without installing anything."""
+    write_program(folder / "make", f"#!/bin/sh\n{make}\n")
+    write_program(folder / ".ci" / "install", "#!/bin/sh\n")
+    shutil.copy(ROOT / ".ci" / "run", folder / ".ci")
+    return shell(folder, ".ci/run")
 
 
 def test_ci_passes_if_all_targets_do(tmp_path):
-    assert run_ci(tmp_path, "none") == (0, "")
+    assert run_ci(tmp_path, "echo $*") == (0, TARGETS)
 
 
 @pytest.mark.parametrize("target", TARGETS)
 def test_ci_fails_with_the_output_of_a_target_that_fails(tmp_path, target):
-    assert run_ci(tmp_path, target) == (1, f"{target} failed\n")
+    make = f'echo $*; [ "$*" != "{target}" ]'
+    assert run_ci(tmp_path, make) == (
+        1,
+        [*TARGETS, "", "FAILED", f"repeat: make {target}"],
+    )
+
+
+def test_last_line_of_ci_repeats_only_the_failed_test(tmp_path):
+    shutil.copy(ROOT / "tests" / "conftest.py", tmp_path)
+    (tmp_path / "test_text.py").write_text(TESTS)
+    _, lines = run_ci(tmp_path, f"[ $1 != test ] || '{sys.executable}' -m pytest")
+    _, repeated = shell(tmp_path, lines[-1].removeprefix("repeat: "))
+    assert " 1 failed in " in repeated[-1]

@@ -6,6 +6,8 @@ Therefore `tfraft.record.inspected` inspects each decoded type while its module 
 import subprocess
 import sys
 
+import pytest
+
 from tests.support.project import SOURCE, source_files
 
 PROGRAM = """
@@ -30,6 +32,7 @@ for type_ in (Claim, Event, StartupResult, LogEntry, Login, NodeSpec, NodeStatus
 """
 
 
+@pytest.mark.ci
 def test_types_that_msgspec_decodes_are_inspected_during_the_import():
     files = [path for path in source_files() if "(msgspec.Struct" in path.read_text(encoding="utf-8")]
     modules = [".".join(path.relative_to(SOURCE.parent).with_suffix("").parts) for path in files]

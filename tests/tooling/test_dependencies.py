@@ -1,6 +1,7 @@
 """Reproducible installations: constraints.txt has one version of each installed package."""
 
 import re
+import sys
 import tomllib
 from collections.abc import Iterable
 from contextlib import suppress
@@ -94,7 +95,8 @@ def test_every_transitive_dependency_is_pinned() -> None:
             waiting.extend(wanted_by(requirement))
     names = {canonicalize_name(Requirement(text).name) for text in seen}
     assert sorted(names - PINS.keys()) == []
-    assert sorted(PINS.keys() - names) == [], "pinned, but nothing asks for it"
+    if sys.version_info < (3, 12):  # Later versions do not install all packages, whose dependencies are then unknown.
+        assert sorted(PINS.keys() - names) == [], "pinned, but nothing asks for it"
 
 
 def test_lowest_constraints_have_each_dependency_at_its_lower_bound():

@@ -56,6 +56,7 @@ def commands_of(markdown: str) -> list[str]:
     return [command for command in commands if command and not command.startswith("#")]
 
 
+@pytest.mark.ci
 def test_no_file_names_a_package_registry() -> None:
     named = [
         from_root(path)
@@ -70,6 +71,7 @@ def test_execution_of_data_as_code_is_detected(line: str) -> None:
     assert any(runs_data_as_code(node) for node in ast.walk(ast.parse(line)))
 
 
+@pytest.mark.ci
 def test_source_never_executes_data_as_code() -> None:
     found = [
         f"{from_root(path)}:{getattr(node, 'lineno', 0)}"
@@ -86,6 +88,7 @@ def test_source_file_has_at_most_600_lines() -> None:
     assert {name: size for name, size in sizes.items() if size > MAX_LINES_OF_A_FILE} == {}
 
 
+@pytest.mark.ci
 def test_function_has_at_most_60_lines() -> None:
     long = {
         f"{from_root(path)}:{node.name}": node.end_lineno - node.lineno + 1

@@ -4,6 +4,7 @@ import subprocess
 import sys
 
 import hiredis
+import pytest
 from google_crc32c import extend
 from hypothesis import given
 from hypothesis import strategies as st
@@ -30,6 +31,7 @@ def run_plainly(program):
     return done.stdout.strip()
 
 
+@pytest.mark.ci
 def test_cluster_with_dashboard_works_without_compiled_packages():
     program = """
 from tfraft import MemoryCluster
@@ -48,6 +50,7 @@ asyncio.run(main())
     assert run_plainly(program) == "hello"
 
 
+@pytest.mark.ci
 def test_seed_gives_the_same_run_without_compiled_packages():
     program = """
 from hashlib import sha256

@@ -9,6 +9,7 @@ import struct
 from collections.abc import Callable
 from functools import cache
 from hashlib import sha1
+from importlib.util import find_spec
 from pkgutil import get_data
 from typing import Any, ClassVar, Final
 
@@ -21,7 +22,10 @@ from tfraft.store.scripting.interrupts import Interrupts
 
 MAX_SEARCH_STEPS: Final = 10_000_000
 """Maximum steps of one search for a pattern in C, where instructions are not counted. Takes up to 0.1 s."""
-NEEDS_LUPA: Final = "Lua scripts need the Python package lupa: run `pip install lupa` for all servers, and restart them"
+NEEDS_LUPA: Final = (
+    "Lua scripts need the Python package lupa: run `pip install lupa` for all servers, and restart them. "
+    "On Python 3.15, that needs a C compiler; on 3.11 to 3.14, tf-raft includes it"
+)
 
 _KIB: Final = 1024
 _RESERVE_BYTES: Final = 256 * _KIB
@@ -39,6 +43,11 @@ _FLOATS: Final = {4: struct.Struct(">f"), 8: struct.Struct(">d")}
 _SINGLE_INFINITY: Final = {True: b"\xff\x80\0\0", False: b"\x7f\x80\0\0"}
 
 LuaFunction = Callable[..., Any]
+
+
+def has_lua() -> bool:
+    """Whether the package lupa, which contains Lua, is installed. It is imported only by the first script."""
+    return find_spec("lupa") is not None
 
 
 class OutOfMemory(Exception):
@@ -66,7 +75,7 @@ class Runtime:
             raise PackageMissing(f"Lua scripts cannot run on this server: {error!r}") from error
 
     def _start(self, memory_bytes: int, host: dict[str, LuaFunction]) -> None:
-        from lupa.lua51 import LuaError, LuaRuntime  # Not available in web browsers.
+        from lupa.lua51 import LuaError, LuaRuntime  # It may be missing: see `has_lua`.
         from lupa.lua51 import __file__ as path
 
         self._lua_error: type[Exception] = LuaError
