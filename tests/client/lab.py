@@ -3,7 +3,7 @@
 from collections.abc import Callable, Coroutine
 from typing import Any
 
-from tests.support.recorder import run_steadily
+from tests.support.recorder import run_virtually
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.client.routing import ClusterClient
 from tfraft.core.messages import Message
@@ -118,4 +118,4 @@ def with_client(test: Callable[[ClusterClient], Coroutine[Any, Any, None]], *lea
         finally:
             await client.close()
 
-    run_steadily(main())
+    run_virtually(main())

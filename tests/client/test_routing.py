@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.recorder import eventually, run_steadily
+from tests.support.recorder import eventually, run_virtually
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.client import leader_search
 from tfraft.client.routing import ClusterClient
@@ -93,7 +93,7 @@ def with_client(
         finally:
             await client.close()
 
-    run_steadily(main())
+    run_virtually(main())
 
 
 def test_request_is_sent_to_the_leader_named_by_a_follower() -> None:
@@ -326,7 +326,7 @@ def test_stopped_server_is_not_the_leader_and_gets_a_new_connection() -> None:
         await client.execute(SET)
         await client.close()
 
-    run_steadily(main())
+    run_virtually(main())
     assert connections == ["a", "b", "a"]
 
 

@@ -8,9 +8,11 @@ from typing import Any
 
 import pytest
 
+from tests.support.loops import in_virtual_time
 from tests.support.recorder import DEADLINE_S, run
 from tfraft.adapters.state.files import temporary_of
 from tfraft.clusters.cluster import NodeState
+from tfraft.clusters.local import processes
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.clusters.local.processes import ProcessCluster, TcpCluster
 from tfraft.core.config import IN_PROCESS, RaftConfig
@@ -20,6 +22,7 @@ from tfraft.node.settings import NodeSettings
 __all__ = [
     "BOTH_KINDS",
     "AnyCluster",
+    "QuickCluster",
     "caught_up",
     "leader_after",
     "leader_of",
@@ -30,9 +33,20 @@ __all__ = [
     "until",
 ]
 
+processes.STATUS_TIMEOUT_S = DEADLINE_S / 2  # Tests expect a status from each node that runs, however busy it is.
+
 AnyCluster = MemoryCluster | ProcessCluster
 
+CALM = RaftConfig(election_timeout_s=10.0)
 BOTH_KINDS = pytest.mark.parametrize("kind", ["memory", pytest.param("tcp", marks=pytest.mark.process)])
+
+
+class QuickCluster(MemoryCluster):
+    """Has its first election in virtual time, unless it must wait for a disk."""
+
+    async def _await_leader(self):
+        election = super()._await_leader()
+        await (in_virtual_time(election) if self._home is None else election)
 
 
 def make(
@@ -42,17 +56,20 @@ def make(
     state: str | None = None,
     *,
     fresh: bool = False,
+    calm: bool = False,
     settings: NodeSettings | None = None,
     redis_port: int | None = None,
     **raft: Any,
 ) -> AnyCluster:
-    """A new cluster of this kind, not started yet; `raft` overrides settings of Raft."""
+    """A new cluster of this kind, not started yet; `raft` overrides settings of Raft.
+
+    `calm` is for tests that need no election: processes then keep their leader on a busy machine, too."""
     if kind == "memory":
         config = replace(IN_PROCESS, **raft)
-        return MemoryCluster(
+        return QuickCluster(
             nodes, data=data, state=state, fresh=fresh, settings=settings, config=config, redis_port=redis_port
         )
-    config = RaftConfig(**raft)
+    config = replace(CALM if calm else RaftConfig(), **raft)
     return TcpCluster(
         nodes, data=data, state=state, fresh=fresh, settings=settings, config=config, redis_port=redis_port
     )

@@ -1,14 +1,18 @@
 """Nodes of a cluster of `tf-raft serve` in the process of the test, with their state in memory."""
 
+import asyncio
 import socket
 from types import TracebackType
 from typing import Self
+from unittest.mock import patch
 
 from tests.support.cluster_lab import until
+from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.adapters.state.memory import MemoryDisk, MemorySnapshotStore, MemoryStateManager
 from tfraft.clusters.local.ports import HOST
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
+from tfraft.errors import Unavailable
 from tfraft.node.node import RaftNode
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.settings import NodeSettings
@@ -20,6 +24,15 @@ from tfraft.system import hold_port
 CLUSTER = "c" * 32
 CALM = RaftConfig(election_timeout_s=1.0, heartbeat_interval_s=0.03)
 """Long enough that only the test causes elections, even on a busy machine."""
+
+
+async def _ask_in_loop_time(client, method, body, kind, timeout_s, ask=AdminClient._ask):
+    """gRPC measures a deadline in real time, which passes while the nodes in this process are held up."""
+    try:
+        async with asyncio.timeout(timeout_s):
+            return await ask(client, method, body, kind, None)
+    except TimeoutError:
+        raise Unavailable(f"the node at {client._address} does not answer: Deadline Exceeded") from None
 
 
 class Hosted:
@@ -34,6 +47,7 @@ class Hosted:
         guards: Guards = NO_GUARDS,
         equipment_of=lambda name: Equipment(),
     ) -> None:
+        self._deadlines = patch.object(AdminClient, "_ask", _ask_in_loop_time)
         self._equipment_of = equipment_of
         self._config = config
         self._guards = guards
@@ -49,11 +63,13 @@ class Hosted:
         configuration = Configuration.of({name: self.address(name) for name in self._founders})
         for name in self._founders:
             await self.start(name, configuration)
+        self._deadlines.start()
         return self
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
+        self._deadlines.stop()
         for node in self.nodes.values():
             await node.stop(hand_over=False)
         for held, _ in self._ports.values():

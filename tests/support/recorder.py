@@ -2,9 +2,9 @@
 
 import asyncio
 from collections.abc import Callable, Coroutine
-from time import monotonic
 from typing import Any, TypeVar
 
+from tests.support.loops import SteadyLoop, in_virtual_time
 from tfraft.core.messages import Busy, Message, RequestVote
 from tfraft.core.requests import Answer, NodeRequest
 from tfraft.node.busy import still_arriving
@@ -69,44 +69,21 @@ def run(
     loop_factory: Callable[[], asyncio.AbstractEventLoop] | None = None,
     limit_s: float = 2 * DEADLINE_S,
 ) -> T:
-    """Run `story` on an event loop of its own, and return its result. Fails if a callback or background task fails."""
+    """Run `story` on a new event loop, by default a `SteadyLoop`. Fails if a callback or background task fails."""
     mishaps: list[dict[str, Any]] = []
-    with asyncio.Runner(loop_factory=loop_factory) as runner:
+    with asyncio.Runner(loop_factory=loop_factory or SteadyLoop) as runner:
         result = runner.run(_watched(story, limit_s, mishaps))
     assert not mishaps, mishaps
     return result
 
 
-class SteadyLoop(asyncio.SelectorEventLoop):
-    """An event loop whose clock stops while the process is held up, so that a pause uses up no short timeout.
-
-    It is only for code that takes all times from its event loop."""
-
-    STEP_S = 0.01
-
-    def __init__(self) -> None:
-        self._shown_s = self._read_at = monotonic()
-        super().__init__()
-        self.call_soon(self._beat)
-
-    def time(self) -> float:
-        now = monotonic()
-        self._shown_s += min(now - self._read_at, 2 * self.STEP_S)
-        self._read_at = now
-        return self._shown_s
-
-    def _beat(self) -> None:
-        """Read the clock often enough that it keeps up while the loop is idle."""
-        self.call_later(self.STEP_S, self._beat)
-
-
-def run_steadily(story: Coroutine[Any, Any, T]) -> T:
-    """Like `run`, on a `SteadyLoop`."""
-    return run(story, SteadyLoop)
+def run_virtually(story: Coroutine[Any, Any, T], limit_s: float = 2 * DEADLINE_S) -> T:
+    """Like `run`, in virtual time."""
+    return run(in_virtual_time(story), limit_s=limit_s)
 
 
 def run_on(runner: asyncio.Runner, story: Coroutine[Any, Any, T], limit_s: float = 2 * DEADLINE_S) -> T:
-    """The same on an event loop that several tests share. The tasks that it already has continue."""
+    """Like `run`, on an event loop that several tests share. The tasks that it already has continue."""
     mishaps: list[dict[str, Any]] = []
     result = runner.run(_watched(story, limit_s, mishaps))
     assert not mishaps, mishaps

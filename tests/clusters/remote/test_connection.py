@@ -10,7 +10,7 @@ import pytest
 from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 from tests.support.people import cheap, password_of, users
-from tests.support.recorder import DEADLINE_S, eventually, run_steadily
+from tests.support.recorder import DEADLINE_S, eventually
 from tests.support.relay import Relay
 from tests.support.systems import needs_linux
 from tfraft import Consistency, aconnect
@@ -150,7 +150,7 @@ def test_server_that_has_not_joined_is_named():
             with pytest.raises(Unavailable, match="n4 answers, but has not joined a cluster yet"):
                 await aconnect(hosted.address("n4"), timeout_s=0.5)
 
-    run_steadily(main())
+    run(main())
 
 
 def test_server_of_another_cluster_among_the_addresses_is_not_used():

@@ -5,7 +5,7 @@ from functools import partial
 import pytest
 
 from tests.resp import gateway_lab
-from tests.support.recorder import eventually, run_steadily
+from tests.support.recorder import eventually, run_virtually
 from tests.support.script_lab import Leader
 from tfraft.node.service import scripts
 from tfraft.store import Store, codec, replies
@@ -16,6 +16,7 @@ COUNT = codec.encode([b"INCR", b"n"])
 SCRIPT = codec.encode([b"EVAL", b"return {redis.call('INCR', 'n'), ('x'):rep(1500)}", b"0"])
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize("at_leader", [True, False])
 def test_all_writes_succeed_once_and_in_order(monkeypatch, at_leader):
     monkeypatch.setattr(gateway_lab, "RecordingMachine", Store)
@@ -34,7 +35,7 @@ def test_all_writes_succeed_once_and_in_order(monkeypatch, at_leader):
                     gateway._batcher.flush()
             await eventually(lambda: len(answers) == 2 * len(commands))
 
-    run_steadily(story())
+    run_virtually(story())
     parsed = [replies.parse(answers[place].response) for place in sorted(answers)]
     assert [reply[0] if isinstance(reply, list) else reply for reply in parsed] == list(range(1, len(answers) + 1))
 

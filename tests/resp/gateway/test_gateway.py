@@ -8,7 +8,7 @@ from functools import partial
 import pytest
 
 from tests.resp.gateway_lab import RecordingMachine, follower, three_gateways
-from tests.support.recorder import eventually, run_steadily
+from tests.support.recorder import eventually, run_virtually
 from tfraft.core.config import IN_PROCESS, RaftConfig
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, Busy
@@ -77,7 +77,7 @@ def test_writes_of_one_turn_are_sent_to_the_leader_as_one_batch_in_order() -> No
             lab.answer("b", all_done("x", "y", "z"))
             assert [answer.response for answer in await lab.answered("1", "2", "3")] == [b"x", b"y", b"z"]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_writes_accumulate_while_a_batch_is_in_progress() -> None:
@@ -94,7 +94,7 @@ def test_writes_accumulate_while_a_batch_is_in_progress() -> None:
             lab.answer("b", done("x"))
             assert await lab.batch("b", 1) == ClientBatch((writes("2", "3"),))
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_reads_and_registrations_do_not_wait_for_other_requests() -> None:
@@ -109,7 +109,7 @@ def test_reads_and_registrations_do_not_wait_for_other_requests() -> None:
             lab.answer("b", done("3"), 2)
             assert await lab.answered("registration") == [Answer(AnswerStatus.OK, b"3")]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_batch_is_limited_in_number_and_bytes_except_for_a_single_request() -> None:
@@ -126,7 +126,7 @@ def test_a_batch_is_limited_in_number_and_bytes_except_for_a_single_request() ->
                 lab.answer("b", done(*["x"] * size), number)
             assert sizes == [1, 1, BATCH_REQUESTS, 1]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_session_writes_keep_their_order_among_other_writes() -> None:
@@ -138,7 +138,7 @@ def test_session_writes_keep_their_order_among_other_writes() -> None:
             lab.answer("b", done(codec.encode([b"x", b"y"]).decode("latin-1"), "z"))
             assert await lab.batch("b", 1) == ClientBatch((write("3"),))
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_reads_that_need_no_leader_are_answered_locally() -> None:
@@ -153,7 +153,7 @@ def test_reads_that_need_no_leader_are_answered_locally() -> None:
                 assert answer.status is AnswerStatus.OK
                 assert consistency is not Consistency.STALE or nodes.nodes[leader].raft.state.read_round == before
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_every_node_accepts_requests_and_reads_see_all_acknowledged_writes() -> None:
@@ -167,7 +167,7 @@ def test_every_node_accepts_requests_and_reads_see_all_acknowledged_writes() -> 
                 for other in nodes.gateways.values():
                     assert (await asked(other, READ)).response == b" ".join(expected)
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 # --- When the leader changes ---
@@ -184,7 +184,7 @@ def test_unfinished_requests_go_to_the_next_leader_in_order_before_later_ones() 
             lab.answer("b", Answer(AnswerStatus.NOT_LEADER))
             assert await lab.batch("c") == ClientBatch((writes("1", "2"), write("3")))
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_requests_leave_a_silent_leader_for_the_next_one_and_keep_their_order_and_numbers():
@@ -199,7 +199,7 @@ def test_requests_leave_a_silent_leader_for_the_next_one_and_keep_their_order_an
                 [(1, 1), (2, 1)],
             )
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_new_leader_first_executes_the_requests_that_it_has_sent_to_the_silent_one():
@@ -211,7 +211,7 @@ def test_a_new_leader_first_executes_the_requests_that_it_has_sent_to_the_silent
             lab.ask("2", write("2"))
             await eventually(lambda: lab.commands() == [b"1", b"2"])
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_write_without_a_session_stays_with_the_old_leader():
@@ -225,7 +225,7 @@ def test_a_write_without_a_session_stays_with_the_old_leader():
             lab.answer("b", done("x"))
             assert await lab.answered("1") == [Answer(AnswerStatus.OK, b"x")]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_deposed_leader_forwards_requests_only_after_its_own_have_ended() -> None:
@@ -242,7 +242,7 @@ def test_a_deposed_leader_forwards_requests_only_after_its_own_have_ended() -> N
             lab.node.receive(AppendEntries(lab.term, "c", 0, 0, Entries.of(Entry(lab.term, EntryKind.NO_OP)), 1))
             assert await lab.batch("c") == ClientBatch((write("1"), write("2")))
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_write_with_unknown_outcome_is_repeated_with_the_same_number() -> None:
@@ -256,7 +256,7 @@ def test_a_write_with_unknown_outcome_is_repeated_with_the_same_number() -> None
             assert await lab.batch("c") == ClientBatch((write("1"), write("2")))
             assert await lab.numbers("c") == [(1, 1), (2, 1)]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 @pytest.mark.parametrize("request_", [in_session(1), READ, RegisterClient()], ids=["in a session", "read", "register"])
@@ -271,7 +271,7 @@ def test_requests_that_can_be_repeated_safely_are_repeated_if_their_outcome_is_u
             lab.answer("c", done("x"))
             assert await lab.answered("it") == [Answer(AnswerStatus.OK, b"x")]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_refusal_after_an_attempt_with_unknown_outcome_is_an_unknown_outcome() -> None:
@@ -286,7 +286,7 @@ def test_a_refusal_after_an_attempt_with_unknown_outcome_is_an_unknown_outcome()
             assert answer.status is AnswerStatus.TIMEOUT
             assert answer.reason == "an earlier attempt may have been executed, but there is no session 7"
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 @pytest.mark.parametrize("status", [AnswerStatus.REFUSED, AnswerStatus.OVERLOADED, AnswerStatus.SESSION_EXPIRED])
@@ -298,7 +298,7 @@ def test_other_answers_are_returned_to_the_client(status: AnswerStatus) -> None:
             lab.answer("b", Answer(status, reason="because"))
             assert await lab.answered("it") == [Answer(status, reason="because")]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_batch_with_missing_answers_is_repeated() -> None:
@@ -310,7 +310,7 @@ def test_a_batch_with_missing_answers_is_repeated() -> None:
             lab.answer("b", Answer(AnswerStatus.OK, answers=(Answer(AnswerStatus.OK),)))
             assert await lab.batch("b", 1) == ClientBatch((write("1"), in_session(2)))
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_pipelines_through_all_nodes_keep_their_order_when_leader_after_leader_is_deposed() -> None:
@@ -351,7 +351,7 @@ def test_pipelines_through_all_nodes_keep_their_order_when_leader_after_leader_i
             refused = {command for command, status in outcomes.items() if status is AnswerStatus.NOT_LEADER}
             assert not refused & set(machine.written)
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_requests_wait_for_the_next_leader() -> None:
@@ -362,7 +362,7 @@ def test_requests_wait_for_the_next_leader() -> None:
             answers = [asked(gateway, write(name)) for name, gateway in nodes.gateways.items()]
             assert {answer.status for answer in await asyncio.gather(*answers)} == {AnswerStatus.OK}
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 # --- The limits ---
@@ -386,7 +386,7 @@ def test_without_a_leader_in_time_the_request_is_refused_as_not_executed() -> No
             lab.ask("later", write("2"))
             assert await lab.batch("b") == ClientBatch((write("2"),))
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_failed_read_has_a_reason() -> None:
@@ -396,7 +396,7 @@ def test_a_failed_read_has_a_reason() -> None:
             [answer] = await lab.answered("stale")
             assert answer == Answer(AnswerStatus.NOT_LEADER, reason="the state of a is of unknown age")
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_leader_that_does_not_answer_is_abandoned_after_a_timeout() -> None:
@@ -407,7 +407,7 @@ def test_a_leader_that_does_not_answer_is_abandoned_after_a_timeout() -> None:
             write_answer, read_answer = await lab.answered("write", "read")
             assert (write_answer.status, read_answer.status) == (AnswerStatus.TIMEOUT, AnswerStatus.NOT_LEADER)
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_read_that_takes_too_long_is_not_sent_to_the_same_leader_again():
@@ -417,7 +417,7 @@ def test_a_read_that_takes_too_long_is_not_sent_to_the_same_leader_again():
             await lab.answered("read")
             assert lab.leaders["b"].requests == [READ]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_forwarded_read_waits_beyond_its_timeout_while_the_leader_is_busy():
@@ -432,7 +432,7 @@ def test_a_forwarded_read_waits_beyond_its_timeout_while_the_leader_is_busy():
             lab.answer("b", done("x"))
             assert await lab.answered("read") == [Answer(AnswerStatus.OK, b"x")]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_forwarded_read_waits_beyond_its_timeout_while_its_answer_arrives():
@@ -446,7 +446,7 @@ def test_a_forwarded_read_waits_beyond_its_timeout_while_its_answer_arrives():
             lab.answer("b", done("x"))
             assert await lab.answered("read") == [Answer(AnswerStatus.OK, b"x")]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_request_is_repeated_only_a_few_times_after_unknown_outcomes():
@@ -458,7 +458,7 @@ def test_a_request_is_repeated_only_a_few_times_after_unknown_outcomes():
                 lab.answer("b", UNKNOWN, number)
             assert await lab.answered("read") == [UNKNOWN]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_read_is_not_repeated_after_its_client_has_left():
@@ -477,7 +477,7 @@ def test_a_read_is_not_repeated_after_its_client_has_left():
             await eventually(lambda: client.answer)
             assert lab.leaders["c"].requests == []
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_writes_wait_behind_a_batch_while_the_leader_is_busy():
@@ -497,7 +497,7 @@ def test_writes_wait_behind_a_batch_while_the_leader_is_busy():
         await eventually(lambda: lab.gateway._writes._waiting)
         return lab.gateway._writes._waiting
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_write_that_a_busy_leader_refuses_at_last_is_sent_again():
@@ -514,7 +514,7 @@ def test_a_write_that_a_busy_leader_refuses_at_last_is_sent_again():
             lab.answer("b", Answer(AnswerStatus.NOT_LEADER))
             assert await lab.batch("b", 1) == ClientBatch((write("1"),))
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_requests_wait_for_a_busy_follower_beyond_their_timeout():
@@ -528,7 +528,7 @@ def test_requests_wait_for_a_busy_follower_beyond_their_timeout():
             lab.gateway._writes._check_timeouts(asyncio.get_running_loop().time())
             assert lab.answers == {}
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_an_isolated_leader_answers_all_clients() -> None:
@@ -545,7 +545,7 @@ def test_an_isolated_leader_answers_all_clients() -> None:
             await eventually(lambda: len(answers) == 2)
             assert {answer.status for answer in answers} == {AnswerStatus.TIMEOUT, AnswerStatus.NOT_LEADER}
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_an_invalid_sequence_number_is_refused_and_does_not_affect_other_requests() -> None:
@@ -558,7 +558,7 @@ def test_an_invalid_sequence_number_is_refused_and_does_not_affect_other_request
             assert {answer.status for answer in refused} == {AnswerStatus.REFUSED}
             assert len((await lab.batch("b")).requests) == 1
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_closing_the_gateway_ends_all_pending_requests() -> None:
@@ -575,7 +575,7 @@ def test_closing_the_gateway_ends_all_pending_requests() -> None:
                 AnswerStatus.NOT_LEADER,
             ]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_request_that_ends_in_the_turn_of_closing_gets_one_answer() -> None:
@@ -595,7 +595,7 @@ def test_a_request_that_ends_in_the_turn_of_closing_gets_one_answer() -> None:
             await closing[0]
             assert answers == [Answer(AnswerStatus.OK, b"seen")]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_the_status_is_that_of_the_node_without_its_metrics() -> None:
@@ -605,7 +605,7 @@ def test_the_status_is_that_of_the_node_without_its_metrics() -> None:
             told, now = lab.gateway.status(), lab.node.status()
             assert replace(told, clock_s=0.0, heard_s={}) == replace(now, clock_s=0.0, heard_s={}, metrics=[])
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_a_write_that_is_refused_at_once_is_freed_without_the_garbage_collector():
@@ -626,7 +626,7 @@ def test_a_write_that_is_refused_at_once_is_freed_without_the_garbage_collector(
             assert (statuses, reference()) == ([AnswerStatus.OVERLOADED], None)
 
     statuses = []
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_stale_read_at_a_node_that_has_stopped_fails_instead_of_being_repeated_without_a_pause():
@@ -637,4 +637,4 @@ def test_stale_read_at_a_node_that_has_stopped_fails_instead_of_being_repeated_w
             await eventually(lambda: lab.answers)
             assert lab.answers["read"].status is AnswerStatus.NOT_LEADER
 
-    run_steadily(story())
+    run_virtually(story())

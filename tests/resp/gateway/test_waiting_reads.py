@@ -1,7 +1,7 @@
 """Reads that have to wait hold up no others, and do not wait forever."""
 
 from tests.resp.gateway_lab import follower
-from tests.support.recorder import run_steadily
+from tests.support.recorder import run_virtually
 from tfraft.core.messages import Busy
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, Consistency
 from tfraft.node.postponing import POSTPONED
@@ -22,7 +22,7 @@ def test_new_read_is_sent_apart_from_those_that_the_leader_has_postponed():
             batches = [(await lab.batch("b", number)).requests for number in (2, 3)]
             assert set(batches) == {(LARGE,), (SMALL,)}
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_postponed_read_gets_its_answer():
@@ -34,7 +34,7 @@ def test_postponed_read_gets_its_answer():
                 lab.answer("b", answer, number)
             assert await lab.answered("large") == [VALUE]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
 
 
 def test_stale_read_at_a_node_that_is_behind_does_not_wait_for_a_busy_leader(monkeypatch):
@@ -47,4 +47,4 @@ def test_stale_read_at_a_node_that_is_behind_does_not_wait_for_a_busy_leader(mon
             lab.ask("stale", ClientQuery(b"all", Consistency.STALE, 1e-9))
             assert [answer.status for answer in await lab.answered("stale")] == [AnswerStatus.NOT_LEADER]
 
-    run_steadily(scenario())
+    run_virtually(scenario())
