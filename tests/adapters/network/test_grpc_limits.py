@@ -1,5 +1,7 @@
 """Messages that gRPC cannot transport, and limits."""
 
+import asyncio
+
 import pytest
 from grpc import StatusCode
 
@@ -27,6 +29,7 @@ from tfraft.core.requests import (
 )
 
 
+@pytest.mark.ci
 def test_request_above_the_size_limit_is_refused_and_not_sent() -> None:
     async def story() -> None:
         handler = Recorder(answer=lambda _: OK)
@@ -122,5 +125,23 @@ def test_connection_beyond_the_limit_is_closed_and_a_later_one_accepted() -> Non
             assert await second.request(ClientRequest(b"2"), 20) == OK
             await second.close()
             await third.close()
+
+    run(story())
+
+
+@pytest.mark.parametrize("is_answered_first", [True, False])
+def test_peer_keeps_only_one_connection_after_a_request_and_a_message(is_answered_first):
+    async def story():
+        handler = Recorder()
+        async with serving(handler, GrpcServer(max_connections=1)) as server:
+            peer = connect("n2", server.address)
+            asking = asyncio.create_task(peer.request(ClientRequest(b"1"), 20))
+            await handler.until(lambda: handler.requests)
+            if not is_answered_first:
+                peer.send(vote())
+            handler.on_answers[0](OK)
+            assert await asking == OK
+            await eventually(lambda: handler.messages, meanwhile=lambda: peer.send(vote()))
+            await peer.close()
 
     run(story())

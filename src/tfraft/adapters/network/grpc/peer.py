@@ -106,6 +106,7 @@ class GrpcPeerConnection:
         self._connection = GrpcChannel(address, credentials, server_id)
         self._patient = GrpcChannel(address, credentials, server_id, BUSY_PING_TIMEOUT_MS)
         """The channel for requests until the first Raft message is sent. Each channel connects on first use."""
+        self._patient_requests = 0
         self._outbox = Outbox()
         self._wake = asyncio.Event()
         self._sender: asyncio.Task[None] | None = None
@@ -136,7 +137,22 @@ class GrpcPeerConnection:
             return Answer(AnswerStatus.REFUSED, reason=str(error))
         if message.ByteSize() > MAX_MESSAGE_BYTES:
             return Answer(AnswerStatus.REFUSED, reason=f"a request can have at most {MAX_MESSAGE_BYTES} bytes")
-        delivered, channel = False, self._patient if self._sender is None else self._connection
+        if self._sender is not None:
+            return await self._request(self._connection, message, timeout_s)
+        self._patient_requests += 1
+        try:
+            return await self._request(self._patient, message, timeout_s)
+        finally:
+            self._patient_requests -= 1
+            await self._close_replaced_channel()
+
+    async def _close_replaced_channel(self) -> None:
+        """It would keep a place at a server that limits its connections, perhaps the one that messages need."""
+        if self._sender is not None and not self._patient_requests:
+            await self._patient.close()
+
+    async def _request(self, channel: GrpcChannel, message: RequestMessage, timeout_s: float) -> Answer:
+        delivered = False
         try:
             async with asyncio.timeout(timeout_s):
                 if await channel.connect():
@@ -175,6 +191,7 @@ class GrpcPeerConnection:
 
     async def _keep_sending(self) -> None:
         """Open a stream to the server when there is a first message, and a new one whenever it ends."""
+        await self._close_replaced_channel()
         while True:
             await self._wake.wait()
             while not await self._connection.connect():
