@@ -1,6 +1,10 @@
 """Whatever the file of a student does, the check ends and reports the line."""
 
+import os
 import signal
+import subprocess
+import sys
+import time
 
 import pytest
 
@@ -14,6 +18,7 @@ from tfraft.course.steps import STEPS
 START = "me.request_votes()"
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("code", "rule", "facts"),
     [
@@ -81,6 +86,7 @@ def test_report_contains_the_output_of_the_failed_run(tmp_path):
     assert checked(tmp_path, "election", code, 0).failure.printed.startswith("no votes for <s1: candidate in term 1>\n")
 
 
+@pytest.mark.ci
 def test_check_gives_the_same_report_each_time(tmp_path):
     code = changed("election", "me.voted_for not in (None, request.candidate_id)", "random.random() < 0.1")
     first, second = (checked(tmp_path, "election", f"import random\n{code}") for _ in range(2))
@@ -99,24 +105,39 @@ def test_endless_loop_is_stopped_and_its_line_reported(tmp_path):
 @pytest.mark.process
 @pytest.mark.parametrize("code", ["__import__('threading').Event().wait()", "sum(range(10**15))"])
 def test_code_that_waits_for_ever_or_loops_in_c_is_stopped_and_its_line_reported(code, tmp_path, monkeypatch):
-    monkeypatch.setattr(time_limit, "_STUCK_S", 4)
+    monkeypatch.setattr(time_limit, "_STUCK_S", 2)
     (tmp_path / "election.py").write_text(changed("election", START, code))
     report = check_apart(STEPS["election"], tmp_path / "election.py", 0, run_timeout_s=0.5)
     assert line_of(tmp_path, "election", report) == code
 
 
+SUSPENDED = """
+import io, os, signal, threading
+from tfraft.course.time_limit import TimeLimit
+
+class Stacks(io.FileIO):
+    def seek(self, place): pass
+    def truncate(self): has_looked.set()
+
+has_looked = threading.Event()
+TimeLimit(1.0, 1.0, Stacks(1, "w"))
+os.kill(os.getpid(), signal.SIGSTOP)
+for _ in range(2):
+    has_looked.clear()
+    has_looked.wait()
+os._exit(0)
+"""
+
+
 @pytest.mark.process
 @pytest.mark.skipif(not hasattr(signal, "SIGSTOP"), reason="a process cannot be suspended here")
-def test_time_in_which_the_process_does_not_run_is_not_counted(tmp_path):
-    suspends = """
-import os, signal, subprocess
-if not hasattr(os, "was_suspended"):
-    os.was_suspended = True
-    os.waker = subprocess.Popen(f"sleep 9; while kill -CONT {os.getpid()}; do sleep 0.1; done", shell=True)
-    os.kill(os.getpid(), signal.SIGSTOP)
-"""
-    (tmp_path / "election.py").write_text(STEPS["election"].answer + suspends)
-    assert check_apart(STEPS["election"], tmp_path / "election.py", 0, run_timeout_s=8.0).failure is None
+def test_time_in_which_the_process_does_not_run_is_not_counted():
+    """Nor may the stack be written afterwards: that crashed the check of correct solutions."""
+    with subprocess.Popen([sys.executable, "-c", SUSPENDED], stdout=subprocess.PIPE) as process:
+        os.waitpid(process.pid, os.WUNTRACED)
+        time.sleep(1.2)  # The subject of the test. Any longer pause has the same result.
+        process.send_signal(signal.SIGCONT)
+        assert (process.stdout.read(), process.wait()) == (b"", 0)
 
 
 @pytest.mark.parametrize(
@@ -189,6 +210,7 @@ def test_misspelt_field_is_reported_when_it_matters(tmp_path):
     assert line_of(tmp_path, "election", report) == "me.votedfor = request.candidate_id"
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be", "utf-32", "cp1252"])
 def test_file_from_any_editor_gets_the_same_explanation(encoding, tmp_path):
     code = changed("election", START, "1 / 0  # für §3.4")

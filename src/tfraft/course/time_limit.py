@@ -3,11 +3,15 @@
 A thread looks at the main thread several times a second. It counts CPU time, and the looks at which the main thread was
 still at the same instruction, as in `sleep` or `input`. Time in which other processes have the processor counts as
 neither. A loop in C, such as `sum(range(10**15))`, stops that thread as well. Then `faulthandler` writes the stack to a
-file once a second, and the parent process notices that with `is_stuck`. None of this needs signals.
+file once a second, and the parent process notices that with `is_stuck`.
+
+That second is CPU time where the system has such a timer. A timer in real time also expires after a pause of the
+process, and `faulthandler` can then crash, because it reads the stack while the main thread changes it.
 """
 
 import faulthandler
 import os
+import signal
 import sys
 import threading
 import time
@@ -18,6 +22,7 @@ TIME_IS_UP: Final = 124
 """The exit code, which is also that of the program `timeout`."""
 _LOOK_S: Final = 0.1
 _STUCK_S: Final = 10
+_HAS_CPU_TIMER: Final = hasattr(signal, "setitimer") and hasattr(faulthandler, "register")
 
 
 class TimeLimit:
@@ -31,6 +36,8 @@ class TimeLimit:
         self._waited_s = 0.0
         self._ends_s = self._used_s() + total_s
         self._run_ends_s = inf
+        if stacks is not None and _HAS_CPU_TIMER:
+            faulthandler.register(signal.SIGPROF, stacks)
         self._postpone_stacks()
         threading.Thread(target=self._watch, args=(threading.get_ident(),), daemon=True).start()
 
@@ -43,7 +50,10 @@ class TimeLimit:
 
     def _postpone_stacks(self) -> None:
         if self._stacks is not None:
-            faulthandler.dump_traceback_later(1.0, repeat=True, file=self._stacks)
+            if _HAS_CPU_TIMER:
+                signal.setitimer(signal.ITIMER_PROF, 1.0, 1.0)
+            else:
+                faulthandler.dump_traceback_later(1.0, repeat=True, file=self._stacks)
             self._stacks.seek(0)
             self._stacks.truncate()
 
@@ -64,4 +74,4 @@ class TimeLimit:
 
 def is_stuck(stacks: str) -> bool:
     """Whether the process that has written these stacks is in a loop that its `TimeLimit` cannot end."""
-    return stacks.count("Timeout (") >= _STUCK_S
+    return stacks.count("Current thread " if _HAS_CPU_TIMER else "Timeout (") >= _STUCK_S
