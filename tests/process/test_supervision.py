@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.process.lab import children_of, is_alive
-from tests.support.cluster_lab import caught_up, leader_of, make_saves_fail, others, run, until
+from tests.support.cluster_lab import caught_up, leader_of, make, make_saves_fail, others, run, until
 from tests.support.recorder import DEADLINE_S
 from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.local import node_process as supervisor
@@ -274,3 +274,14 @@ def test_node_ends_when_its_control_pipe_is_closed(tmp_path: Path) -> None:
         assert StartupResult.decode(node.stdout.readline()) == StartupResult()
         node.stdin.close()
         assert node.wait(DEADLINE_S) == 0
+
+
+def test_faults_reach_a_node_that_is_held_up_for_more_than_a_second():
+    async def main():
+        async with make("tcp", calm=True) as cluster:
+            os.kill(cluster.pids["n2"], signal.SIGSTOP)
+            asyncio.get_running_loop().call_later(1.2, os.kill, cluster.pids["n2"], signal.SIGCONT)
+            await cluster.slow("n2", 0.001)
+            assert await cluster.incr("n") == 1
+
+    run(main())

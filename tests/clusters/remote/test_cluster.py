@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.cluster_lab import run, until
 from tests.support.hosted import Hosted
+from tests.support.recorder import eventually
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.remote.cluster import RemoteCluster
@@ -93,6 +94,7 @@ def test_remote_cluster_must_be_used_in_async_with() -> None:
     run(main())
 
 
+@pytest.mark.ci
 def test_remote_cluster_reports_leader_changes_and_unreachable_servers() -> None:
     async def main() -> None:
         async with Hosted("n1", "n2", "n3") as hosted:
@@ -269,5 +271,16 @@ def test_find_cluster_returns_the_cluster_id_through_the_leader() -> None:
             assert await find_cluster([hosted.address(follower)], "n3") == "c" * 32
             with pytest.raises(SettingError, match="n2 is already a member; if its data is lost, remove n2 and join"):
                 await find_cluster([hosted.address(follower)], "n2")
+
+    run(main())
+
+
+def test_change_of_members_is_unavailable_if_no_server_answers_any_more():
+    async def main():
+        async with Hosted("n1") as hosted, RemoteCluster(hosted.addresses) as cluster:
+            await hosted.stop("n1")
+            await eventually(lambda: cluster.latest_status is None)
+            with pytest.raises(Unavailable, match="n1 cannot be reached"):
+                await cluster.add("n1")
 
     run(main())

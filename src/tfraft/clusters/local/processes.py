@@ -37,6 +37,9 @@ from tfraft.server.transports import Transport, client_of
 from tfraft.trace.step import Network
 from tfraft.trace.traced_raft import OnStep
 
+STATUS_TIMEOUT_S: Final = 1.0
+FAULTS_TIMEOUT_S: Final = 10.0
+"""How long a node may take to accept new faults. ADD sends them too, and must not fail just because a node is busy."""
 RESUME_TIMEOUT_S: Final = 10.0
 """How long to wait for an answer of a process after a pause."""
 POLL_INTERVAL_S: Final = 0.05
@@ -218,7 +221,7 @@ class ProcessNodes(Nodes):
             )
 
     async def break_links(self, server_id: ServerId, faults: Network) -> None:
-        await self._running[server_id].admin.links(faults)
+        await self._running[server_id].admin.links(faults, FAULTS_TIMEOUT_S)
 
     def watch(self, on_step: OnStep | None) -> None:
         self._on_step = on_step
@@ -227,7 +230,7 @@ class ProcessNodes(Nodes):
 
     async def status(self, server_id: ServerId) -> NodeStatus | None:
         try:
-            return await self._running[server_id].admin.status(timeout_s=1.0)
+            return await self._running[server_id].admin.status(STATUS_TIMEOUT_S)
         except Unavailable:
             return None
 

@@ -308,8 +308,8 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
 
     def _advertised(self, server_id: ServerId) -> str:
         """The address at which the other servers reach a member; it can differ from ours."""
-        latest = self._status.latest
-        assert latest is not None, "a member comes from the status of a server"
+        if (latest := self._status.latest) is None:
+            raise Unavailable(f"no server answers: {self._reachability()}")
         return members_of(latest)[server_id]
 
     def _refuse_to_start(self, server_id: ServerId) -> NoReturn:
