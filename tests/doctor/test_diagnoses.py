@@ -88,6 +88,7 @@ def test_healthy_cluster_has_no_diagnoses() -> None:
     run(story())
 
 
+@pytest.mark.ci
 def test_missing_leader_is_explained_by_an_unreachable_server_with_the_longest_log() -> None:
     async def story() -> None:
         async with make("memory", 5) as cluster:
@@ -183,6 +184,7 @@ def test_unreachable_cluster_and_server_without_a_cluster_are_reported() -> None
 # --- Connections between servers ---
 
 
+@pytest.mark.ci
 def test_follower_without_replies_to_its_leader_is_reported() -> None:
     async def story() -> None:
         async with make("memory", 3, **CALM) as cluster:
@@ -223,6 +225,7 @@ class SlowFiles(MeteredFiles, SlowDisk):
     """The same disk for logs, with measurements."""
 
 
+@pytest.mark.ci
 def test_disk_with_syncs_longer_than_a_heartbeat_is_reported(tmp_path: Path) -> None:
     async def story() -> None:
         state = WalStateManager("n1", tmp_path / "n1", files=SlowFiles(), segment_size_bytes=1 << 16)
@@ -292,8 +295,10 @@ def test_follower_that_is_behind_is_reported(lag_s: float, names: list[str]) -> 
 
 
 async def keep_writing(cluster: AnyCluster) -> None:
+    """Write so that snapshots follow each other more slowly than a piece arrives, but faster than all pieces."""
     while True:
         await cluster.set("a", "1")
+        await asyncio.sleep(0.002)
 
 
 def test_server_under_repair_is_reported_as_having_no_vote(tmp_path: Path) -> None:

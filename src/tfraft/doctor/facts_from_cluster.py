@@ -57,10 +57,11 @@ async def collect_settled(collect: Callable[[], Awaitable[Facts]]) -> Facts:
     """Collect facts twice, as changes take a moment to show, then until it is clear whether there is a leader."""
     facts = await collect()
     timeout_s = max((status.election_timeout_s for status in facts.cluster.statuses.values()), default=0.0)
-    give_up_at_s = time.monotonic() + WAIT_TIMEOUTS * timeout_s
+    now = asyncio.get_running_loop().time
+    give_up_at_s = now() + WAIT_TIMEOUTS * timeout_s
     await asyncio.sleep(timeout_s)
     facts = await collect()
-    while may_change(facts) and time.monotonic() < give_up_at_s:
+    while may_change(facts) and now() < give_up_at_s:
         await asyncio.sleep(RETRY_INTERVAL_S)
         facts = await collect()
     return facts
