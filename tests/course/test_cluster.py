@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from tests.course.solutions import answer, changed, correct_files
-from tests.support.recorder import eventually, run
+from tests.support.recorder import eventually, run_virtually
 from tfraft.clusters.cluster import NodeState
 from tfraft.core.requests import AnswerStatus
 from tfraft.course.cluster import TICK_S, StudentCluster
@@ -44,7 +44,7 @@ def test_acknowledged_command_survives_the_loss_of_the_leader(tmp_path):
             await cluster.kill_node(cluster.leader[0])
             assert await execute(cluster, "GET", "greeting") == b"$12\r\nhello w\xc3\xb6rld\r\n"
 
-    run(story())
+    run_virtually(story())
 
 
 def test_command_that_would_wait_says_that_it_does_not(tmp_path):
@@ -52,7 +52,7 @@ def test_command_that_would_wait_says_that_it_does_not(tmp_path):
         async with cluster_of(tmp_path) as cluster:
             assert b"do not wait" in await execute(cluster, "BLPOP", "none", "0")
 
-    run(story())
+    run_virtually(story())
 
 
 def test_first_two_steps_alone_keep_commands_when_all_nodes_restart(tmp_path):
@@ -64,7 +64,7 @@ def test_first_two_steps_alone_keep_commands_when_all_nodes_restart(tmp_path):
                 await cluster.start_node(member.server_id)
             assert await execute(cluster, "INCR", "count") == b":22\r\n"
 
-    run(story())
+    run_virtually(story())
 
 
 def test_whole_node_keeps_commands_when_all_nodes_restart():
@@ -79,7 +79,7 @@ def test_whole_node_keeps_commands_when_all_nodes_restart():
             assert await execute(cluster, "GET", "a") == b"$2\r\nbc\r\n"
             assert (await execute(cluster, "INCR", "a")).startswith(b"-ERR your node has only GET")
 
-    run(story())
+    run_virtually(story())
 
 
 def test_whole_node_shows_its_messages_by_type_and_its_log():
@@ -95,7 +95,7 @@ def test_whole_node_shows_its_messages_by_type_and_its_log():
             assert {tuple(step.state["unknown"]) for step in steps if "unknown" in step.state} == {("leader", "votes")}
             await eventually(lambda: {node.leader_id for node in cluster._nodes.values()} == {cluster.leader[0]})
 
-    run(story())
+    run_virtually(story())
 
 
 def test_leader_of_whole_nodes_has_contact_with_the_followers_that_answer():
@@ -115,7 +115,7 @@ def test_leader_of_whole_nodes_has_contact_with_the_followers_that_answer():
             await write
             assert [(peer.match_index, peer.heard_s is not None) for peer in peers] == [(1, True), (0, False)]
 
-    run(story())
+    run_virtually(story())
 
 
 @pytest.mark.parametrize("is_whole", [True, False])
@@ -142,7 +142,7 @@ def test_node_that_needs_discarded_entries_receives_a_snapshot(tmp_path):
             digests = {cluster._nodes[name].store.digest() for name in (absent, cluster.leader[0])}
             assert len(digests) == 1
 
-    run(story())
+    run_virtually(story())
 
 
 @pytest.mark.slow
@@ -168,7 +168,7 @@ def test_solutions_of_any_style_bring_a_restarted_node_up_to_date(styles, tmp_pa
             assert await execute(cluster, "INCR", "count") == b":26\r\n"
             assert {member.state for member in cluster.members} == {NodeState.RUNNING}
 
-    run(story())
+    run_virtually(story())
 
 
 def test_leader_can_be_replaced_by_a_new_node(tmp_path):
@@ -182,7 +182,7 @@ def test_leader_can_be_replaced_by_a_new_node(tmp_path):
             assert await execute(cluster, "GET", "a") == b"$1\r\n1\r\n"
             assert {*(await cluster.status(cluster.leader[0])).voters} == {"n1", "n2", "n3", "n4"} - {first}
 
-    run(story())
+    run_virtually(story())
 
 
 def test_each_command_is_executed_once_despite_killed_nodes_and_partitions(tmp_path):
@@ -208,7 +208,7 @@ def test_each_command_is_executed_once_despite_killed_nodes_and_partitions(tmp_p
             assert sorted(replies) == sorted(b":%d\r\n" % number for number in range(1, len(commands) + 1))
             assert {member.state for member in cluster.members} == {NodeState.RUNNING}
 
-    run(story(), limit_s=120)
+    run_virtually(story(), limit_s=120)
 
 
 def test_node_with_an_exception_fails_and_its_line_is_reported(tmp_path):
@@ -222,7 +222,7 @@ def test_node_with_an_exception_fails_and_its_line_is_reported(tmp_path):
             line = 1 + code[: code.index("(comand)")].count("\n")
             assert failed.detail.endswith(f"(line {line})")
 
-    run(story())
+    run_virtually(story())
 
 
 def test_exception_during_a_command_fails_only_one_node(tmp_path):
@@ -237,7 +237,7 @@ def test_exception_during_a_command_fails_only_one_node(tmp_path):
                 await execute(cluster, "SET", "x", "1")
             assert await execute(cluster, "GET", "a") == b"$1\r\n1\r\n"
 
-    run(story())
+    run_virtually(story())
 
 
 def test_file_without_a_required_function_is_refused(tmp_path):
@@ -251,3 +251,11 @@ def test_command_with_any_bytes_is_readable_in_the_log():
     command = TimedCommand(1735689600000, [b"SET", b"a b", b"\xff\x00"])
     assert command.encode() == '1735689600000 ["SET", "a b", "\\udcff\\u0000"]'
     assert TimedCommand.decode(command.encode()) == command
+
+
+def test_script_without_lua_gets_the_remedy(tmp_path, without_lua):
+    async def story():
+        async with cluster_of(tmp_path) as cluster:
+            assert b"pip install lupa" in await execute(cluster, "EVAL", "return 1", "0")
+
+    run_virtually(story())

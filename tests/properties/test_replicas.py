@@ -7,8 +7,8 @@ import re
 import pytest
 
 from tfraft.store import Store, codec, scanning, snapshot, snapshot_pieces
-from tfraft.store.commands.scripts import is_installed
 from tfraft.store.fingerprint import Fingerprint
+from tfraft.store.scripting.runtime import has_lua
 from tfraft.store.transactions import replies_in
 from tfraft.store.types import chunked_value, chunks, member_index, moments, score_table, sorted_set_value
 
@@ -117,7 +117,7 @@ def script(chance, read_only=False):
 
 def simple(chance):
     kind = chance.random()
-    if kind < 0.05 and is_installed():
+    if kind < 0.05 and has_lua():
         words = script(chance)
     else:
         table = RARE_WRITES if kind < 0.08 else WRITES if kind < 0.85 else READS

@@ -1,6 +1,5 @@
 """EVAL and SCRIPT from a client: one entry in the log, or none for scripts that only read."""
 
-import sys
 from hashlib import sha1
 
 import pytest
@@ -10,7 +9,8 @@ from tests.support.script_lab import Leader
 from tfraft.core.requests import ClientQuery, ClientRequest
 from tfraft.resp.script_commands import answer_script
 from tfraft.store import codec
-from tfraft.store.commands import scripts
+
+pytestmark = pytest.mark.lua
 
 UNLOCK = 'if redis.call("get",KEYS[1]) == ARGV[1] then return redis.call("del",KEYS[1]) else return 0 end'
 NO_SCRIPT = b"-NOSCRIPT No matching script. Please use EVAL.\r\n"
@@ -60,16 +60,6 @@ async def test_the_reply_of_a_script_is_in_the_protocol_of_the_client(protocol, 
         client = await one.client()
         await client.replies_to(request("HELLO", protocol))
         assert await client.replies_to(request("EVAL", "return {false, {double = 1.5}}", "0")) == reply
-
-
-@on_both_loops
-async def test_the_error_of_eval_without_lupa_explains_how_to_install_it(monkeypatch):
-    monkeypatch.setattr(scripts, "is_installed", lambda: False)
-    monkeypatch.setitem(sys.modules, "lupa.lua51", None)
-    async with lab() as one:
-        client = await one.client()
-        for words in (("EVAL", "return 1", "0"), ("EVAL_RO", "return 1", "0"), ("SCRIPT", "LOAD", "return 1")):
-            assert b"pip install lupa" in await client.replies_to(request(*words))
 
 
 # --- Scripts that cannot write ---

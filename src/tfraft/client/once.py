@@ -44,6 +44,7 @@ _DIGEST_BYTES: Final = 16
 _SCRIPT_DID_NOT_WRITE: Final = (
     *("NOSCRIPT ", "OOM ", "BUSY ", "ERR Function not found", "ERR Error compiling script"),
     "ERR the script was stopped, and has changed nothing",
+    "ERR Lua scripts need the Python package lupa",
 )
 _OPEN, _DONE = b"?", b"="
 

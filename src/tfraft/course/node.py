@@ -31,8 +31,9 @@ from tfraft.course.steps import STEPS
 from tfraft.course.student import Broken, Call, Student
 from tfraft.course.student_api import Compactor, Durable, Me, Member, Received
 from tfraft.course.world import Sent
+from tfraft.errors import PackageMissing
 from tfraft.record import record
-from tfraft.store import codec
+from tfraft.store import codec, replies
 from tfraft.store.store import Store
 
 FILES: Final = tuple(STEPS)
@@ -360,7 +361,10 @@ class StudentNode:
             reply = b""
             if command := TimedCommand.decode(entry.command):
                 self.store.advance(command.time_ms)
-                reply = self.store.apply(codec.encode(list(command.words)))
+                try:
+                    reply = self.store.apply(codec.encode(list(command.words)))
+                except PackageMissing as error:  # All nodes are in this process, so all lack it.
+                    reply = replies.error(f"ERR {error}".encode())
             self._on_applied(self._applied, entry, reply)
         if self._applied - self.base_index >= COMPACTED_AFTER and "take_snapshot" in self._functions:
             self._compact()

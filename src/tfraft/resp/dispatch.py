@@ -61,7 +61,7 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     queue = client.replies
     writes = command.writes and (command.is_read is None or command.is_write(args))
     if writes:
-        if command.is_read and seems_to_read(client, args) and not is_between_writes(client):
+        if "runs_lua" in command.flags and seems_to_read(client, args) and not is_between_writes(client):
             if queue.open_writes:
                 return False
             client.record_command(command.name, args)
@@ -222,7 +222,7 @@ def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes
         sent = args_for_store(command, args, client.in_resp2, transaction.database)
         queued = QueuedCommand(codec.encode(sent))
         writes = command.is_write(args)
-        if writes and command.is_read and seems_to_read(client, args):
+        if writes and "runs_lua" in command.flags and seems_to_read(client, args):
             writes, transaction.may_write = False, True
         if writes and _lacks_memory(client, queued.encoded):
             _refuse(client, args, replies.error(b"OOM " + OUT_OF_MEMORY.encode()))

@@ -34,7 +34,7 @@ _MAX_ARGS: Final = 20
 ORDINARY_WRITES: Final[dict[_Shape, str]] = {
     (name, count + 1): command.name
     for name, command in COMMANDS.items()
-    if command.writes and not command.is_read and not command.wait and b" " not in name
+    if command.writes and not (command.is_read or command.wait or "runs_lua" in command.flags) and b" " not in name
     for count in range(command.min_args, _MAX_ARGS + 1)
     if command.takes(count) and (not command.in_resp2 or count < command.in_resp2_from)
 }

@@ -11,13 +11,14 @@ script that ends close to that limit.
 from collections.abc import Callable
 from typing import ClassVar, Final
 
+from tfraft.errors import PackageMissing
 from tfraft.store import replies
 from tfraft.store.command import Command
 from tfraft.store.database import Database
 from tfraft.store.draft import draft_of
 from tfraft.store.scripting.effects import apply_effects
 from tfraft.store.scripting.runner import ScriptLimits, ScriptRunner, ScriptStopped
-from tfraft.store.scripting.runtime import Runtime
+from tfraft.store.scripting.runtime import NEEDS_LUPA, Runtime, has_lua
 
 MAX_STEPS: Final = 200_000
 """A step is a command, or about 100 instructions."""
@@ -58,7 +59,9 @@ class _CountingRunner(ScriptRunner):
 
 
 def run_own_script(database: Database, args: list[bytes]) -> bytes:
-    """Execute a command with the flag `runs_lua`, and return its reply."""
+    """Execute a command with the flag `runs_lua`, and return its reply. Raises PackageMissing without Lua."""
+    if not has_lua():  # After an error reply, this replica would differ from those that have Lua.
+        raise PackageMissing(NEEDS_LUPA)
     draft, runner = draft_of(database.shared, database.time_ms), _CountingRunner(database.shared.script_clock)
     try:
         result = runner.run(draft.database(database.number), args)

@@ -12,6 +12,8 @@ from tfraft.store import replies
 from tfraft.store.scripting import interrupts
 from tfraft.store.scripting.runtime import _SOURCES
 
+pytestmark = pytest.mark.lua
+
 TOO_LONG = b"it ran for more than 1 s"
 TOO_LARGE = b"(script_memory_bytes)"
 
@@ -74,6 +76,7 @@ def test_every_function_of_the_sandbox_has_been_classified(leader):
     assert sorted(leader.evaluate(script).decode().split()[1:]) == FUNCTIONS
 
 
+@pytest.mark.ci
 def test_no_function_hangs_or_crashes_with_extreme_arguments(leader):
     script = """
         local run = loadstring('return ' .. ARGV[1])()
@@ -129,6 +132,7 @@ def test_malformed_pattern_keeps_the_message_of_lua(leader):
     assert reply.startswith(b"-ERR user_script:1: unfinished capture")
 
 
+@pytest.mark.ci
 def test_pattern_with_many_repetitions_does_not_overflow_the_stack_of_c(leader):
     assert b"stack overflow" in leader.evaluate("return string.find(('a'):rep(15e4), '^' .. ('a?'):rep(15e4))")
 
@@ -170,6 +174,7 @@ def test_long_loops_in_c_check_the_time(hasty, script):
     assert TOO_LONG in hasty.evaluate(script)
 
 
+@pytest.mark.ci
 def test_long_script_is_compiled_alike_whatever_the_collector_is_doing():
     code = b"".join(b"f = function(...) %b end " % _SOURCES[name] for name in ("cjson", "patterns", "sandbox"))
     rng, seen = Random(1), set()

@@ -1,6 +1,5 @@
 """The commands EVAL, EVALSHA and SCRIPT."""
 
-import sys
 from hashlib import sha1
 
 import pytest
@@ -8,10 +7,11 @@ import pytest
 from tfraft.errors import PackageMissing
 from tfraft.store import Store, codec
 from tfraft.store.codec import encode
-from tfraft.store.commands import scripts
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.scripting import runtime, stored
 from tfraft.store.sessions import Sessions
+
+pytestmark = pytest.mark.lua
 
 NO_SCRIPT = b"-NOSCRIPT No matching script. Please use EVAL.\r\n"
 GET = b"return redis.call('GET', KEYS[1])"
@@ -66,16 +66,13 @@ def test_a_script_in_another_database_uses_its_keys(store):
     assert run(store, b"TF.IN", b"1", b"EVAL", GET, b"1", b"a") == b"$4\r\nin 1\r\n"
 
 
-@pytest.fixture
-def without_lua(monkeypatch):
-    monkeypatch.setattr(scripts, "is_installed", lambda: False)
-    monkeypatch.setitem(sys.modules, "lupa.lua51", None)
+def test_a_script_that_only_reads_names_the_missing_package(store, without_lua):
+    assert b"pip install lupa" in store.query(codec.encode([b"EVAL_RO", b"return 1", b"0"]))
 
 
-def test_eval_without_lua_is_a_query_whose_error_names_the_missing_package(store, without_lua):
-    words = [b"EVAL", b"return 1", b"0"]
-    assert Store.is_read(words)
-    assert b"pip install lupa" in store.query(codec.encode(words))
+def test_a_store_that_runs_its_own_scripts_raises_without_lua(without_lua):
+    with pytest.raises(PackageMissing, match="pip install lupa"):
+        Store().apply(codec.encode([b"EVAL", b"return 1", b"0"]))
 
 
 def test_a_server_without_lua_does_not_continue_after_a_script_in_the_log(store, without_lua):

@@ -10,6 +10,8 @@ from tfraft.store import Store, codec, replies
 from tfraft.store.scripting import compressed
 from tfraft.store.transactions import together
 
+pytestmark = pytest.mark.lua
+
 INVALID = b"-ERR the effects of a script must be commands\r\n"
 SET = encoded("SET", "k", "v" * 300)
 
@@ -38,6 +40,7 @@ def test_long_effects_are_read_as_they_were_written(count, size):
     assert list(compressed.commands_in(compressed.compress([*map(codec.encode, commands)]))) == commands
 
 
+@pytest.mark.ci
 def test_long_effects_are_executed_one_at_a_time():
     reply, peak = applied_with_peak(
         effects(compressed.compress([encoded("SET", "k" * 50_000, "v", "XX", "GET")] * 999), 999, replies.NIL)

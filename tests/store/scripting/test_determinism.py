@@ -4,6 +4,8 @@ import pytest
 
 from tfraft.store import Store, codec
 
+pytestmark = pytest.mark.lua
+
 HISTORY = [
     "local t = {} for i = 1, 1000 do t['key' .. i] = {i} end return #t",
     "cjson.encode_number_precision(3) cjson.encode_sparse_array(true) return cjson.encode(1 / 3)",

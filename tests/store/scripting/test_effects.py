@@ -1,7 +1,6 @@
 """Scripts on a draft: what enters the log, and what is left of a script that is stopped."""
 
 import json
-import sys
 import zlib
 from dataclasses import replace
 from hashlib import sha1
@@ -16,6 +15,8 @@ from tfraft.store.scripting import runtime
 from tfraft.store.scripting.calls import _usual_calls
 from tfraft.store.scripting.finding import contains_script, is_script
 from tfraft.store.transactions import replies_in, together, transaction
+
+pytestmark = pytest.mark.lua
 
 STOPPED = b"-ERR the script was stopped, and has changed nothing: "
 INCR = "return redis.call('INCR', 'n')"
@@ -269,8 +270,7 @@ def test_an_exception_in_a_command_stops_the_script(leader, monkeypatch):
     assert leader.run("EXISTS", "a") == b":0\r\n"
 
 
-def test_a_leader_without_lua_names_the_missing_package(leader, monkeypatch):
-    monkeypatch.setitem(sys.modules, "lupa.lua51", None)
+def test_a_leader_without_lua_names_the_missing_package(leader, without_lua):
     assert b"pip install lupa" in leader.evaluate("return 1")
 
 

@@ -13,6 +13,8 @@ from tfraft.store.libraries import Library, LibraryFunction, encode_library
 from tfraft.store.scripting.shebang import declares_no_writes
 from tfraft.store.transactions import together, transaction
 
+pytestmark = pytest.mark.lua
+
 CODE = """#!lua name=lib
 redis.register_function('add', function(keys, args) return redis.call('INCRBY', keys[1], args[1]) end)
 redis.register_function{function_name='get', flags={'no-writes'}, callback=function(keys)

@@ -9,6 +9,8 @@ from tfraft.store import COMMANDS, Store, codec, own_scripts
 from tfraft.store.compat import scripts as interpreter
 from tfraft.store.scripting.calls import _usual_calls
 
+pytestmark = pytest.mark.lua
+
 TOO_LONG = b"the script was stopped: it may execute up to 20000000 instructions and 200000 commands"
 TOO_LARGE = b"the script was stopped after it had allocated 128 MiB"
 
@@ -25,6 +27,7 @@ def evaluated(store, script, *arguments, keys=0):
     return store.apply(codec.encode([b"EVAL", script.encode(), b"%d" % keys, *arguments]))
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "script",
     [
@@ -43,6 +46,7 @@ def test_an_endless_script_is_stopped(monkeypatch, any_store, script):
     assert re.search(TOO_LONG + b"|it took more than 200,000 steps", evaluated(any_store, script))
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "script",
     [

@@ -4,6 +4,8 @@ import pytest
 
 from tfraft.store import Store, codec
 
+pytestmark = pytest.mark.lua
+
 
 @pytest.fixture
 def apply():

@@ -8,6 +8,8 @@ from tests.support.script_lab import Leader, encoded
 from tfraft.store import Store, own_scripts
 from tfraft.store.sessions import Sessions
 
+pytestmark = pytest.mark.lua
+
 LIBRARY = "#!lua name=a\nredis.register_function('add', function(keys) return redis.call('INCR', keys[1]) end)"
 ENDLESS = encoded("EVAL", "redis.call('SET', 'a', 1) while true do end", 0)
 COMMANDS = [

@@ -7,6 +7,8 @@ import pytest
 from tfraft.store import codec
 from tfraft.store.scripting import runtime
 
+pytestmark = pytest.mark.lua
+
 SEARCHES = """
 local function words(...)
   local all = {}
@@ -42,6 +44,7 @@ def any_pattern(chance):
     return "".join([*items, chance.choice(["", "", "", "$"])]).encode()
 
 
+@pytest.mark.ci
 def test_both_searches_have_the_same_results(monkeypatch, new_store):
     usual, careful, chance, searches = new_store(), new_store(), random.Random(7), []
     for _ in range(200):
@@ -55,6 +58,7 @@ def test_both_searches_have_the_same_results(monkeypatch, new_store):
         assert found == reply or (b"malformed pattern" in found and not careful._shared.has_log), arguments
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "search",
     [

@@ -4,6 +4,8 @@ import pytest
 
 from tfraft.store import codec
 
+pytestmark = pytest.mark.lua
+
 
 @pytest.fixture
 def store(new_store):

@@ -9,6 +9,8 @@ from tfraft.store.scripting import runtime
 from tfraft.store.scripting.bytecode import without_lines
 from tfraft.store.scripting.runtime import Runtime
 
+pytestmark = pytest.mark.lua
+
 
 def test_lua_has_no_access_to_the_attributes_of_python_functions():
     lua = Runtime(1 << 20, {"call": len})._lua

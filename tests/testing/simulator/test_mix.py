@@ -8,6 +8,7 @@ import pytest
 
 from tfraft.cli.app import run
 from tfraft.cli.commands import simulate
+from tfraft.errors import PackageMissing
 from tfraft.testing.simulator.mix import DURATION_S, mixed
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan, with_locks, with_shortages
 from tfraft.testing.simulator.replays import read_replay, write_replay
@@ -41,6 +42,7 @@ def features_in(plans):
     return {name for plan in plans for name in simulate.features(plan)} & FEATURES
 
 
+@pytest.mark.lua
 def test_plain_command_draws_every_feature(plans_of):
     assert features_in(plans_of()) == FEATURES
 
@@ -49,6 +51,7 @@ def test_basic_option_gives_the_plans_of_the_museum(plans_of):
     assert plans_of("--basic") == [draw_plan(seed) for seed in range(1, 101)]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("option", "feature"),
     [
@@ -147,6 +150,18 @@ def test_script_that_is_refused_for_lack_of_room_counts_as_not_executed():
     assert run_plan(plan, Trace()).violation is None
 
 
+@pytest.mark.ci
 def test_write_that_waits_for_the_cluster_version_is_followed_into_the_log():
     plans = (with_locks(draw_plan(seed, duration_s=1.5)) for seed in (36, 65, 94, 96))
     assert [plan.seed for plan in plans if run_plan(plan, Trace()).violation] == []
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("seed", [1, 2, 4])
+def test_seed_with_scripts_runs_without_them_if_lua_is_missing(without_lua, seed):
+    assert run_plan(mixed(draw_plan(seed, None, 10.0)), Trace()).violation is None
+
+
+def test_plan_with_scripts_is_refused_if_lua_is_missing(without_lua):
+    with pytest.raises(PackageMissing, match="pip install lupa"):
+        run_plan(replace(draw_plan(1), script_clients=1), Trace())

@@ -18,6 +18,7 @@ from tfraft.cli.options import AsJson, above_0, command_option
 from tfraft.cli.output.results import print_line, print_result
 from tfraft.errors import SettingError
 from tfraft.record import record
+from tfraft.store.scripting.runtime import has_lua
 from tfraft.terminal.streams import print_to_stderr
 from tfraft.testing.judge.history_files import write_history
 from tfraft.testing.load.plan import seconds_in
@@ -256,6 +257,8 @@ def simulate(settings: CampaignSettings, trace: Path | None, *, as_json: bool) -
     campaign = Campaign(is_limited=settings.faults is not None or settings.workloads is not None)
     if not settings.basic:
         campaign.full_coverage_seeds = FULL_COVERAGE_MIXED_SEEDS
+        if not has_lua():
+            print_to_stderr("Without the package lupa, no seed has Lua scripts, so runs differ from those with it.")
     with progress(len(settings.seeds), as_json=as_json) as report_progress:
         for report in reports(settings, trace):
             campaign.add(report)

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Final
 
 from tfraft.core.entry import EntryKind
-from tfraft.core.requests import AnswerStatus, ClientRequest
+from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.core.state import Role
 from tfraft.node.service.cluster_version import ClusterVersion
 from tfraft.node.service.drafts import Draft, DraftStage, Prepared, Preparer
@@ -22,7 +22,8 @@ from tfraft.node.service.script_stops import SharedTime
 from tfraft.node.service.scripts import Scripts
 from tfraft.ports import OnAnswer
 from tfraft.store.envelope import CommandEnvelope, numbers_in
-from tfraft.store.scripting.finding import needs_draft
+from tfraft.store.scripting.finding import contains_script, needs_draft
+from tfraft.store.scripting.runtime import NEEDS_LUPA, has_lua
 from tfraft.store.store import Store
 from tfraft.store.transactions import may_have_transaction
 from tfraft.version import IN_ORDER_SINCE, SCRIPT_EFFECTS_SINCE
@@ -65,6 +66,9 @@ class Admission:
             return None
         if objection is not None:
             on_answer(objection)
+            return None
+        if version.logged < SCRIPT_EFFECTS_SINCE and contains_script(request.command) and not has_lua():
+            on_answer(Answer(AnswerStatus.REFUSED, reason=NEEDS_LUPA))  # In the log, it would stop this server.
             return None
         if (shortage := self._limits.shortage_for(len(request.command))) is not None and not self._repeats(request):
             if (admitted := shortage.admit(request, on_answer, version.allowed)) is None:

@@ -11,7 +11,7 @@ import msgspec
 from tfraft.store import dump_format, replies
 from tfraft.store.arguments import wrong_subcommand
 from tfraft.store.command import Declarations
-from tfraft.store.commands.scripts import declared_keys, lacks_lua
+from tfraft.store.commands.scripts import declared_keys
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.glob import compile_glob
@@ -37,7 +37,6 @@ def _run(database: Database, args: list[bytes]) -> bytes:
     access="RW access update",
     example="greet 1 greeting",
     find_keys=declared_keys,
-    is_read=lacks_lua,
 )
 def fcall(database: Database, args: list[bytes]) -> bytes:
     """Call a function of a library."""
@@ -65,7 +64,6 @@ def fcall_ro(database: Database, args: list[bytes]) -> bytes:
     flags="write denyoom noscript runs_lua",
     keys=None,
     example="\"#!lua name=greetings\\nredis.register_function('greet', function(keys) return 'hello' end)\"",
-    is_read=lacks_lua,
 )
 def function_load(database: Database, args: list[bytes]) -> bytes:
     """Store a library of functions, and return its name."""
@@ -138,7 +136,6 @@ def function_dump(database: Database, args: list[bytes]) -> bytes:
     flags="write denyoom noscript runs_lua",
     keys=None,
     example="payload REPLACE",
-    is_read=lacks_lua,
 )
 def function_restore(database: Database, args: list[bytes]) -> bytes:
     """Add the libraries in a reply of FUNCTION DUMP."""

@@ -5,8 +5,6 @@ with the flag `runs_lua` serve only logs from before cluster version 3, and a st
 """
 
 from contextlib import suppress
-from functools import cache
-from importlib.util import find_spec
 from typing import Final
 
 from tfraft.errors import CommandError
@@ -27,17 +25,6 @@ _NOT_RESP: Final = b"\x80"
 """Replies start with a lower byte, except that to a TF.EACH."""
 
 
-@cache
-def is_installed() -> bool:
-    """Whether the package lupa, which contains Lua, is installed. It is imported only by the first script."""
-    return find_spec("lupa") is not None
-
-
-def lacks_lua(args: list[bytes]) -> bool:
-    """Without Lua, no server should have to execute the command, so the error is the reply to a query."""
-    return not is_installed()
-
-
 def declared_keys(args: list[bytes]) -> list[bytes]:
     """The keys in a call of a script or a function."""
     return counted_keys(args, 2)
@@ -52,7 +39,6 @@ def declared_keys(args: list[bytes]) -> list[bytes]:
     access="RW access update",
     example="\"return redis.call('GET', KEYS[1])\" 1 greeting",
     find_keys=declared_keys,
-    is_read=lacks_lua,
 )
 def eval_(database: Database, args: list[bytes]) -> bytes:
     """Run a script in Lua."""
@@ -68,7 +54,6 @@ def eval_(database: Database, args: list[bytes]) -> bytes:
     access="RW access update",
     example="d3c21d0c2b9ca22f82737626a27bcaf5d288f99f 1 greeting",
     find_keys=declared_keys,
-    is_read=lacks_lua,
 )
 def evalsha(database: Database, args: list[bytes]) -> bytes:
     """Run a stored script."""
@@ -114,7 +99,6 @@ def _run(database: Database, args: list[bytes]) -> bytes:
     flags="noscript stale may_replicate runs_lua",
     keys=None,
     example="\"return redis.call('GET', KEYS[1])\"",
-    is_read=lacks_lua,
 )
 def script_load(database: Database, args: list[bytes]) -> bytes:
     """Store a script and return its SHA-1."""

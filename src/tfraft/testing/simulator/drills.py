@@ -17,6 +17,7 @@ from tfraft.node.service.late_deliveries import LATE_S
 from tfraft.ports import OnAnswer
 from tfraft.store import codec, replies
 from tfraft.store.commands.waiting import DELIVERED
+from tfraft.store.scripting.runtime import has_lua
 from tfraft.store.transactions import transaction
 from tfraft.testing.judge.history import Words
 from tfraft.testing.simulator.checks.service_checker import LET_GO_S, Awaited
@@ -259,7 +260,8 @@ class Drills:
 
     def _new_slow_read(self) -> tuple[SlowRead, Words]:
         self._slow_reads.append(read := SlowRead(b"slow %d;" % self._number))
-        return read, pick(self._draw, ((b"GET", read.key), (b"EVAL_RO", READ_SCRIPT, b"1", read.key)))
+        plain, script = (b"GET", read.key), (b"EVAL_RO", READ_SCRIPT, b"1", read.key)
+        return read, pick(self._draw, (plain, script if has_lua() else plain))
 
     def _read_slowly(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
         """Send a read that keeps the leader busy, through a follower or with the Python client."""

@@ -9,6 +9,7 @@ from typing import Final
 from tfraft.core.config import RaftConfig
 from tfraft.node.settings import MIN_SCRIPT_MEMORY_BYTES, NodeSettings
 from tfraft.resp.gateway.gateway import ANSWER_WAIT_S
+from tfraft.store.scripting.runtime import has_lua
 from tfraft.testing.simulator.plan import (
     Plan,
     Workload,
@@ -49,6 +50,8 @@ SHORTEST_HEARTBEAT_S: Final = 0.125
 
 def has(plan: Plan, feature: str) -> bool:
     """Whether the mix of the seed has this feature."""
+    if feature in ("scripts", "races") and not has_lua():
+        return False
     return RandomStreams(plan.seed).stream("mix?", feature)() < SHARES[feature]
 
 

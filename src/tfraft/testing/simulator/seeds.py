@@ -5,9 +5,11 @@ from contextlib import contextmanager
 from logging import Logger
 from typing import Final
 
+from tfraft.errors import PackageMissing
 from tfraft.node.service import limits
 from tfraft.record import record
 from tfraft.store import codec, replies
+from tfraft.store.scripting.runtime import has_lua
 from tfraft.testing.judge.explanation import explain
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.judge.linearizability import judge
@@ -19,7 +21,7 @@ from tfraft.testing.simulator.checks.history_conversion import (
 from tfraft.testing.simulator.clients.queue_clients import ALL_QUEUES
 from tfraft.testing.simulator.coverage import Coverage
 from tfraft.testing.simulator.drills import Drills
-from tfraft.testing.simulator.plan import Plan, Schedule, draw_plan
+from tfraft.testing.simulator.plan import Plan, Schedule, Workload, draw_plan
 from tfraft.testing.simulator.recovery import recover
 from tfraft.testing.simulator.small_limits import limits_of
 from tfraft.testing.simulator.trace import Trace
@@ -59,7 +61,9 @@ def run_seed(seed: int, servers: int | None = None, duration_s: float = 60.0, tr
 
 
 def run_plan(plan: Plan, trace: Trace) -> SeedResult:
-    """Run a plan."""
+    """Run a plan. Raises PackageMissing if it has scripts, and Lua is missing."""
+    if (Workload.SCRIPTS in plan.workloads or plan.script_clients or plan.has_races) and not has_lua():
+        raise PackageMissing("this run has Lua scripts, which need the Python package lupa: run `pip install lupa`")
     world = World(plan, trace)
     violation = None
     try:

@@ -1,0 +1,73 @@
+"""Servers and clients without the package lupa, as on Python 3.15."""
+
+import asyncio
+import signal
+
+import pytest
+import redis
+
+import tfraft
+from tests.resp.resp_lab import Client, request
+from tests.support.cluster_lab import make, run
+from tests.support.server_processes import CALM, Site
+from tfraft.node.settings import NodeSettings
+
+ADD = "return redis.call('INCR', 'n')"
+LIBRARY = "#!lua name=one\nredis.register_function('one', function() return 1 end)"
+
+
+@pytest.mark.parametrize("version", [2, 0], ids=["scripts in the log", "newest"])
+@pytest.mark.parametrize("words", [("EVAL", ADD, "0"), ("EVAL_RO", "return 1", "0"), ("SCRIPT", "LOAD", ADD)])
+def test_script_gets_the_remedy_at_every_node_and_the_cluster_continues(without_lua, version, words):
+    async def story():
+        async with make("memory", settings=NodeSettings(max_cluster_version=version), redis_port=0) as cluster:
+            for member in cluster.members:
+                client = Client(*await asyncio.open_connection(*member.redis.split(":")))
+                assert b"pip install lupa" in await client.replies_to(request(*words))
+                await client.ask(request("SET", "a", "1"), b"+OK\r\n")
+                await client.close()
+
+    run(story())
+
+
+@pytest.fixture
+def site(tmp_path):
+    with Site(tmp_path) as site:
+        yield site
+
+
+@pytest.fixture
+def hiding(tmp_path):
+    """A folder that hides lupa from each process that has it on its path."""
+    (tmp_path / "sitecustomize.py").write_text("import sys\nsys.modules['lupa'] = None\n")
+    return tmp_path
+
+
+@pytest.mark.process
+@pytest.mark.lua
+def test_client_and_follower_without_lua_use_the_scripts_of_a_leader_that_has_it(site, hiding, without_lua):
+    site.serve("n1", "--bootstrap", CALM)
+    site.serve("n2", CALM, "--join", site.address("n1"), "--resp-listen", site.address("redis"), source=hiding)
+    site.wait_for_voters("n1", "n2")
+    with tfraft.connect(site.address("n1")) as client, redis.from_url(f"redis://{site.address('redis')}") as follower:
+        assert (client.execute("EVAL", ADD, 0), follower.eval(ADD, 0)) == (1, 2)
+        follower.function_load(LIBRARY)
+        assert follower.fcall("one", 0) == 1
+        assert site.tf_raft("transfer", "n2", at="n1").returncode == 0
+        assert follower.get("n") == b"2"
+
+
+@pytest.mark.process
+@pytest.mark.lua
+def test_server_with_a_script_in_its_log_stops_until_it_has_lua_again(site, hiding):
+    server = site.serve("n1", "--bootstrap", "--max-cluster-version=2")
+    server.wait_until_it_leads()
+    with tfraft.connect(site.address("n1")) as client:
+        client.execute("EVAL", ADD, 0)
+    server.end(signal.SIGKILL)
+    server = site.serve("n1", source=hiding)
+    assert server.exit_code() != 0
+    assert "pip install lupa" in server.last_words
+    site.serve("n1").wait_until_it_leads()
+    with tfraft.connect(site.address("n1")) as client:
+        assert client.get("n") == b"1"
