@@ -20,8 +20,13 @@ SMALL = ("--snapshot-log-entries", "100", "--keep-entries", "20")
 def checked_run(plan: ChaosPlan, directory: Path, scenario: Scenario, least_operations: int) -> ChaosResult:
     """The result of the story, after these checks: all replies are explained, all servers have the same state, and
     there were enough operations."""
+
+    async def with_enough_operations(cluster, recorder):
+        await scenario(cluster, recorder)
+        await answered(recorder, least_operations - recorder.answered.total())
+
     with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
-        result = runner.run(run_scenario(plan, directory, scenario))
+        result = runner.run(run_scenario(plan, directory, with_enough_operations))
     assert [*result.broken, *linearizability_errors(result.operations)] == []
     assert result.answered.total() >= least_operations
     return result

@@ -65,6 +65,7 @@ def test_client_continues_with_the_new_role_of_its_user(served, tmp_path):
     run(main())
 
 
+@pytest.mark.ci
 def test_connecting_with_wrong_credentials_says_what_is_wrong(served, tmp_path):
     (tmp_path / "other.crt").write_bytes(certificates.authority("other").pair.certificate)
 

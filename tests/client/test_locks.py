@@ -48,6 +48,12 @@ async def queue_length_is(client, count):
     await until(holds)
 
 
+@pytest.fixture
+def frequent_renewals(monkeypatch):
+    """A short time to live would have the same effect, but the lease would then be lost in a pause."""
+    monkeypatch.setattr("tfraft.client.contender.RENEWED_AFTER", 0.05 / LONG_S)
+
+
 async def renewal(client):
     """Wait for the next renewal of the only contender."""
     (field,) = await client.hkeys(KEY)
@@ -143,6 +149,7 @@ def test_waiters_behind_others_of_their_client_are_renewed_together(monkeypatch)
     run(main())
 
 
+@pytest.mark.ci
 def test_without_a_quorum_a_try_takes_a_tenth_of_the_timeout():
     async def main():
         async with cluster() as (hosted, client):
@@ -153,10 +160,10 @@ def test_without_a_quorum_a_try_takes_a_tenth_of_the_timeout():
     run(main())
 
 
-def test_watch_reports_that_a_lock_is_taken_and_released_but_not_its_renewals():
+def test_watch_reports_that_a_lock_is_taken_and_released_but_not_its_renewals(frequent_renewals):
     async def main():
         async with cluster() as (_, client), client.watch(key=KEY) as changes:
-            async with client.lock("a", 3):
+            async with client.lock("a", LONG_S):
                 await renewal(client)
             assert [(await anext(changes)).kind for _ in range(2)] == ["changed", "deleted"]
 
@@ -183,9 +190,9 @@ def test_holders_below_a_prefix_are_listed_and_observed_until_they_end():
     run(main())
 
 
-def test_lease_is_renewed_in_the_background():
+def test_lease_is_renewed_in_the_background(frequent_renewals):
     async def main():
-        async with cluster() as (_, client), client.lock("a", 3) as lease:
+        async with cluster() as (_, client), client.lock("a", LONG_S) as lease:
             await renewal(client)
             assert not lease.lost()
 
@@ -205,6 +212,7 @@ def test_lock_passes_on_after_a_change_of_leaders():
     run(main())
 
 
+@pytest.mark.ci
 def test_holder_learns_of_its_loss_without_a_server_and_waiters_outlast_the_outage():
     async def main():
         async with cluster() as (hosted, client):
@@ -316,10 +324,10 @@ def test_locks_are_refused_before_cluster_version_4():
     run(main())
 
 
-def test_full_server_lets_a_holder_renew_and_release():
+def test_full_server_lets_a_holder_renew_and_release(frequent_renewals):
     async def main():
         async with cluster() as (hosted, client):
-            async with client.lock("a", 3):
+            async with client.lock("a", LONG_S):
                 hosted.nodes["n1"].service.limits.shortage = Shortage("memory", "it is full")
                 with pytest.raises(Overloaded, match="it is full"):
                     await client.lock("b").acquire()

@@ -223,6 +223,7 @@ def test_idempotency_keys_work_with_a_real_cluster():
     asyncio.run(main())
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize(
     ("command", "is_used"), [(("EVAL", "return redis.error_reply('NO')"), True), (("EVALSHA", "0" * 40), False)]
 )

@@ -14,6 +14,8 @@ from tfraft.core.requests import ClientQuery, ClientRequest
 from tfraft.node.service.shortage import Shortage
 from tfraft.store.scripting.stored import sha_of
 
+pytestmark = pytest.mark.lua
+
 GET = b"return redis.call('GET', 'a')"
 ADD = b"return redis.call('INCR', 'a')"
 LIBRARY = """#!lua name=a

@@ -324,6 +324,7 @@ async def results_of(cluster, decode_responses, calls):
             yield name, args, results
 
 
+@pytest.mark.ci
 @pytest.mark.filterwarnings("ignore:Call to deprecated:DeprecationWarning")
 @pytest.mark.filterwarnings("ignore:Call to .*experimental:UserWarning")
 @pytest.mark.parametrize("decode_responses", [False, pytest.param(True, marks=pytest.mark.slow)])

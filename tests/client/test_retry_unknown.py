@@ -101,6 +101,7 @@ def test_retry_of_a_transaction_returns_all_results():
     with_client(test, Leader("lost", "lost"))
 
 
+@pytest.mark.ci
 def test_blocking_client_retries_without_asyncio():
     leader = Leader(*["lost"] * 1000)
 

@@ -2,6 +2,7 @@
 
 import asyncio
 from contextlib import asynccontextmanager
+from time import monotonic
 
 import pytest
 
@@ -35,10 +36,9 @@ async def waiters(hosted, count):
 def test_pop_waits_until_its_timeout(settings):
     async def main():
         async with cluster(settings=settings) as (hosted, client):
-            loop = asyncio.get_running_loop()
-            began = loop.time()
+            began = monotonic()
             assert await client.execute("BLPOP", "none", 0.2) is None
-            assert loop.time() - began >= 0.2
+            assert monotonic() - began >= 0.2
             await waiters(hosted, 0)
 
     run(main())
@@ -85,6 +85,7 @@ def test_waiters_are_served_in_order_and_do_not_hold_up_other_requests(monkeypat
     run(main())
 
 
+@pytest.mark.ci
 def test_waiter_is_served_after_a_change_of_leaders():
     async def main():
         async with cluster("n1", "n2", "n3") as (hosted, client):

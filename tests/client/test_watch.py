@@ -58,6 +58,7 @@ def test_key_and_prefix_are_not_patterns(arguments, keys):
     assert story(test) == keys
 
 
+@pytest.mark.lua
 def test_script_is_one_group():
     async def test(cluster, client):
         await client.execute("EVAL", "redis.call('SET', 'a', 1) redis.call('SET', 'b', 2)", 0)

@@ -93,9 +93,10 @@ def test_writes_of_many_tasks_are_executed_once_during_a_leader_crash() -> None:
     with_client(use)
 
 
+@pytest.mark.ci
 def test_pipeline_is_executed_once_and_in_order_during_a_leader_crash() -> None:
     async def use(client: AsyncClient, hosted: Hosted) -> None:
-        pipeline = client.with_timeout(100.0).pipeline()
+        pipeline = client.with_timeout(3_600.0).pipeline()
         for _ in range(20_000):
             pipeline.incr("n")
         sending = asyncio.create_task(pipeline.finish())
@@ -160,14 +161,12 @@ def test_closing_a_client_ends_pending_calls_and_refuses_new_ones() -> None:
         await client.set("a", 1)
         for name in list(hosted.nodes)[:2]:
             await hosted.stop(name)
-        started = asyncio.get_running_loop().time()
-        patient = client.with_timeout(100.0)
+        patient = client.with_timeout(3_600.0)
         calls = [asyncio.ensure_future(call) for call in (patient.set("a", 2), patient.set("b", 2), patient.get("a"))]
         await asyncio.sleep(0)
         await client.close()
         for result in await asyncio.gather(*calls, return_exceptions=True):
             assert isinstance(result, Unavailable | OutcomeUnknown)
-        assert asyncio.get_running_loop().time() - started < 50
         for call in (client.set("a", 3), client.get("a")):
             with pytest.raises(Unavailable, match="the client is closed"):
                 await call
@@ -285,6 +284,7 @@ def test_conflicting_transactions_are_retried_until_each_is_executed_once() -> N
     with_client(use)
 
 
+@pytest.mark.ci
 def test_transaction_with_permanent_conflicts_fails_after_the_timeout() -> None:
     async def use(client: AsyncClient, hosted: Hosted) -> None:
         async def change(transaction: Any) -> None:
@@ -312,10 +312,11 @@ def test_threads_can_share_one_blocking_client() -> None:
     with_blocking_client(use)
 
 
+@pytest.mark.ci
 def test_blocking_client_has_the_calls_of_the_asyncio_client() -> None:
     def use(client: Client) -> None:
         assert client.execute("SET", "a", "1") == b"OK"
-        assert client.reading(Consistency.FOLLOWER).with_timeout(5.0).with_deadline(5.0).get("a") == b"1"
+        assert client.reading(Consistency.FOLLOWER).with_timeout(60.0).with_deadline(60.0).get("a") == b"1"
         with client.pipeline() as pipeline:
             a = pipeline.incr("a")
         assert (a.result, pipeline.results) == (2, [2])

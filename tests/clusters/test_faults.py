@@ -7,7 +7,7 @@ from tfraft.trace.step import InjectedFault, Network, Step
 @BOTH_KINDS
 def test_node_that_loses_all_messages_receives_entries_only_after_the_heal(kind: str) -> None:
     async def main() -> None:
-        async with make(kind) as cluster:
+        async with make(kind, calm=True) as cluster:
             await cluster.set("k", "v")
             await caught_up(cluster)
             deaf = others(cluster)[0]
@@ -29,7 +29,7 @@ def test_cluster_with_message_loss_loses_no_write(kind: str) -> None:
     """§3.5: a leader resends entries until each follower has them."""
 
     async def main() -> None:
-        async with make(kind) as cluster:
+        async with make(kind, calm=True) as cluster:
             for node in ("n1", "n2", "n3"):
                 await cluster.lose(node, 0.1)
             for number in range(20):

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable
 import pytest
 
 from tests.support.cluster_lab import BOTH_KINDS, AnyCluster, caught_up, leader_after, leader_of, make, others, run
+from tests.support.recorder import eventually, run_virtually
 from tfraft.core.requests import AnswerStatus, Consistency, TransferLeadership
 from tfraft.errors import CommandError, Refused
 
@@ -29,13 +30,11 @@ async def longest_write_s(cluster: AnyCluster, change: Callable[[], Awaitable[ob
     writers = [asyncio.create_task(writer(number)) for number in range(WRITERS)]
     try:
         # Each client has written before the change, and writes after it.
-        while len(took) < WRITERS:  # noqa: ASYNC110 -- there is no event to wait for
-            await asyncio.sleep(0.01)
+        await eventually(lambda: len(took) >= WRITERS)
         took.clear()
         await change()
         seen = len(took)
-        while len(took) < seen + WRITERS:  # noqa: ASYNC110
-            await asyncio.sleep(0.01)
+        await eventually(lambda: len(took) >= seen + WRITERS)
     finally:
         done.set()
         outcomes = await asyncio.gather(*writers, return_exceptions=True)
@@ -48,7 +47,7 @@ def test_leadership_is_transferred_to_the_named_node(kind: str) -> None:
     """§3.10."""
 
     async def main() -> None:
-        async with make(kind) as cluster:
+        async with make(kind, calm=True) as cluster:
             await cluster.set("k", "v")
             _, term = leader_of(cluster)
             target = others(cluster)[0]
@@ -70,7 +69,7 @@ def test_leadership_is_not_transferred_to_a_node_without_a_vote(target: str, why
             assert (answer.status, answer.reason) == (AnswerStatus.REFUSED, why)
             assert leader_of(cluster) == leader
 
-    run(main())
+    run_virtually(main())
 
 
 @BOTH_KINDS
@@ -80,7 +79,7 @@ def test_no_request_fails_during_a_leadership_transfer(
     """§3.10: proposals wait until the successor leads, or are sent to it again."""
 
     async def main() -> None:
-        async with make(kind) as cluster:
+        async with make(kind, calm=True) as cluster:
             longest_s = await longest_write_s(cluster, lambda: cluster.ask(TransferLeadership()))
             record_property("longest write in ms", round(longest_s * 1000))
 
@@ -152,7 +151,7 @@ def test_follower_read_includes_all_earlier_writes() -> None:
                 reply = await cluster.execute([b"GET", b"k"], consistency=Consistency.FOLLOWER)
                 assert reply.split(b"\r\n")[1] == b"%d" % number
 
-    run(main())
+    run_virtually(main())
 
 
 def test_consistency_level_does_not_affect_writes() -> None:
@@ -162,7 +161,7 @@ def test_consistency_level_does_not_affect_writes() -> None:
             with pytest.raises(CommandError):
                 await cluster.execute([b"GET"], 10.0, Consistency.STALE, 5.0)
 
-    run(main())
+    run_virtually(main())
 
 
 def test_stale_read_is_answered_without_a_quorum_if_the_state_is_fresh_enough() -> None:
@@ -175,7 +174,7 @@ def test_stale_read_is_answered_without_a_quorum_if_the_state_is_fresh_enough() 
             await cluster.partition([["n1"], ["n2"], ["n3"]])
             assert await cluster.execute([b"GET", b"k"], 5.0, Consistency.STALE, 3600.0) == b"$1\r\nv\r\n"
 
-    run(main())
+    run_virtually(main())
 
 
 def test_requests_beyond_the_queue_limit_are_refused() -> None:
@@ -192,4 +191,4 @@ def test_requests_beyond_the_queue_limit_are_refused() -> None:
             assert all(isinstance(outcome, Refused) for outcome in refused)
             await cluster.set("k", "again")
 
-    run(main())
+    run_virtually(main())

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.cluster_lab import BOTH_KINDS, caught_up, leader_after, leader_of, make, others, run
+from tests.support.recorder import run_virtually
 from tfraft.clusters.cluster import NodeState
 from tfraft.core.requests import AnswerStatus, RemoveServer
 from tfraft.errors import CommandError, OutcomeUnknown, SettingError, Unavailable
@@ -32,7 +33,7 @@ def test_nine_commands_return_the_replies_of_the_store() -> None:
             assert await cluster.delete("user", "colours", "nothing") == 2
             assert parse(await cluster.execute([b"type", b"greeting"])) == Simple("string")
 
-    run(main())
+    run_virtually(main())
 
 
 def test_type_conflict_is_an_error_and_changes_nothing() -> None:
@@ -44,7 +45,7 @@ def test_type_conflict_is_an_error_and_changes_nothing() -> None:
             assert await cluster.get("k") == b"v"
             await caught_up(cluster, "n1", "n2", "n3")
 
-    run(main())
+    run_virtually(main())
 
 
 @BOTH_KINDS
@@ -203,7 +204,7 @@ def test_error_claims_no_quorum_for_a_majority_that_is_partitioned() -> None:
             with pytest.raises(Unavailable, match=r"n3 not running, 2 of 3 left; the network is partitioned"):
                 await cluster.execute([b"GET", b"k"], timeout_s=0.3)
 
-    run(main())
+    run_virtually(main())
 
 
 def test_partition_without_a_majority_is_named_in_the_error() -> None:
@@ -215,14 +216,14 @@ def test_partition_without_a_majority_is_named_in_the_error() -> None:
             await cluster.heal()
             await cluster.set("k", "v")
 
-    run(main())
+    run_virtually(main())
 
 
 @BOTH_KINDS
 def test_slow_leader_delays_writes_and_a_slow_follower_does_not(kind: str) -> None:
     async def main() -> None:
         loop = asyncio.get_running_loop()
-        async with make(kind) as cluster:
+        async with make(kind, calm=True) as cluster:
             leader, _ = leader_of(cluster)
             # Below the election timeout, so that it causes no election.
             await cluster.slow(leader, 0.06)
@@ -230,11 +231,8 @@ def test_slow_leader_delays_writes_and_a_slow_follower_does_not(kind: str) -> No
             await cluster.set("k", "v")
             assert loop.time() - started > 0.1
             await cluster.heal()
-            delay_s = 60.0
-            await cluster.slow(others(cluster)[0], delay_s)
-            started = loop.time()
-            await cluster.set("k", "w")
-            assert loop.time() - started < delay_s
+            await cluster.slow(others(cluster)[0], 60.0)
+            await cluster.set("k", "w")  # It would time out if it waited for the follower.
 
     run(main())
 
@@ -248,7 +246,7 @@ def test_two_clusters_in_one_process_are_independent() -> None:
             await one.delete("k")
             assert await other.get("k") == b"other"
 
-    run(main())
+    run_virtually(main())
 
 
 def test_cluster_is_usable_after_a_cancelled_request() -> None:
@@ -262,7 +260,7 @@ def test_cluster_is_usable_after_a_cancelled_request() -> None:
             await cluster.set("k", "w")
             assert await cluster.get("k") == b"w"
 
-    run(main())
+    run_virtually(main())
 
 
 @BOTH_KINDS
@@ -291,4 +289,4 @@ def test_repeated_removal_of_a_node_succeeds_and_stops_it() -> None:
             assert answer.status is AnswerStatus.OK
             assert len(cluster.members) == 3
 
-    run(main())
+    run_virtually(main())

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.cluster_lab import BOTH_KINDS, AnyCluster, caught_up, leader_of, make, others, run, until
+from tests.support.recorder import run_virtually
 from tfraft.clusters.cluster import NodeState
 from tfraft.core.requests import AnswerStatus, RemoveServer, UpdateServer
 from tfraft.errors import SettingError
@@ -28,7 +29,7 @@ def test_learner_receives_all_entries_and_votes_only_after_it_is_added_as_voter(
     """§4.2.1."""
 
     async def main() -> None:
-        async with make(kind) as cluster:
+        async with make(kind, calm=True) as cluster:
             await cluster.set("k", "v")
             server_id, answer = await cluster.add(learner=True)
             assert (server_id, answer.status) == ("n4", AnswerStatus.OK)
@@ -50,7 +51,7 @@ def test_learner_can_be_removed() -> None:
             assert (await cluster.remove("n4")).status is AnswerStatus.OK
             assert names(cluster) == ["n1", "n2", "n3"]
 
-    run(main())
+    run_virtually(main())
 
 
 @BOTH_KINDS
@@ -100,7 +101,7 @@ def test_change_to_the_current_voters_does_nothing() -> None:
             assert (answer.status, answer.reason) == (AnswerStatus.OK, "these are already the voters")
             assert names(cluster) == ["n1", "n2", "n3"]
 
-    run(main())
+    run_virtually(main())
 
 
 def test_membership_change_with_unknown_outcome_stops_no_node() -> None:
@@ -117,7 +118,7 @@ def test_membership_change_with_unknown_outcome_stops_no_node() -> None:
             await cluster.heal()
             assert await cluster.get("k") == b"v"
 
-    run(main())
+    run_virtually(main())
 
 
 @BOTH_KINDS
@@ -173,7 +174,7 @@ def test_address_change_of_a_server_is_replicated() -> None:
             answer = await cluster.ask(UpdateServer("n9", "x"))
             assert (answer.status, answer.reason) == (AnswerStatus.REFUSED, "n9 is not a member")
 
-    run(main())
+    run_virtually(main())
 
 
 def test_membership_change_waits_for_a_named_node_that_is_stopped() -> None:
@@ -188,7 +189,7 @@ def test_membership_change_waits_for_a_named_node_that_is_stopped() -> None:
             assert len(names(cluster)) == 4
             assert {one.server_id: one.state for one in cluster.members}[stopped] is NodeState.STOPPED
 
-    run(main())
+    run_virtually(main())
 
 
 @pytest.mark.parametrize("name", ["", "../n1", "n 1"])

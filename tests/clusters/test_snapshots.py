@@ -88,6 +88,7 @@ def test_new_node_receives_a_snapshot_first(kind: str) -> None:
     run(main())
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("kind", "state"),
     [

@@ -6,11 +6,11 @@ from contextlib import asynccontextmanager
 import pytest
 import redis.asyncio
 
-from tests.support.cluster_lab import run
+from tests.support.cluster_lab import QuickCluster, run
 from tests.support.hosted import Hosted
 from tests.support.people import users
 from tests.support.redis_py import needs_new_redis_py
-from tfraft import Dashboard, MemoryCluster, aconnect
+from tfraft import Dashboard, aconnect
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.tcp.server import TcpServer
@@ -25,11 +25,12 @@ WEB = "a web server answers there, maybe the dashboard: clients must use the por
 @asynccontextmanager
 async def ports():
     """The addresses for Redis clients and for browsers."""
-    cluster = MemoryCluster(1, redis_port=0)
+    cluster = QuickCluster(1, redis_port=0)
     async with Dashboard(cluster, "127.0.0.1:0") as page, cluster:
         yield cluster.members[0].redis, page.url.removeprefix("http://").partition("/")[0]
 
 
+@pytest.mark.ci
 def test_client_at_the_redis_port_or_the_dashboard_port_gets_an_explanation():
     async def main():
         async with ports() as (for_redis, for_browsers):

@@ -8,10 +8,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-import uvloop
-
 from tests.support.certificates import of_server
 from tests.support.recorder import Recorder, run
+from tests.support.steady_uvloop import SteadyUvloop
 from tfraft.adapters.network import memory
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import Guard
@@ -74,7 +73,7 @@ class Grpc(Network):
 
 
 class GrpcWithUvloop(Grpc):
-    loop_factory = staticmethod(uvloop.new_event_loop)
+    loop_factory = SteadyUvloop
 
 
 class Tcp(Network):
@@ -90,7 +89,7 @@ class Tcp(Network):
 
 
 class TcpWithUvloop(Tcp):
-    loop_factory = staticmethod(uvloop.new_event_loop)
+    loop_factory = SteadyUvloop
 
 
 class GrpcToTcpServer(Tcp):
@@ -100,7 +99,7 @@ class GrpcToTcpServer(Tcp):
 
 
 class GrpcToTcpServerWithUvloop(GrpcToTcpServer):
-    loop_factory = staticmethod(uvloop.new_event_loop)
+    loop_factory = SteadyUvloop
 
 
 class Tls(TcpWithUvloop):

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from tests.contracts.networks import Network, started
 from tests.contracts.traffic import ANSWERS, REQUESTS, heartbeat
 from tests.support.recorder import Recorder
@@ -35,6 +37,7 @@ def test_a_blocked_link_loses_messages_in_one_direction_only_until_it_is_cleared
     network.run(scenario())
 
 
+@pytest.mark.ci
 def test_a_delayed_link_is_slow_and_keeps_the_order(network: Network) -> None:
     async def scenario() -> None:
         links = Links("n1")

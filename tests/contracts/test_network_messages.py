@@ -3,6 +3,8 @@ ports.py)."""
 
 import asyncio
 
+import pytest
+
 from tests.contracts.networks import Network, connected, started, unused_address
 from tests.contracts.traffic import MESSAGES, heartbeat
 from tests.support.recorder import Recorder, eventually
@@ -16,6 +18,7 @@ def replicating(messages: list[Message]) -> list[Message]:
     return [message for message in messages if isinstance(message, AppendEntries | InstallSnapshot)]
 
 
+@pytest.mark.ci
 def test_messages_arrive_unchanged_and_replication_messages_in_order(network: Network) -> None:
     """All other messages also keep their order, but may overtake a queue of entries."""
 
@@ -80,6 +83,7 @@ def test_a_message_to_a_stopped_server_is_dropped(network: Network) -> None:
     network.run(scenario())
 
 
+@pytest.mark.ci
 def test_a_full_queue_drops_new_messages(network: Network) -> None:
     async def scenario() -> None:
         received = Recorder()
@@ -94,6 +98,7 @@ def test_a_full_queue_drops_new_messages(network: Network) -> None:
     network.run(scenario())
 
 
+@pytest.mark.ci
 def test_a_command_of_8_mib_arrives(network: Network) -> None:
     async def scenario() -> None:
         command = bytes(8 * 1024 * 1024)

@@ -25,6 +25,7 @@ def test_each_kind_of_request_gets_one_answer(network: Network) -> None:
     network.run(scenario())
 
 
+@pytest.mark.ci
 def test_a_batch_gets_all_answers_in_order_even_if_they_are_large(network: Network) -> None:
     answers = tuple(replace(answer, response=bytes(2**20)) for answer in ANSWERS * 6)
 
@@ -64,6 +65,7 @@ def test_a_request_to_a_stopped_server_is_answered_with_not_leader(network: Netw
     network.run(scenario())
 
 
+@pytest.mark.ci
 def test_a_request_without_an_answer_ends_with_timeout(network: Network) -> None:
     async def scenario() -> None:
         received = Recorder()

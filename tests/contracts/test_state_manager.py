@@ -286,6 +286,7 @@ def test_a_save_after_close_is_refused_and_has_no_effect(manager: NewManager) ->
     assert run(manager) == Saved(1, "n1")
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("adapter", ADAPTERS)
 @given(runs=histories())
 def test_any_sequence_of_saves_trims_and_restarts_matches_the_model(adapter: str, runs: list[list[Step]]) -> None:

@@ -23,6 +23,7 @@ def test_starter_has_no_function_of_more_than_one_statement(step):
     assert max(len(function.body) - bool(ast.get_docstring(function)) for function in functions) <= 1
 
 
+@pytest.mark.ci
 def test_carried_code_keeps_its_comments_and_lacks_only_the_saves(tmp_path):
     start = PERSISTENCE.start_with({"election": "# mine\n" + answer("election"), "log": answer("log")})
     assert "# mine\n" in start

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from tests.dashboard.browser import Browser
-from tests.support.cluster_lab import leader_of, others, run, until
+from tests.support.cluster_lab import QuickCluster, leader_of, others, run, until
 from tfraft.clusters.cluster import ClusterInfo
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.core.config import IN_PROCESS
@@ -32,7 +32,7 @@ CALM = replace(IN_PROCESS, election_timeout_s=0.5)
 
 def story(scenario: Callable[[MemoryCluster, Browser], Awaitable[None]]) -> None:
     async def main() -> None:
-        cluster = MemoryCluster(3, config=CALM)
+        cluster = QuickCluster(3, config=CALM)
         async with client_of(cluster) as browser:
             await scenario(cluster, browser)
 
@@ -219,7 +219,7 @@ def test_request_without_a_host_header_is_answered(request_line):
 def test_status_shows_whether_slow_motion_is_available() -> None:
     async def main() -> None:
         for can, answer in ((False, 409), (True, 200)):
-            async with client_of(MemoryCluster(1, slow_motion=can)) as browser:
+            async with client_of(QuickCluster(1, slow_motion=can)) as browser:
                 assert (await browser.get("/v1/status")).document["cluster"]["has_slow_motion"] is can
                 assert (await browser.post("/v1/time:pace", {"rate": 0.5})).status == answer
 
@@ -250,7 +250,7 @@ def test_event_stream_continues_after_a_reconnect() -> None:
         return [(one.get("id", one.get("event", "")), json.loads(one["data"])) for one in events[:-1] if "data" in one]
 
     async def main() -> None:
-        cluster = MemoryCluster(3)
+        cluster = QuickCluster(3)
         async with Dashboard(cluster, "127.0.0.1:0") as dashboard, cluster:
             (name, header), *events = await read(dashboard.url)
             assert (name, header["trace"], header["servers"]) == ("header", "tf-raft", ["n1", "n2", "n3"])
@@ -263,6 +263,7 @@ def test_event_stream_continues_after_a_reconnect() -> None:
     run(main())
 
 
+@pytest.mark.ci
 def test_server_modules_are_loaded_with_the_first_request() -> None:
     """Without visitors, the dashboard does not delay the start."""
     program = (
@@ -285,10 +286,10 @@ def test_server_modules_are_loaded_with_the_first_request() -> None:
 
 def test_port_in_use_is_replaced_unless_it_was_requested() -> None:
     async def main() -> None:
-        async with Dashboard(MemoryCluster(3), "127.0.0.1:0") as first:
+        async with Dashboard(QuickCluster(3), "127.0.0.1:0") as first:
             with pytest.raises(SettingError, match="is in use"):
-                await Dashboard(MemoryCluster(3), first.url.removeprefix("http://")).__aenter__()
-        async with Dashboard(MemoryCluster(3)) as one, Dashboard(MemoryCluster(3)) as other:
+                await Dashboard(QuickCluster(3), first.url.removeprefix("http://")).__aenter__()
+        async with Dashboard(QuickCluster(3)) as one, Dashboard(QuickCluster(3)) as other:
             assert one.url != other.url
 
     run(main())

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.dashboard.test_api import CALM, client_of
-from tests.support.cluster_lab import leader_of, others, run
+from tests.support.cluster_lab import QuickCluster, leader_of, others, run
 from tfraft.adapters.state.backup_places import LocalFile
 from tfraft.backup.restore import check, restore
 from tfraft.clusters.local.memory import MemoryCluster
@@ -20,7 +20,7 @@ from tfraft.errors import Unavailable
 
 def test_downloaded_backup_can_be_restored(tmp_path: Path) -> None:
     async def story() -> None:
-        cluster = MemoryCluster(3, config=CALM)
+        cluster = QuickCluster(3, config=CALM)
         async with client_of(cluster) as browser:
             await cluster.set("a", "1")
             heard = await browser.get("/v1/backup")
@@ -42,7 +42,7 @@ def test_downloaded_backup_can_be_restored(tmp_path: Path) -> None:
 
 def test_failed_backup_response_has_the_reason_of_each_node() -> None:
     async def story() -> None:
-        cluster = MemoryCluster(3, config=CALM)
+        cluster = QuickCluster(3, config=CALM)
         async with client_of(cluster) as browser:
             for member in cluster.members:
                 await cluster.kill_node(member.server_id)

@@ -6,14 +6,13 @@ from contextlib import asynccontextmanager
 import pytest
 
 from tests.dashboard.browser import Browser
-from tests.support.cluster_lab import run
-from tfraft.clusters.local.memory import MemoryCluster
+from tests.support.cluster_lab import QuickCluster, run
 from tfraft.dashboard.page_server import Dashboard
 
 
 @asynccontextmanager
 async def dashboard():
-    cluster = MemoryCluster(1)
+    cluster = QuickCluster(1)
     async with Dashboard(cluster, "127.0.0.1:0") as panel, cluster:
         yield Browser(panel.url)
 

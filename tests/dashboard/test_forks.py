@@ -9,7 +9,7 @@ import pytest
 
 from tests.dashboard.browser import Browser
 from tests.dashboard.test_api import CALM
-from tests.support.cluster_lab import caught_up, leader_of, run, until
+from tests.support.cluster_lab import QuickCluster, caught_up, leader_of, run, until
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.dashboard import forks
 from tfraft.dashboard.guard import TOKEN_HEADER
@@ -18,7 +18,7 @@ from tfraft.dashboard.page_server import Dashboard
 
 @asynccontextmanager
 async def client_of() -> AsyncIterator[tuple[MemoryCluster, str]]:
-    cluster = MemoryCluster(3, config=CALM, slow_motion=True)
+    cluster = QuickCluster(3, config=CALM, slow_motion=True)
     async with Dashboard(cluster, "127.0.0.1:0") as dashboard, cluster:
         yield cluster, dashboard.url
 

@@ -7,9 +7,8 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from tests.dashboard.browser import Browser
 from tests.dashboard.test_api import CALM
-from tests.support.cluster_lab import leader_of, run, until
+from tests.support.cluster_lab import QuickCluster, leader_of, run, until
 from tests.support.project import ROOT
-from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.dashboard.app import why_not_ready
 from tfraft.dashboard.deploy import ALERTS, FILES, PANELS
 from tfraft.dashboard.metrics import METRICS, PREFIX, family_of
@@ -18,7 +17,7 @@ from tfraft.dashboard.page_server import Dashboard
 
 def test_metrics_include_all_nodes_even_stopped_ones() -> None:
     async def story() -> None:
-        cluster = MemoryCluster(3, config=CALM, state="wal", redis_port=0)
+        cluster = QuickCluster(3, config=CALM, state="wal", redis_port=0)
         async with Dashboard(cluster, "127.0.0.1:0") as dashboard, cluster:
             browser = Browser(dashboard.url)
             await cluster.set("a", "1")

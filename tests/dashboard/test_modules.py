@@ -22,6 +22,7 @@ def test_module_tests_exist() -> None:
     assert len(TESTS) >= 3
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("path", TESTS, ids=lambda path: path.name)
 def test_module_tests_pass(path: Path) -> None:
     done = subprocess.run([NODE, "--test", path], capture_output=True, text=True, check=False, timeout=120)

@@ -39,7 +39,7 @@ def leader_in(page: Page) -> Locator:
     return page.locator(".node[data-role=leader]")
 
 
-@pytest.mark.smoke
+@pytest.mark.ci
 def test_kill_button_of_the_leader_causes_an_election() -> None:
     async def story() -> None:
         async with dashboard() as (_, url), browsing(url, "election") as page:

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.docs.blocks import the_block
+from tests.support.made_once import made_once
 from tests.support.project import ROOT, SOURCE
 from tests.support.recorder import DEADLINE_S
 from tfraft import __version__
@@ -31,7 +32,11 @@ def run(*command: str | Path, cwd: Path) -> None:
 @pytest.fixture(scope="module")
 def program(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The command `tf-raft` in an environment with only the wheel, built from the sdist, and its dependencies."""
-    place = tmp_path_factory.mktemp("wheel")
+    return made_once(tmp_path_factory, "wheel", install) / "clean" / "bin" / "tf-raft"
+
+
+def install(place):
+    place.mkdir(exist_ok=True)
     run(sys.executable, "-m", "hatchling", "build", "--target", "sdist", "--directory", place, cwd=ROOT)
     (sdist,) = place.glob("*.tar.gz")
     constraint = f"--constraint={ROOT / 'constraints.txt'}"
@@ -40,7 +45,6 @@ def program(tmp_path_factory: pytest.TempPathFactory) -> Path:
     wheels = sorted((place / "wheels").glob("*.whl"))
     # The programs compile what they import, which is a small part of all modules.
     run(*PIP, "--python=clean/bin/python", "install", "--no-compile", "--no-index", *wheels, cwd=place)
-    return place / "clean" / "bin" / "tf-raft"
 
 
 @pytest.fixture
@@ -77,6 +81,7 @@ def test_installed_program_has_the_version_that_pip_lists(
     assert told.rstrip().replace(" ", "==") in packages
 
 
+@pytest.mark.ci
 def test_installed_program_starts_a_cluster_and_executes_a_script(
     program: Path, environ: dict[str, str], tmp_path: Path
 ) -> None:
@@ -87,6 +92,7 @@ def test_installed_program_starts_a_cluster_and_executes_a_script(
         assert (done.stdout, done.returncode) == (b"OK\n1\n", 0), done.stderr.decode()
 
 
+@pytest.mark.ci
 def test_installed_program_checks_a_step_of_the_course_and_runs_lua(program, environ, tmp_path):
     run_here = partial(subprocess.run, cwd=tmp_path, env=environ, capture_output=True, check=True)
     (tmp_path / "election.py").write_bytes(run_here([program, "learn", "answer", "election"]).stdout)
@@ -106,6 +112,7 @@ def test_git_url_installs_the_files_that_git_has(tmp_path):
     assert (tmp_path / "src" / "bin" / "tf-raft").is_file()
 
 
+@pytest.mark.ci
 def test_wheel_contains_all_files_of_the_dashboard(dashboard: str) -> None:
     files = [path for path in STATIC.rglob("*") if path.is_file() and path.name != "index.html"]
     assert files

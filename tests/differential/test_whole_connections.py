@@ -161,6 +161,7 @@ def test_pipeline_with_the_end_of_the_input_is_like_one_to_redis(redis_socket, n
     run(compare(redis_socket, name, map(sent_at_once, range(40))))
 
 
+@pytest.mark.ci
 @at_both
 def test_shutdown_ends_a_connection_like_that_of_redis(name):
     async def theirs(case):

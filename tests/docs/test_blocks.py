@@ -59,6 +59,7 @@ def test_no_block_is_of_a_kind_that_nobody_tries() -> None:
 # --- Code and data ---
 
 
+@pytest.mark.ci
 def test_code_in_a_page_is_that_of_a_file_of_ours() -> None:
     """The examples run in `tests/examples`, the source everywhere. A part of a file may be indented less in a page."""
     programs = ROOT / "tests" / "programs" / "jobs"

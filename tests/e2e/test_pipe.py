@@ -19,7 +19,7 @@ BOTH = pytest.mark.parametrize("network", ["memory", "RPC"])
 
 
 @BOTH
-@pytest.mark.smoke
+@pytest.mark.ci
 def test_each_line_has_one_raw_reply(network: str, environ: dict[str, str]) -> None:
     script = b"SET a 1\nGET a\nBAD\n# a comment\n\nGET b\nHSET h url:http://x\nHGET h url\nSET e ''\nGET e\n"
     done = run(script, network, environ=environ)

@@ -70,6 +70,7 @@ def test_every_example_is_tried_here() -> None:
     assert [path.name for path in EXAMPLES] == sorted(PRINTED)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=pytest.mark.process if name in PROCESSES else ()) for name in PRINTED]
 )

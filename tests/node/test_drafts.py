@@ -25,6 +25,8 @@ from tfraft.node.settings import NodeSettings
 from tfraft.store import Store, codec
 from tfraft.store.envelope import CommandEnvelope
 
+pytestmark = pytest.mark.lua
+
 INCR = ClientRequest(encoded("INCR", "n"))
 DOUBLE = ClientRequest(
     encoded("EVAL", "redis.call('PUBLISH', 'a', 'b') return redis.call('INCRBY', 'n', redis.call('GET', 'n'))", 0)

@@ -93,6 +93,7 @@ def test_a_transaction_that_does_not_fit_is_refused_without_an_entry(lab, wrap):
     assert (keys(lab), lab.node.raft.state.log.last_index) == ([], 1)
 
 
+@pytest.mark.lua
 def test_a_refused_transaction_leaves_nothing_to_the_commands_after_it(lab):
     publish = encoded("EVAL", "redis.call('PUBLISH', 'a', 'b') redis.call('INCR', 'n')", 0)
     count = encoded("EVAL", "return redis.call('INCR', 'n')", 0)
@@ -101,6 +102,7 @@ def test_a_refused_transaction_leaves_nothing_to_the_commands_after_it(lab):
     assert (keys(lab), lab.published) == (["day:9", "n"], [])
 
 
+@pytest.mark.lua
 def test_a_pipeline_of_scripts_passes_the_limit_by_one_script(lab):
     execute(lab, together([encoded("EVAL", "redis.call('SETBIT', KEYS[1], 7999, 1)", 1, key) for key in "abcdef"]))
     assert keys(lab) == ["a", "b", "c"]
@@ -118,6 +120,7 @@ def test_commands_that_fit_enter_the_log_as_they_were_sent(lab):
     assert command in lab.node.raft.state.log.entry(2).data
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize(("spare_bytes", "key"), [(-1, "new"), (-1_000_001, "plain")])
 def test_a_script_that_has_written_adds_data_only_within_the_reserve_of_the_disk(lab, spare_bytes, key):
     execute(lab, SET)

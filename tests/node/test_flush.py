@@ -13,6 +13,7 @@ from tfraft.store import codec
 KEYS = 100_000
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("command", [[b"MSET"], [b"RPUSH", b"list"], [b"ZADD", b"zset"]], ids=["keys", "list", "zset"])
 def test_the_memory_of_all_keys_is_freed_in_many_turns(command) -> None:
     """Freeing a million keys in one turn takes 200 ms, during which a leader sends no heartbeats."""

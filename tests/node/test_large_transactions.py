@@ -37,6 +37,7 @@ def test_it_changes_nothing(lab, command, is_applied):
     assert (answers[-1].response, keys(lab)) == (REFUSAL, ["q"])
 
 
+@pytest.mark.lua
 def test_its_neighbours_run_once_and_do_not_see_it(lab):
     count, script = encoded("INCR", "n"), encoded("EVAL", "return redis.call('RPUSH', 'q', 'y')", 0)
     [answer] = execute(lab, together([FILL, count, DRAIN, script, DRAIN, count]))

@@ -315,6 +315,7 @@ READS_OF_K = {
 }
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize("is_time_held", [False, True])
 @pytest.mark.parametrize("name", READS_OF_K)
 def test_a_key_is_not_shown_as_expired_while_an_earlier_write_extends_it(name, is_time_held):
@@ -326,6 +327,7 @@ def test_a_key_is_not_shown_as_expired_while_an_earlier_write_extends_it(name, i
     assert read(lab, READS_OF_K[name]).endswith(replies.bulk(b"v"))
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize("name", READS_OF_K)
 def test_a_key_is_invisible_from_its_deadline_on(name):
     lab = leader_with_key()
@@ -333,6 +335,7 @@ def test_a_key_is_invisible_from_its_deadline_on(name):
     assert read(lab, READS_OF_K[name]).endswith(replies.NIL)
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize(
     ("call", "entries"), [("'GET', 'k'", 0), ("'PTTL', 'other'", 0), ("'PTTL', 'k'", 1), ("'TIME'", 1)]
 )
@@ -343,6 +346,7 @@ def test_a_script_waits_for_an_entry_only_if_its_reply_depends_on_the_time(call,
     assert commands(lab)[1:] == [b""] * entries
 
 
+@pytest.mark.lua
 def test_scripts_get_new_random_numbers_while_log_time_stands_still():
     lab = leader_with_key()
     assert len({read(lab, script("return math.random(1e9)")) for _ in range(5)}) == 5

@@ -2,6 +2,8 @@
 
 from collections import deque
 
+import pytest
+
 from tests.support.node_lab import CONFIG, Lab, ManualSnapshotStore
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply
@@ -84,10 +86,12 @@ def largest_log(node):
     return largest
 
 
+@pytest.mark.ci
 def test_log_of_a_leader_stays_within_one_and_a_half_times_its_limit():
     assert LIMIT / 2 < largest_log(Loaded(leads=True)) <= 1.5 * LIMIT
 
 
+@pytest.mark.ci
 def test_log_of_a_follower_stays_within_one_and_a_half_times_its_limit():
     assert LIMIT / 2 < largest_log(Loaded(leads=False)) <= 1.5 * LIMIT
 

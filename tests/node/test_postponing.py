@@ -50,6 +50,7 @@ def test_only_the_first_large_reads_of_a_batch_are_executed():
     assert [one.status for one in lab.answers[0].answers] == [AnswerStatus.OK] * 4 + [AnswerStatus.NOT_LEADER] * 2
 
 
+@pytest.mark.ci
 @on_each_loop
 @pytest.mark.parametrize("claim", [None, Claim("", "n2", "")], ids=["client", "follower"])
 def test_reads_are_executed_only_as_fast_as_the_client_takes_their_replies(loop_factory, claim, monkeypatch):

@@ -1,5 +1,7 @@
 """The scripts of writes that arrive together share one time limit."""
 
+import pytest
+
 from tests.node.test_drafts import leader
 from tfraft.core.messages import AppendEntriesReply
 from tfraft.core.requests import ClientBatch, ClientRequest, RegisterClient
@@ -20,6 +22,7 @@ def answer_to(lab, request):
     return lab.answers.pop()
 
 
+@pytest.mark.lua
 def test_later_scripts_of_a_batch_are_not_started_but_those_of_the_next_request_are():
     lab = leader(settings=NodeSettings(script_time_limit_s=0.05))
     session = int(answer_to(lab, RegisterClient()).response)

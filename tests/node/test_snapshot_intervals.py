@@ -34,6 +34,7 @@ def indexes_of_snapshots(others: str, size_bytes: int, last: int = 12_000, **opt
     return taken[1:]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("size_bytes", [1, 2000])
 def test_servers_take_their_snapshots_at_different_indexes(size_bytes: int) -> None:
     """Otherwise the disks of a majority would be busy at the same time, and delay all writes."""

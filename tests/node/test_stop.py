@@ -5,7 +5,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from tests.support.node_lab import Lab, ManualDisk, ManualSnapshotStore, asks_vote
-from tests.support.recorder import eventually, run
+from tests.support.recorder import eventually, run_virtually
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.memory import MemoryStateManager
 from tfraft.core.config import IN_PROCESS
@@ -90,7 +90,7 @@ def with_three(test: Callable[[ThreeNodes], Coroutine[Any, Any, None]]) -> None:
             for node in three.nodes.values():
                 await node.stop(hand_over=False)
 
-    run(main())
+    run_virtually(main())
 
 
 def test_a_stopping_leader_transfers_leadership_and_no_request_fails() -> None:
@@ -133,7 +133,7 @@ def test_a_stopping_leader_waits_until_its_successor_has_committed_its_writes() 
         await stopping
         assert [answer.status for answer in lab.answers] == [AnswerStatus.OK]
 
-    run(main())
+    run_virtually(main())
 
 
 def test_a_stopping_server_that_was_just_deposed_also_waits_for_its_writes() -> None:
@@ -150,7 +150,7 @@ def test_a_stopping_server_that_was_just_deposed_also_waits_for_its_writes() -> 
         await stopping
         assert [answer.status for answer in lab.answers] == [AnswerStatus.OK]
 
-    run(main())
+    run_virtually(main())
 
 
 def test_a_leader_without_a_live_successor_also_stops() -> None:
@@ -236,7 +236,7 @@ def test_a_single_server_stops_without_a_transfer() -> None:
             Answer(AnswerStatus.REFUSED, leader_hint="a", leader_address="a", reason="there is no other voter")
         ]
 
-    run(main())
+    run_virtually(main())
 
 
 def test_a_single_server_answers_accepted_requests_before_it_stops():
@@ -249,7 +249,7 @@ def test_a_single_server_answers_accepted_requests_before_it_stops():
             node.request(SET, answers.append)
         assert [answer.status for answer in answers] == [AnswerStatus.OK]
 
-    run(main())
+    run_virtually(main())
 
 
 # --- Removal ---

@@ -161,12 +161,14 @@ def compare_under_limits(monkeypatch, seeds):
     return outcomes
 
 
+@pytest.mark.ci
 def test_generated_methods_do_the_same_in_a_batch_as_alone(monkeypatch):
     outcomes = compare_generated_methods(monkeypatch, range(25))
     assert outcomes[b"done"] > outcomes[b"-RAISED"] > 0
     assert outcomes["one effect"] == 3 * 25
 
 
+@pytest.mark.ci
 def test_idempotency_keys_migrations_and_limits_do_the_same_in_a_batch_as_alone(monkeypatch):
     outcomes = compare_under_limits(monkeypatch, range(25))
     assert outcomes.keys() == {b"done", b"-RAISED", b"-OOM", b"-ERR", b"-NOMETHOD", "one effect"}

@@ -180,6 +180,7 @@ def outcomes(collection, operations):
             yield type(error)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("kind", OPERATIONS)
 @settings(max_examples=40)
 @given(data=st.data())

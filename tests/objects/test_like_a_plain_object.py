@@ -57,6 +57,7 @@ def compare_in_memory(seeds):
     return outcomes
 
 
+@pytest.mark.ci
 def test_generated_methods_do_what_they_do_on_a_plain_object_and_few_are_refused():
     outcomes = compare_in_memory(range(30))
     assert outcomes["done"] > 5 * outcomes["refused"] > 0 < outcomes["raised"]

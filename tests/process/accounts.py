@@ -3,10 +3,9 @@
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
-from time import monotonic
 
 from tests.process.lab import kill_9
-from tests.support.cluster_lab import caught_up, leader_of
+from tests.support.cluster_lab import caught_up, leader_of, until
 from tests.support.recorder import DEADLINE_S, eventually
 from tfraft.adapters.network.grpc.server import connect
 from tfraft.client.routing import ClusterClient
@@ -33,7 +32,6 @@ class Account:
         self.name = name
         self.acknowledged = 0
         self.failures: list[str] = []
-        self.longest_wait_s = 0.0
         self._execute = execute
         self._all_run = all_run
         self._timeout_s = timeout_s
@@ -57,7 +55,6 @@ class Account:
         """Whether the command was acknowledged; its reply must then be that it changed something."""
         was_open = number in self._open
         self._open.add(number)
-        began = monotonic()
         try:
             reply = parse(await self._execute([command, self._key(number), *values], self._timeout_s))
         except (OutcomeUnknown, Unavailable, Refused) as error:
@@ -65,8 +62,6 @@ class Account:
             # Pauses, because a request that fails immediately would be repeated in a busy loop.
             await asyncio.sleep(0.01)
             return False
-        finally:
-            self.longest_wait_s = max(self.longest_wait_s, monotonic() - began)
         assert reply == 1 or (was_open and reply == 0), f"{self.name} {command.decode()} {number}: {reply!r}"
         self._open.discard(number)
         self.acknowledged += 1
@@ -142,11 +137,19 @@ async def equal(cluster: TcpCluster, *server_ids: ServerId) -> None:
     are equal."""
     await caught_up(cluster, *server_ids)
     running = [member for member in cluster.members if member.state is NodeState.RUNNING]
-    states = {
-        one.server_id: await state_at(one.address)
-        for one in running
-        if one.server_id in (server_ids or [one.server_id])
-    }
+    states = {}
+
+    async def are_at_one_index() -> bool:
+        """An election meanwhile adds an entry."""
+        try:
+            for one in running:
+                if one.server_id in (server_ids or [one.server_id]):
+                    states[one.server_id] = await state_at(one.address)
+        except Unavailable:
+            return False
+        return len({index for index, _ in states.values()}) == 1
+
+    await until(are_at_one_index)
     assert len(set(states.values())) == 1, states
 
 

@@ -29,7 +29,7 @@ async def all_failed(cluster: TcpCluster, count: int) -> None:
     await until(noticed)
 
 
-@pytest.mark.smoke
+@pytest.mark.ci
 def test_acknowledged_writes_survive_kill_9_of_the_leader() -> None:
     async def main() -> None:
         writers = [Writer(f"k{number}") for number in range(WRITERS)]
@@ -49,6 +49,7 @@ def test_acknowledged_writes_survive_kill_9_of_the_leader() -> None:
     run(main())
 
 
+@pytest.mark.ci
 def test_acknowledged_writes_survive_kill_9_of_all_nodes() -> None:
     async def main() -> None:
         writers = [Writer(f"k{number}") for number in range(WRITERS)]
@@ -83,6 +84,7 @@ asyncio.run(main())
 """
 
 
+@pytest.mark.ci
 def test_acknowledged_writes_survive_kill_9_of_the_cluster_with_all_nodes(tmp_path: Path) -> None:
     """For processes this is like a power cut, though not for the disk."""
     acknowledged = 0

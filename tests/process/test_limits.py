@@ -2,6 +2,7 @@
 
 import re
 import resource
+import shutil
 import signal
 import subprocess
 from contextlib import ExitStack, suppress
@@ -78,12 +79,8 @@ def overfill(client):
 
 
 def leave_free(balloon, size_mib):
-    """Fill the disk, except for this many MiB."""
-    with balloon.open("wb", buffering=0) as file:
-        with suppress(OSError):
-            for _ in range(1000):
-                file.write(VALUE)
-        file.truncate(file.tell() - size_mib * MIB)
+    """Fill the disk, except for this many MiB. It is never fuller: the server would remember that for a while."""
+    balloon.write_bytes(bytes(shutil.disk_usage(balloon.parent).free - size_mib * MIB))
 
 
 # --- Memory ---
@@ -211,7 +208,8 @@ def test_script_may_add_data_only_after_it_has_written(site, small_disk, resourc
     balloon = small_disk("n1", 100) if resource == "disk" else None
     _, client = start(site, *MEMORY_LIMIT)
     client.rpush("jobs", "first", "second")
-    overfill(client) if balloon is None else leave_free(balloon, 20)
+    # Writes are refused below 64 MiB, and scripts are stopped below 16 MiB.
+    overfill(client) if balloon is None else leave_free(balloon, 40)
     eventually(lambda: not accepts(client), "the limit to be reached")
     with pytest.raises(redis.ResponseError, match=r"maxmemory|BUSY the disk"):
         client.eval("redis.call('set', 'a', 1) return redis.call('lpop', 'jobs')", 0)

@@ -127,7 +127,7 @@ def test_restarted_and_new_nodes_serve_redis_clients(kind: str) -> None:
 @pytest.mark.parametrize("kind", ["memory", "tcp"])
 def test_cluster_in_a_program_opens_no_redis_port_by_default(kind: str) -> None:
     async def story() -> None:
-        async with make(kind, 3) as cluster:
+        async with make(kind, 3, calm=True) as cluster:
             assert [member.redis for member in cluster.members] == [""] * 3
 
     run(story())

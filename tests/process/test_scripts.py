@@ -9,6 +9,8 @@ from tests.support.cluster_lab import BOTH_KINDS, caught_up, leader_after, leade
 from tests.support.recorder import run
 from tfraft.node.settings import NodeSettings
 
+pytestmark = pytest.mark.lua
+
 RANDOM = "local n = redis.call('INCR', 'n') redis.call('RPUSH', 'all', n .. tostring(math.random())) return n"
 STOPPED = "redis.call('INCRBY', 'n', 1000) while true do redis.call('SET', 'stopped', 1) end"
 SETTINGS = NodeSettings(script_effect_bytes=10_000)
@@ -23,7 +25,7 @@ def client_of(cluster, server_id, **options):
 @pytest.mark.parametrize("transaction", [False, True])
 def test_a_stopped_script_in_a_pipeline_at_a_follower_changes_nothing(kind, transaction):
     async def story():
-        async with make(kind, 3, redis_port=0, settings=SETTINGS) as cluster:
+        async with make(kind, 3, redis_port=0, settings=SETTINGS, calm=True) as cluster:
             follower, _ = others(cluster)
             async with client_of(cluster, follower, db=3) as client:
                 pipeline = client.pipeline(transaction).eval(RANDOM, 0).incr("n").eval(STOPPED, 0).eval(RANDOM, 0)
@@ -37,7 +39,7 @@ def test_a_stopped_script_in_a_pipeline_at_a_follower_changes_nothing(kind, tran
 @BOTH_KINDS
 def test_the_library_runs_scripts_on_a_draft_and_reads_without_an_entry(kind):
     async def story():
-        async with make(kind, 3, settings=SETTINGS) as cluster:
+        async with make(kind, 3, settings=SETTINGS, calm=True) as cluster:
             await cluster.execute([b"SET", b"n", b"5", b"EX", b"1000"])
             assert b"has changed nothing" in await cluster.execute([b"EVAL", STOPPED.encode(), b"0"])
             leader, _ = leader_of(cluster)

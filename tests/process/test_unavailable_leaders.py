@@ -18,6 +18,7 @@ from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.adapters.network.grpc.server import connect
 from tfraft.client.routing import ClusterClient
 from tfraft.clusters.local.processes import TcpCluster
+from tfraft.core.config import RaftConfig
 from tfraft.core.requests import Consistency
 from tfraft.node.status import Event, EventKind
 
@@ -118,11 +119,12 @@ def test_leader_with_a_hanging_disk_steps_down_and_writes_continue(tmp_path: Pat
 
     async def main() -> None:
         events: list[Event] = []
-        async with TcpCluster(3) as cluster, accounts(cluster, 4) as writers:
+        config = RaftConfig(election_timeout_s=3.0)  # The leader must still lead when strace has started.
+        async with TcpCluster(3, config=config) as cluster, accounts(cluster, 4) as writers:
             cluster.observe(events.append)
-            leader, term = await leader_now(cluster)
             async with under_load(writers):
                 await acknowledged(writers, 100)
+                leader, term = await leader_now(cluster)
                 with stalled_disk(cluster.pids[leader], tmp_path):
                     await eventually(lambda: any(steps_down(event, leader) for event in events))
                     await leader_after(cluster, term)

@@ -33,6 +33,7 @@ def whole(store):
     return b"".join(store.snapshot())
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("seed", range(4))
 def test_a_draft_behaves_like_the_store_and_leaves_it_unchanged(seed):
     chance, store, time_ms = random.Random(seed), Store(), 1000
@@ -46,6 +47,7 @@ def test_a_draft_behaves_like_the_store_and_leaves_it_unchanged(seed):
         assert [store.apply(each) for each in commands] == replies
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("seed", range(3))
 def test_only_the_effects_of_finished_scripts_reach_another_server(seed):
     chance, leader, follower = random.Random(seed), Leader(tick_s=0.001, script_time_limit_s=0.1), Store()

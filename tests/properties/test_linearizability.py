@@ -61,6 +61,7 @@ def reply_or_unknown(draw: st.DrawFn, reply: Reply) -> Reply:
     return NOT_RECORDED if draw(st.integers(0, 6)) == 6 else reply
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("together", [1, 2], ids=["alone", "transactions"])
 @pytest.mark.parametrize("kind", KINDS)
 @given(data=st.data())
@@ -71,6 +72,7 @@ def test_the_checker_agrees_with_the_definition_of_linearizability(
     assert judge(operations).is_linearizable == is_linearizable(operations)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("kind", KINDS)
 @settings(max_examples=20)
 @given(data=st.data())

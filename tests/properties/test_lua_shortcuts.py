@@ -9,6 +9,8 @@ from hypothesis import strategies as st
 from tests.support.script_lab import Leader, encoded
 from tfraft.store import Store
 
+pytestmark = pytest.mark.lua
+
 ROUND_TRIP = """local value = cjson.decode(ARGV[1])
 return {type(value), cjson.encode(value), cmsgpack.pack(value)}"""
 

@@ -8,9 +8,9 @@ from functools import partial, wraps
 from typing import Any, ParamSpec, assert_never
 from unittest.mock import patch
 
-import uvloop
-
+from tests.support.loops import SteadyLoop
 from tests.support.recorder import eventually, run
+from tests.support.steady_uvloop import SteadyUvloop
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, ClientRequest, PubSub, RegisterClient
 from tfraft.node.service.freeing import LazyFreeing
@@ -238,7 +238,7 @@ def on_both_loops(test: Callable[P, Coroutine[Any, Any, None]]) -> Callable[P, N
 
     @wraps(test)
     def runs(*args: P.args, **kwargs: P.kwargs) -> None:
-        for new_loop in (asyncio.new_event_loop, uvloop.new_event_loop):
+        for new_loop in (SteadyLoop, SteadyUvloop):
             run(test(*args, **kwargs), new_loop)
 
     return runs

@@ -601,6 +601,7 @@ async def test_disconnection_is_noticed_behind_more_requests_than_may_usually_wa
         await (await one.client()).ask(requests("RPUSH q a\nLLEN q\nEXISTS n"), b":1\r\n:1\r\n:0\r\n")
 
 
+@pytest.mark.ci
 @on_both_loops
 async def test_wait_ends_with_an_error_if_the_requests_behind_it_do_not_fit():
     async with cluster(max_waiting_bytes=1000) as one:

@@ -72,6 +72,7 @@ READS = [
 ]
 
 
+@pytest.mark.lua
 def test_each_way_of_reading_tracks_exactly_the_keys_that_were_read():
     async def main():
         async with scene() as one:
@@ -85,6 +86,7 @@ def test_each_way_of_reading_tracks_exactly_the_keys_that_were_read():
     run(main())
 
 
+@pytest.mark.lua
 def test_scripts_follow_the_choice_of_optin_and_optout():
     async def main():
         async with scene() as one:
@@ -106,6 +108,7 @@ def test_scripts_follow_the_choice_of_optin_and_optout():
     run(main())
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize("mode", ["", "BCAST"])
 def test_noloop_hides_only_the_own_changes_of_a_client(mode):
     async def main():
@@ -167,6 +170,7 @@ def test_noloop_hides_a_write_in_a_session_which_can_be_repeated_without_trackin
     run(main())
 
 
+@pytest.mark.lua
 def test_script_in_a_session_tracks_the_keys_that_it_reads():
     async def main():
         async with scene() as one:
@@ -208,6 +212,7 @@ def test_follower_that_catches_up_by_a_snapshot_invalidates_all_keys_and_takes_o
     run(main())
 
 
+@pytest.mark.lua
 def test_below_cluster_version_4_scripts_track_their_declared_keys_and_config_set_says_why_it_fails():
     async def main():
         async with scene(settings=NodeSettings(max_cluster_version=3)) as one:
@@ -266,6 +271,7 @@ def test_restarted_server_keeps_the_classes_and_repeats_no_notifications():
     run(main())
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize(
     "read",
     [

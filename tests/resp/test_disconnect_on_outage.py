@@ -83,6 +83,7 @@ async def test_error_is_counted_although_it_is_not_sent():
         assert b"errorstat_CLUSTERDOWN:count=1" in await (await one.client()).replies_to(requests("INFO errorstats"))
 
 
+@pytest.mark.lua
 @on_both_loops
 async def test_script_may_return_an_error_with_the_same_text():
     async with lab(LIMITS) as one:
@@ -195,6 +196,7 @@ async def test_item_that_is_popped_during_shutdown_is_not_delivered(long_hold):
         assert (await client.read_until_closed(), reports(one)) == (b"", [b"TF.RETURN"])
 
 
+@pytest.mark.ci
 @on_both_loops
 async def test_popped_item_is_put_back_when_clients_are_sent_away(long_hold, monkeypatch):
     async with lab(LIMITS) as one:

@@ -119,6 +119,7 @@ async def test_waiting_client_gets_an_error_if_its_command_cannot_be_sent_again(
         await client.expect(NO_LEADER)
 
 
+@pytest.mark.ci
 @on_both_loops
 async def test_requests_after_quit_do_not_cut_off_the_replies_that_are_still_unsent():
     async with lab() as one:

@@ -2,6 +2,8 @@
 
 import re
 
+import pytest
+
 from tests.resp.resp_lab import Client, Lab, lab, on_both_loops, request, requests
 from tests.support.recorder import eventually
 from tfraft.resp.limits import RespLimits
@@ -63,6 +65,7 @@ async def test_monitor_ends_with_reset_or_with_the_connection() -> None:
         await monitor.ask(request("ECHO", "nothing else"), b"$12\r\nnothing else\r\n")
 
 
+@pytest.mark.ci
 @on_both_loops
 async def test_a_monitoring_client_that_does_not_read_is_disconnected() -> None:
     async with lab(RespLimits(max_pushed_bytes=100_000)) as one:

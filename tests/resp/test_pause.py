@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from tests.resp.resp_lab import Lab, lab, on_both_loops, request, requests
 from tests.support.recorder import eventually
 
@@ -33,6 +35,7 @@ async def test_a_library_that_connects_during_a_pause_can_end_it() -> None:
         await (await one.client()).ask(requests(f"{greeting}\nCLIENT UNPAUSE\nPING"), b"+OK\r\n" * 4 + b"+PONG\r\n")
 
 
+@pytest.mark.lua
 @on_both_loops
 async def test_a_pause_of_writes_does_not_delay_reads() -> None:
     async with lab() as one:
@@ -91,6 +94,7 @@ async def test_a_server_can_stop_while_its_clients_are_paused() -> None:
     assert pause.timer.cancelled()
 
 
+@pytest.mark.lua
 @on_both_loops
 async def test_a_pause_of_writes_does_not_delay_a_script_that_declares_no_writes() -> None:
     async with lab() as one:

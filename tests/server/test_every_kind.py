@@ -94,6 +94,7 @@ async def use_held_queries(client):
         return (await changes.get(DEADLINE_S)).value, await job, owner.token == lease.token
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize("kind", KINDS)
 def test_every_kind_of_node_has_objects_scripts_and_held_queries(kind, tmp_path):
     async def story():

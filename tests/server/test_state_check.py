@@ -35,6 +35,7 @@ def statuses(**fingerprints: dict[int, str]) -> dict[str, NodeStatus]:
     return {name: replace(status, server_id=name, fingerprints=ours) for name, ours in fingerprints.items()}
 
 
+@pytest.mark.ci
 def test_server_that_applied_a_command_differently_is_detected_and_stopped() -> None:
     async def story() -> None:
         async with Hosted("n1", "n2", "n3", settings=NodeSettings(mark_every=8)) as hosted:

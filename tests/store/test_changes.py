@@ -94,6 +94,7 @@ def test_command_has_the_events_of_redis(store, run, changed, line, events):
     assert events_of(store, lambda: run(line)) == events
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize(("options", "reads"), [(["READS"], "read a, read b, set a, read a"), ([], "set a")])
 def test_effects_of_a_script_have_its_reads_if_its_client_asks_for_them(options, reads):
     leader = Leader()

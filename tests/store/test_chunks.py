@@ -57,6 +57,7 @@ def test_a_sequence_in_chunks_behaves_like_a_list(seed):
         assert list(chunks.items_before(place)) == model[:place][::-1]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("seed", range(10))
 def test_a_copy_and_its_original_change_independently(seed):
     rng = random.Random(seed)
@@ -68,6 +69,7 @@ def test_a_copy_and_its_original_change_independently(seed):
         assert all(list(chunks) == model for chunks, model in pairs)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("seed", range(10))
 def test_a_sorted_sequence_stays_sorted_and_finds_its_items(seed):
     rng = random.Random(seed)

@@ -73,6 +73,7 @@ def furnished(run: Run) -> None:
     run(COMMANDS[b"SCRIPT LOAD"].example)
 
 
+@pytest.mark.lua
 @EVERY_COMMAND
 @pytest.mark.usefixtures("furnished")
 def test_no_command_example_changes_a_snapshot_in_progress(store: Store, run: Run, command: Command) -> None:
@@ -86,6 +87,7 @@ def test_no_command_example_changes_a_snapshot_in_progress(store: Store, run: Ru
     assert restored.digest() == before
 
 
+@pytest.mark.lua
 @EVERY_COMMAND
 @pytest.mark.usefixtures("furnished")
 def test_every_command_example_runs_and_writes_only_if_the_command_does(

@@ -238,6 +238,7 @@ def test_a_query_ahead_of_log_time_removes_nothing_and_gives_up_if_many_keys_hav
     assert store.digest() == before
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize(
     ("query", "later_ms", "reply"),
     [

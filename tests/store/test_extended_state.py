@@ -56,6 +56,7 @@ def restored(pieces):
     return store
 
 
+@pytest.mark.ci
 def test_a_snapshot_restores_the_extended_state():
     store, _ = extended()
     copy = restored(store.snapshot())
@@ -63,6 +64,7 @@ def test_a_snapshot_restores_the_extended_state():
     assert fingerprint_of(copy) == fingerprint_of(store)
 
 
+@pytest.mark.ci
 def test_changes_during_a_snapshot_are_not_part_of_it():
     store, database = extended()
     before = store.digest()
@@ -82,6 +84,7 @@ def test_changes_during_a_snapshot_are_not_part_of_it():
     assert store.digest() != before
 
 
+@pytest.mark.ci
 def test_removing_a_large_value_during_a_snapshot_does_not_change_it():
     store, database = extended()
     before = store.digest()
@@ -165,6 +168,7 @@ def test_the_memory_of_a_list_is_estimated():
     assert store.query(encode([b"MEMORY", b"USAGE", b"list"])).startswith(b":")
 
 
+@pytest.mark.ci
 def test_the_digest_of_too_large_values_is_refused():
     store, _ = extended(60_000)
     assert b"there are more than" in store.query(encode([b"TF.DIGEST", b"list"]))

@@ -22,11 +22,13 @@ def store():
     return leader.store
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize("call", [("eval", GET), ("EVALSHA", sha_of(GET).upper()), ("FCALL", "GET")])
 def test_a_query_may_call_a_script_that_cannot_write(store, call):
     assert store.query(encoded(*call, 0)) == b"$1\r\n1\r\n"
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize("call", [("EVAL", DEL), ("EVALSHA", sha_of(DEL)), ("FCALL", "del"), ("EVAL", "return 'new'")])
 def test_a_query_is_refused_if_its_script_may_write_or_has_to_be_stored(store, call):
     assert is_refused_write(store.query(encoded(*call, 0)))
@@ -37,6 +39,7 @@ def test_a_query_with_an_unknown_script_gets_the_error_of_a_write(store, call):
     assert store.query(encoded(*call, 0)) == Leader().run(*call, 0)
 
 
+@pytest.mark.lua
 def test_a_transaction_is_a_query_if_its_scripts_cannot_write(store):
     calls = encoded("EVAL", GET, 0), encoded("TF.IN", 2, "FCALL", "get", 0)
     assert store.query(encoded("TF.EXEC", 0, *calls)) == b"*2\r\n$1\r\n1\r\n_\r\n"

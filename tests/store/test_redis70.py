@@ -57,6 +57,7 @@ def last_reply(store, lines):
     return [store.apply(codec.encode(line.encode().split())) for line in lines.split("; ")][-1]
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize(("lines", "old", "new"), CHANGES, ids=[lines.split("; ")[-1] for lines, _, _ in CHANGES])
 @pytest.mark.parametrize("version", [3, 4])
 def test_the_cluster_version_decides_which_redis_a_command_follows(store, version, lines, old, new):

@@ -36,6 +36,7 @@ def test_entry_in_the_log_keeps_its_reply(leader, build):
     assert leader.store.apply(encoded(*build(11))).count(b"value") == 11
 
 
+@pytest.mark.lua
 def test_repeats_are_refused_in_queries_and_scripts(leader):
     words = BUILDERS[0](11)
     assert leader.store.query(encoded(*words)) == REFUSAL
@@ -53,6 +54,7 @@ def test_bitop_converts_a_repeated_value_once(leader):
     assert leader.run("GET", "result") == leader.run("GET", "k")
 
 
+@pytest.mark.ci
 def test_difference_of_very_many_sets_does_not_overflow_the_stack(leader):
     for number in range(150):
         leader.run("SADD", number, number, "all")

@@ -24,6 +24,7 @@ def full(store: Store) -> Store:
     return store
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("start", "name"), [([b"MGET"], b"k"), ([b"HMGET", b"h"], b"f")])
 def test_repeated_keys_and_fields_are_returned_up_to_the_maximum_reply_size(
     full: Store, start: list[bytes], name: bytes

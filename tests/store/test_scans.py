@@ -162,6 +162,7 @@ def test_invalid_arguments_return_the_error_of_redis(run: Run, words: str, error
     assert run(f"SSCAN {words}") == f"-{error}\r\n".encode()
 
 
+@pytest.mark.ci
 @KINDS
 def test_a_very_large_collection_is_scanned_in_the_same_parts_while_it_changes(kind: str) -> None:
     names = [b"%d" % number for number in range(INDEXED_FROM + 100)]

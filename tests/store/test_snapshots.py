@@ -219,6 +219,7 @@ def test_the_pieces_of_a_snapshot_have_a_bounded_size_even_for_a_large_value(lar
     assert b"".join(restored(*pieces).snapshot()) == b"".join(pieces)
 
 
+@pytest.mark.ci
 def test_a_snapshot_of_a_large_value_does_not_contain_changes_between_its_pieces(large: Store) -> None:
     """The test covers a first change after each piece."""
     for begin in range(len(list(large.snapshot()))):

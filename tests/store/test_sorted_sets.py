@@ -323,6 +323,7 @@ def test_a_copy_changes_independently(ask):
     assert ask("ZRANGE copy 0 -1") == ["b", "c", "d", "a", "new"]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("ranks", "left"), [("0 -101", 100), ("100 -1", 100), ("0 5999", 14_000), ("0 -1", 0)])
 def test_removing_many_members_frees_their_memory_in_steps(store, ask, ranks, left):
     for first in range(0, 20_000, 5000):

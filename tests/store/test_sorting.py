@@ -102,6 +102,7 @@ def test_a_sort_by_other_keys_needs_the_current_time_for_their_deadlines(store: 
     assert store.needs_time(encode([b"SORT_RO", b"l", b"BY", b"w_*"]), 2000)
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize("name", ["SORT", "SORT_RO"])
 @pytest.mark.parametrize(("version", "found"), [(3, [b"3", b"1", b"20"]), (4, [b"1", b"20", b"3"])])
 def test_script_gets_a_set_in_order_without_weights(name, version, found):

@@ -141,6 +141,7 @@ print(sessions.digest(), b"".join(sessions.snapshot()), store.query(codec.encode
 """
 
 
+@pytest.mark.ci
 def test_state_order_and_digest_do_not_depend_on_the_hash_seed() -> None:
     """Pitfall 34: the order of a Python set, or of anything hashed, must not reach state or reply."""
     outputs = set()

@@ -72,6 +72,7 @@ def test_collector_sees_nothing_of_small_values(kind):
         assert tracked_in(history(fill(Store(), SMALL[kind], keys), SMALL[kind], keys)) == {}
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("kind", KINDS)
 def test_collector_sees_hardly_anything_of_a_large_value(kind):
     keys = ["k"] * (10_100 if kind in ("hash", "sorted set") else 2_100)  # Enough for an index, or several chunks.

@@ -337,6 +337,7 @@ def test_a_command_that_cannot_block_leaves_no_ticket(run, notified):
     assert notified == []
 
 
+@pytest.mark.lua
 def test_scripts_do_not_wait(run):
     assert run("""EVAL "return redis.call('BLMPOP', 0, 1, 'l', 'LEFT')" 0""") == replies.NIL
 

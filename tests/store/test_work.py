@@ -53,6 +53,7 @@ def calls_of(work: Callable[[], object]) -> int:
     return count
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize("name", sorted({command.name for command in COMMANDS.values()} - LINEAR))
 def test_the_work_of_a_command_is_bounded_with_many_keys(full: Store, name: str) -> None:
     example = codec.encode(COMMANDS[name.encode()].example.encode().split())

@@ -68,6 +68,7 @@ class Reader(Trace):
             self.compared += 1
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("steps_per_s", [float("inf"), 20.0])
 @pytest.mark.parametrize("seed", [2, 8])
 def test_the_state_of_each_node_can_be_reconstructed_from_its_steps(seed: int, steps_per_s: float) -> None:

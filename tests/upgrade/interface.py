@@ -8,6 +8,7 @@ import inspect
 import json
 import re
 import sys
+from enum import EnumType
 from importlib import import_module
 
 import typer
@@ -61,7 +62,7 @@ def members_of(module):
 
 def parameters_of(value):
     """For callables: [name, kind, whether it is optional] for each parameter."""
-    if not callable(value):
+    if not callable(value) or isinstance(value, EnumType):  # Those of an enum depend on the version of Python.
         return None
     try:
         parameters = inspect.signature(value).parameters.values()

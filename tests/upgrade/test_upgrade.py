@@ -40,13 +40,14 @@ def held_by(site: Site, server_id: str) -> list[str]:
     return site.tf_raft("prompt", at=server_id, script=ASKED).stdout.split()
 
 
-@pytest.mark.smoke
+@pytest.mark.ci
 def test_server_continues_with_the_data_of_an_earlier_version(kept, at_the_end):
     with Site(kept) as site:
         site.serve("n1")
         assert held_by(site, "n1") == at_the_end
 
 
+@pytest.mark.ci
 def test_backup_of_an_earlier_version_can_be_restored(kept, release):
     with Site(kept) as site:
         place = ("--id", "m1", "--data-dir", str(site.data("m1")), "--advertise", site.address("m1"))
@@ -56,6 +57,7 @@ def test_backup_of_an_earlier_version_can_be_restored(kept, release):
         assert held_by(site, "m1") == ["v", "1", "1", "1", "2" if release.cluster_version > 1 else "0", "0"]
 
 
+@pytest.mark.ci
 def test_cluster_continues_with_json_states_of_an_earlier_version(kept, at_the_end):
     with Site(kept) as site:
         done = site.run(

@@ -6,10 +6,10 @@ from contextlib import asynccontextmanager, suppress
 from typing import Any
 
 import pytest
-import uvloop
 
 from tests.support import recorder
 from tests.support.recorder import DEADLINE_S, Recorder
+from tests.support.steady_uvloop import SteadyUvloop
 from tfraft.adapters.network.tcp.frames import GREETING, Frame, FrameKind, FrameReader, frame, write_hello
 from tfraft.adapters.network.tcp.server import TcpServer
 from tfraft.adapters.network.wire.identity import Claim
@@ -25,7 +25,7 @@ OK = Answer(AnswerStatus.OK, b"answer")
 MIB = 1024 * 1024
 WELCOME = frame(FrameKind.WELCOME)
 
-on_each_loop = pytest.mark.parametrize("loop_factory", [None, uvloop.new_event_loop], ids=["asyncio", "uvloop"])
+on_each_loop = pytest.mark.parametrize("loop_factory", [None, SteadyUvloop], ids=["asyncio", "uvloop"])
 
 
 def run(story: Coroutine[Any, Any, None], loop_factory: LoopFactory | None) -> None:

@@ -89,6 +89,7 @@ def test_peer_connection_can_be_closed_while_its_stream_is_refused(monkeypatch: 
     run(story(), limit_s=20)
 
 
+@pytest.mark.ci
 def test_connection_to_an_unresponsive_peer_is_detected_and_replaced() -> None:
     async def story() -> None:
         handler = Recorder()

@@ -23,10 +23,12 @@ class Handler:
     def request(self, request, on_answer):
         if request.command:
             on_answer(Answer(AnswerStatus.OK))
+        else:
+            is_held.set()
 
 async def main():
-    global arrived
-    arrived = asyncio.Event()
+    global arrived, is_held
+    arrived, is_held = asyncio.Event(), asyncio.Event()
     servers = [GrpcServer(), GrpcServer()]
     for server in servers:
         await server.start(Handler())
@@ -42,7 +44,7 @@ async def main():
         await peer.request(ClientRequest(b"x"), 5)
     await arrived.wait()
     unanswered = asyncio.create_task(peers[1].request(ClientRequest(b""), 60))
-    await asyncio.sleep(0.1)
+    await is_held.wait()
     with socket.create_connection(("127.0.0.1", taken)) as stranger:
         stranger.sendall(b"GET / HTTP/1.1\\r\\n\\r\\n")
         stranger.recv(1)
@@ -86,7 +88,7 @@ class Handler:
     def receive(self, message, on_reply=None):
         self.arrived.set()
     def request(self, request, on_answer):
-        self.arrived.set()
+        print("asked", flush=True)
 
 async def main():
     handler = Handler()
@@ -103,7 +105,7 @@ async def main():
     to_peer.send(RequestVote(1, "survivor", 0, 0))
     asked = asyncio.create_task(to_peer.request(ClientRequest(b"x"), 60))
     await handler.arrived.wait()
-    await asyncio.sleep(0.2)
+    await peer.stdout.readline()
     peer.kill()
     await peer.wait()
     assert (await asked).status is AnswerStatus.TIMEOUT
@@ -116,6 +118,7 @@ asyncio.run(main())
 """
 
 
+@pytest.mark.ci
 def test_crash_of_a_peer_prints_nothing_on_stderr() -> None:
     done = subprocess.run(
         [sys.executable, "-W", "error", "-c", DEATH_OF_A_PEER],

@@ -83,6 +83,7 @@ def test_request_to_an_unresponsive_port_is_reported_as_not_delivered(loop_facto
     run(story(), loop_factory)
 
 
+@pytest.mark.ci
 @on_each_loop
 def test_connection_without_a_welcome_is_closed_and_opened_again(
     loop_factory: LoopFactory | None, monkeypatch: pytest.MonkeyPatch
@@ -392,6 +393,7 @@ def test_open_connection_does_not_delay_the_stop_of_its_server(
     run(story(), loop_factory)
 
 
+@pytest.mark.ci
 @on_each_loop
 def test_client_that_does_not_read_does_not_delay_the_stop_of_the_server(
     loop_factory: LoopFactory | None,

@@ -1,7 +1,6 @@
 """The byte stream over TCP: a greeting, then frames, however the network splits them."""
 
 import tracemalloc
-from time import process_time
 
 import pytest
 from hypothesis import example, given
@@ -103,13 +102,18 @@ def test_claimed_frame_length_allocates_no_memory() -> None:
 
 def test_frame_in_many_pieces_is_read_in_linear_time() -> None:
     """On a slow network, one batch of entries must not keep the leader busy for minutes."""
-    reader, whole = FrameReader(), frame(FrameKind.MESSAGE, bytes(4 * MIB))
-    begin = process_time()
-    assert frames_from(reader, *(whole[at : at + 16] for at in range(0, len(whole), 16))) == [
-        (FrameKind.MESSAGE, bytes(4 * MIB))
-    ]
-    # This takes about 0.2 s. Copying the buffer for each piece takes a hundred times as long.
-    assert process_time() - begin < 8
+    reader, whole, frames, allocated = FrameReader(), frame(FrameKind.MESSAGE, bytes(MIB)), [], 0
+    tracemalloc.start()
+    try:
+        for at in range(0, len(whole), 512):
+            tracemalloc.reset_peak()
+            before, _ = tracemalloc.get_traced_memory()
+            frames += frames_from(reader, whole[at : at + 512])
+            allocated += tracemalloc.get_traced_memory()[1] - before
+    finally:
+        tracemalloc.stop()
+    assert frames == [(FrameKind.MESSAGE, bytes(MIB))]
+    assert allocated < 20 * MIB, "a copy of the buffer for each piece would add up to 1,024 MiB"
 
 
 def test_largest_entry_fits_into_a_frame() -> None:

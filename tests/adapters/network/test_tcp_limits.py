@@ -48,6 +48,7 @@ def long_user_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
 # --- Size limits ----------------------------------------------------------------------------------
 
 
+@pytest.mark.ci
 @on_each_loop
 def test_request_above_the_size_limit_is_refused_immediately_and_not_sent(loop_factory: LoopFactory | None) -> None:
     async def story() -> None:
@@ -83,6 +84,7 @@ def test_invalid_request_is_refused_with_a_reason_and_not_sent() -> None:
     run(story(), None)
 
 
+@pytest.mark.ci
 @on_each_loop
 def test_answer_larger_than_a_frame_arrives_and_the_connection_stays_usable(
     loop_factory: LoopFactory | None,
@@ -309,6 +311,7 @@ def test_server_that_does_not_read_uses_limited_memory_and_small_messages_are_se
     run(story(), loop_factory)
 
 
+@pytest.mark.ci
 @on_each_loop
 @pytest.mark.usefixtures("long_user_timeout")
 def test_server_stops_reading_from_a_client_that_does_not_read_its_answers(

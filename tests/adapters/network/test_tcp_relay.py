@@ -71,6 +71,7 @@ async def relayed() -> AsyncIterator[Relayed]:
     await made.until_both_are_lost()
 
 
+@pytest.mark.ci
 @on_each_loop
 def test_splice_forwards_data_in_both_directions_simultaneously(loop_factory: LoopFactory | None) -> None:
     async def story() -> None:
@@ -87,6 +88,7 @@ def test_splice_forwards_data_in_both_directions_simultaneously(loop_factory: Lo
     run(story(), loop_factory)
 
 
+@pytest.mark.ci
 @on_each_loop
 def test_splice_keeps_the_other_direction_open_after_a_half_close(loop_factory: LoopFactory | None) -> None:
     async def story() -> None:
@@ -104,6 +106,7 @@ def test_splice_keeps_the_other_direction_open_after_a_half_close(loop_factory: 
     run(story(), loop_factory)
 
 
+@pytest.mark.ci
 @on_each_loop
 def test_splice_forwards_the_end_after_all_data(loop_factory: LoopFactory | None) -> None:
     async def story() -> None:
@@ -115,6 +118,7 @@ def test_splice_forwards_the_end_after_all_data(loop_factory: LoopFactory | None
     run(story(), loop_factory)
 
 
+@pytest.mark.ci
 @on_each_loop
 def test_splice_stops_reading_when_the_other_side_does_not_read(loop_factory: LoopFactory | None) -> None:
     async def story() -> None:

@@ -74,6 +74,7 @@ def test_long_answer_is_sent_in_parts_with_a_flag_on_the_last() -> None:
     assert joined(bodies) == whole
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("size", [PIECE_BYTES, MAX_FRAME_BYTES])
 def test_answers_of_any_size_round_trip(size: int) -> None:
     """A large answer must neither break its connection nor affect the others of its batch."""

@@ -145,6 +145,7 @@ def refusal_of(path: Path, text: bytes) -> str | None:
     return None
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("flip", [0x01, 0x04, 0x10, 0x20, 0x80, 0xFF])
 def test_any_flipped_byte_in_a_json_file_is_detected_or_harmless(path: Path, flip: int) -> None:
     text = path.read_bytes()

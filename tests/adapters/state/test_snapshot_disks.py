@@ -29,6 +29,7 @@ def steps_of_a_snapshot(tmp_path: Path) -> int:
     return 10**9 - int(disk.steps_left)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("killed", [False, True])
 def test_crash_in_any_operation_leaves_the_old_or_the_new_snapshot_intact(tmp_path: Path, killed: bool) -> None:
     """PITFALLS 40. A snapshot that was loaded must not disappear later, since the log may be trimmed to it."""

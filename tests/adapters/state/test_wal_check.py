@@ -149,6 +149,7 @@ def test_truncated_and_trimmed_entries_are_omitted(tmp_path: Path) -> None:
     assert (report.base.index, report.entries, report.last_index) == (100, 1, 101)
 
 
+@pytest.mark.ci
 @settings(max_examples=40)
 @given(histories(max_bytes=300))
 def test_read_log_returns_the_entries_that_the_next_start_loads(runs: list[list[Step]]) -> None:

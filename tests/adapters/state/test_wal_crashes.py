@@ -85,6 +85,7 @@ def steps_of_the_script(segment_bytes: int) -> int:
     return 10**9 - int(disk.steps_left)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("segment_bytes", "large_bytes"), [(512, 9999), (2048, 9999), (2048, 500), (1 << 16, 9999)])
 def test_power_cut_in_any_operation_leaves_the_acknowledged_state_or_the_next_one(
     monkeypatch: pytest.MonkeyPatch, segment_bytes: int, large_bytes: int
@@ -136,6 +137,7 @@ def any_save(rng: Random, before: Saved | None) -> Save:
     return Save(term, f"n{term}", len(before.entries) + 1 if before else 1, entries(term, data))
 
 
+@pytest.mark.ci
 def test_log_continues_after_repeated_crashes() -> None:
     """The remains of a torn save must not be read as a part of the next one at the same position."""
     outcomes = set()
@@ -163,6 +165,7 @@ def test_log_continues_after_repeated_crashes() -> None:
     assert outcomes == {1, 2}
 
 
+@pytest.mark.ci
 def test_unsynced_data_of_a_killed_process_are_synced_when_they_are_loaded() -> None:
     """The next run acts on what it reads, so a later power cut must not lose it."""
     for steps in range(1, steps_of_the_script(1024) + 1):

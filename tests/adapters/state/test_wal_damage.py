@@ -75,6 +75,7 @@ def test_flipped_bit_in_a_record_is_refused_with_segment_offset_and_index(path: 
                 assert (found.segment, found.offset, found.index) == (str(path), place.start, place.index)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("path", [FIRST, SECOND, SPARE], ids=lambda path: path.name)
 def test_flipped_bit_in_a_preamble_is_refused(path: Path) -> None:
     for offset in range(FIRST_RECORD):
@@ -91,6 +92,7 @@ def test_flipped_bit_in_the_metadata_is_refused() -> None:
             assert str(METADATA) in str(found)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("path", [FIRST, SECOND, SPARE], ids=lambda path: path.name)
 def test_changed_byte_after_the_end_is_refused_or_harmless(path: Path) -> None:
     end = max([place.end for place in PLACES if place.path == path], default=FIRST_RECORD)
@@ -98,6 +100,7 @@ def test_changed_byte_after_the_end_is_refused_or_harmless(path: Path) -> None:
     assert all(found == TRUTH or isinstance(found, CorruptLog) for found in outcomes)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("value", [0, 0xFF])
 def test_changed_byte_in_a_record_is_refused_except_a_zero_as_the_last_byte(value: int) -> None:
     lost = []
@@ -158,6 +161,7 @@ def test_zeroed_record_before_the_last_one_is_refused() -> None:
         assert (found.segment, found.offset, found.index) == (str(place.path), place.start, place.index)
 
 
+@pytest.mark.ci
 def test_zeros_at_the_end_of_an_earlier_segment_are_refused() -> None:
     """A later segment proves that there was more."""
     for start in range(IN_FIRST[-1].end):

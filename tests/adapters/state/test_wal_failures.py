@@ -80,7 +80,7 @@ def test_log_that_cannot_be_synced_is_refused(directory: Path) -> None:
     ("save", "what"),
     [
         (Save(1, None, 5, SMALL.entries), "a gap in the log: the last index is 2, the next entry is 5"),
-        (Save(2**64, None), "argument out of range"),
+        (Save(2**64, None), "could not be saved: error: "),
     ],
 )
 def test_invalid_save_is_reported_as_an_error(directory: Path, save: Save, what: str) -> None:

@@ -245,6 +245,7 @@ def damaged_disk(directory: Path) -> VirtualLogFiles:
     return VirtualLogFiles(contents)
 
 
+@pytest.mark.ci
 def test_crash_while_a_log_is_set_aside_leaves_a_refused_log_or_the_note(tmp_path: Path) -> None:
     """It never leaves an empty log that may vote."""
     outcomes = set()

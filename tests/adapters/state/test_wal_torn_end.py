@@ -68,6 +68,7 @@ def test_copy_of_a_torn_end_is_kept_when_the_same_position_is_torn_again() -> No
     assert before.items() <= {**again.contents(), SECOND: before[SECOND]}.items()
 
 
+@pytest.mark.ci
 def test_last_save_is_lost_if_its_end_reads_as_zeros() -> None:
     for start in range(LAST.start, LAST.end):
         assert read_back(with_zeros(SECOND, start, LAST.end)) == WITHOUT_LAST
@@ -108,6 +109,7 @@ def looks_incomplete(text: bytes) -> bool:
     return missing[0] or (header_is_whole and (any(missing) or not text[LAST.end - 1]))
 
 
+@pytest.mark.ci
 def test_last_save_is_removed_only_if_it_looks_like_an_incomplete_write() -> None:
     outcomes = set()
     for length in (1, 16, HEADER_BYTES, 100, SECTOR, SECTOR + 100):

@@ -87,6 +87,7 @@ def test_log_without_any_readable_part_is_refused(tmp_path: Path) -> None:
         truncate_at_damage(tmp_path, LogFiles())
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("number", [2, 6])
 def test_cut_can_be_repeated_after_a_crash_in_any_operation(tmp_path: Path, number: int) -> None:
     place = PLACES[number]

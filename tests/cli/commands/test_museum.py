@@ -58,6 +58,7 @@ def test_random_seeds_find_a_bug_and_its_minimal_run_is_shown(capsys: pytest.Cap
     assert answer["value"]["rule"] in answer["text"]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("name", [BUG, "a-directory-is-not-synced"])
 def test_the_trace_of_a_script_ends_with_the_violation(name: str, tmp_path: Path) -> None:
     """The second bug concerns the files of one server: its trace has sentences, but no servers."""

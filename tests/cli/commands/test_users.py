@@ -109,6 +109,7 @@ def test_the_error_for_a_device_does_not_suggest_a_change_of_its_mode(capsys):
     assert "chmod" not in capsys.readouterr().err
 
 
+@pytest.mark.ci
 def test_a_password_is_typed_twice_and_not_shown(tmp_path: Path) -> None:
     """Uses a real terminal in another process, whose complete output is checked."""
     add = [sys.executable, "-m", "tfraft", "user", "add", "ada", "--role", "read"]

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.cli.fake_cluster import FakeCluster
+from tests.support.recorder import eventually
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.prompt.batch import MAX_LINE_BYTES, BatchStreams, lines, run_batch
 from tfraft.cli.prompt.event_watcher import EventWatcher
@@ -155,11 +156,7 @@ def test_a_line_can_arrive_in_many_pieces(pieces: list[bytes], found: list[str |
         reading = asyncio.create_task(read())
         for piece in pieces:
             os.write(write_end, piece)
-            async with asyncio.timeout(10):
-                while True:
-                    await asyncio.sleep(0.001)
-                    if not select.select([read_end], [], [], 0)[0]:
-                        break
+            await eventually(lambda: not select.select([read_end], [], [], 0)[0])
         os.close(write_end)
         await reading
         os.close(read_end)

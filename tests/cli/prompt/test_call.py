@@ -6,9 +6,9 @@ import pytest
 
 from tests.cli.transcript import Shell, lines
 from tests.support.bank import Bank
-from tests.support.cluster_lab import run
+from tests.support.cluster_lab import QuickCluster, run
 from tests.support.recorder import DEADLINE_S
-from tfraft import MemoryCluster, Replicated, query
+from tfraft import Replicated, query
 
 
 class Echo(Replicated):
@@ -25,7 +25,7 @@ class Blobs(Replicated):
 
 def answers(*typed, objects=(Bank, Echo)):
     async def story():
-        async with MemoryCluster(1, objects=objects) as cluster:
+        async with QuickCluster(1, objects=objects) as cluster:
             shell = Shell(cluster, interactive=False, timeout_s=DEADLINE_S)
             return [await shell.answer(line) for line in typed]
 
@@ -83,6 +83,7 @@ def test_call_without_objects_names_the_option():
     assert "tf-raft start --objects" in answers("CALL Bank.balances", objects=())[0]
 
 
+@pytest.mark.lua
 @pytest.mark.parametrize(
     ("line", "shown"),
     [

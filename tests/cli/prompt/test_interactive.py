@@ -13,6 +13,7 @@ from prompt_toolkit.output import DummyOutput
 
 from tests.cli.fake_cluster import FakeCluster
 from tests.cli.transcript import Shell
+from tests.support.recorder import eventually
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.prompt.interactive import Prompt
 from tfraft.cli.signals import Signals
@@ -148,11 +149,7 @@ def completing(typed: str, completed: str) -> Play:
 
 async def line_is(text: str) -> None:
     """Wait until the current line has this content."""
-    async with asyncio.timeout(10):
-        while True:
-            if get_app().current_buffer.text == text:
-                return
-            await asyncio.sleep(0.001)
+    await eventually(lambda: get_app().current_buffer.text == text)
 
 
 @pytest.mark.parametrize(
@@ -178,12 +175,7 @@ def test_tab_completes_commands_keys_and_nodes(typed: str, completed: str) -> No
 def test_tab_offers_keys_that_are_new_to_this_session(cluster: FakeCluster) -> None:
     async def play(keys: PipeInput, shell: Shell) -> None:
         keys.send_text("GET gr")
-        async with asyncio.timeout(10):
-            while True:
-                keys.send_text(TAB)
-                await asyncio.sleep(0.001)
-                if get_app().current_buffer.text == "GET green":
-                    break
+        await eventually(lambda: get_app().current_buffer.text == "GET green", meanwhile=lambda: keys.send_text(TAB))
         keys.send_text(ENTER + CTRL_D)
 
     Shell(cluster).type("SSET green x")

@@ -149,6 +149,7 @@ def test_log_accepts_a_node_and_a_range(shell: Shell, line: str, indexes: list[i
     assert [int(entry.split()[0]) for entry in shown] == indexes
 
 
+@pytest.mark.ci
 def test_a_long_log_is_shown_in_parts_from_its_end(shell: Shell) -> None:
     shell.type(*(f"SET key{number} {number}" for number in range(599)))
     assert lines(shell.type("LOG"))[1].startswith("581 1 SET key579")

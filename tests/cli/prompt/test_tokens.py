@@ -74,6 +74,7 @@ def test_any_line_is_split_or_refused(line: str) -> None:
     assert split(" ".join(map(as_word, words))) == words
 
 
+@pytest.mark.ci
 def test_a_long_value_with_many_escapes_is_split_quickly() -> None:
     assert split('"' + r"\x00" * 1_000_000 + '"') == [bytes(1_000_000)]
 

@@ -17,6 +17,7 @@ from tests.support.cluster_lab import (
     run,
     until,
 )
+from tests.support.recorder import run_virtually
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.local import managed_cluster
@@ -66,7 +67,7 @@ def test_operation_on_a_missing_node_or_in_the_wrong_state_changes_nothing(verb:
             assert [member.state for member in cluster.members] == ["running", "running", "killed"]
             await cluster.set("k", "v")
 
-    run(main())
+    run_virtually(main())
 
 
 def test_operation_on_a_cluster_that_is_not_started_is_refused() -> None:
@@ -74,7 +75,7 @@ def test_operation_on_a_cluster_that_is_not_started_is_refused() -> None:
         with pytest.raises(SettingError, match="async with"):
             await MemoryCluster().heal()
 
-    run(main())
+    run_virtually(main())
 
 
 def test_cluster_can_be_started_only_once() -> None:
@@ -85,7 +86,7 @@ def test_cluster_can_be_started_only_once() -> None:
         with pytest.raises(SettingError, match="started once"):
             await cluster.__aenter__()
 
-    run(main())
+    run_virtually(main())
 
 
 def test_observer_that_raises_does_not_affect_the_cluster(caplog: pytest.LogCaptureFixture) -> None:
@@ -149,7 +150,7 @@ def test_cluster_without_a_leader_in_time_starts_with_a_remark(monkeypatch: pyte
             assert cluster.info.remarks == ("there is no leader after 0.01 s",)
             await cluster.set("k", "v")
 
-    run(main())
+    run_virtually(main())
 
 
 def test_names_of_new_nodes_are_never_reused() -> None:
@@ -160,7 +161,7 @@ def test_names_of_new_nodes_are_never_reused() -> None:
             assert (await cluster.add())[0] == "n5"
             assert (await cluster.add("extra"))[1].status is AnswerStatus.OK
 
-    run(main())
+    run_virtually(main())
 
 
 def test_restarted_nodes_are_still_partitioned() -> None:
@@ -178,7 +179,7 @@ def test_restarted_nodes_are_still_partitioned() -> None:
             await cluster.heal()
             assert await cluster.get("k") == b"v"
 
-    run(main())
+    run_virtually(main())
 
 
 def test_node_added_during_a_partition_belongs_to_the_group_of_unnamed_nodes() -> None:
@@ -193,7 +194,7 @@ def test_node_added_during_a_partition_belongs_to_the_group_of_unnamed_nodes() -
             await cluster.heal()
             await caught_up(cluster, server_id)
 
-    run(main())
+    run_virtually(main())
 
 
 @BOTH_KINDS
@@ -237,4 +238,4 @@ def test_cluster_sees_the_transaction_of_its_client_after_that_was_closed():
                 transaction.set("a", 1)
             assert [key async for key in cluster.scan_iter()] == [b"a"]
 
-    run(story())
+    run_virtually(story())

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.cluster_lab import caught_up, leader_after, leader_of, others, run, until
+from tests.support.cluster_lab import QuickCluster, caught_up, leader_after, leader_of, others, run, until
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local.fork import Fork
 from tfraft.clusters.local.memory import MemoryCluster
@@ -16,7 +16,7 @@ from tfraft.errors import OutcomeUnknown, SettingError
 
 
 def cluster_with_history(nodes: int = 3) -> MemoryCluster:
-    return MemoryCluster(nodes, slow_motion=True, config=replace(IN_PROCESS, election_timeout_s=0.3))
+    return QuickCluster(nodes, slow_motion=True, config=replace(IN_PROCESS, election_timeout_s=0.3))
 
 
 async def resume_normal_speed(fork: Fork) -> None:
@@ -128,7 +128,7 @@ def test_fork_completes_a_compacted_log_from_other_nodes() -> None:
 
 def test_disk_metrics_are_reported_while_the_disk_history_is_recorded(tmp_path: Path) -> None:
     async def story() -> None:
-        async with MemoryCluster(1, slow_motion=True, data=tmp_path, state="wal") as cluster:
+        async with QuickCluster(1, slow_motion=True, data=tmp_path, state="wal") as cluster:
             status = await cluster.status("n1")
             assert status is not None
             assert "wal_bytes_total" in {name for name, _, _ in status.metrics}
@@ -141,7 +141,7 @@ def test_moment_outside_the_recorded_history_is_refused() -> None:
         async with cluster_with_history() as cluster:
             with pytest.raises(SettingError, match="no cluster yet"):
                 cluster.moment(1.0)
-        async with MemoryCluster(3) as forgetful:
+        async with QuickCluster(3) as forgetful:
             with pytest.raises(SettingError, match="slow_motion=True"):
                 forgetful.moment()
 
@@ -150,7 +150,7 @@ def test_moment_outside_the_recorded_history_is_refused() -> None:
 
 def test_initial_pace_of_a_fork_is_a_round_number() -> None:
     async def story() -> None:
-        async with MemoryCluster(1, slow_motion=True) as cluster, Fork(cluster, cluster.moment()) as fork:
+        async with QuickCluster(1, slow_motion=True) as cluster, Fork(cluster, cluster.moment()) as fork:
             assert fork.pace == 0.05
 
     run(story())

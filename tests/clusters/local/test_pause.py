@@ -2,11 +2,12 @@
 
 import asyncio
 import os
-from time import monotonic, sleep
+from time import sleep
 
 import pytest
 
 from tests.support.cluster_lab import BOTH_KINDS, leader_after, leader_of, others, run, until
+from tests.support.recorder import run_virtually
 from tfraft.clusters.cluster import Cluster, NodeState
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.clusters.local.processes import TcpCluster
@@ -77,19 +78,20 @@ def test_election_takes_proportionally_longer_in_slow_motion() -> None:
         async with make("memory") as cluster:
             leader, term = leader_of(cluster)
             await cluster.set_pace(0.1)
-            began = monotonic()
+            began = asyncio.get_running_loop().time()
             await cluster.kill_node(leader)
             await leader_after(cluster, term)
             # The minimum election timeout of a cluster in one process, multiplied by ten.
-            assert monotonic() - began > 1.0
+            assert asyncio.get_running_loop().time() - began > 1.0
             await cluster.set_pace(1.0)
             await cluster.set("a", "1")
             with pytest.raises(SettingError, match=r"0\.001 to 1, not"):
                 await cluster.set_pace(2.0)
 
-    run(story())
+    run_virtually(story())
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("slow_motion", [False, True])
 def test_blocking_the_whole_process_causes_no_election(slow_motion) -> None:
     """No node has received heartbeats meanwhile, but the leader is not at fault."""
@@ -103,7 +105,7 @@ def test_blocking_the_whole_process_causes_no_election(slow_motion) -> None:
                 await cluster.set("a", "1")
             assert leader_of(cluster) == office
 
-    run(story())
+    run(story(), asyncio.new_event_loop)  # Its clock shows the pauses.
 
 
 def test_blocking_command_waits_in_a_cluster_that_can_be_paused() -> None:
@@ -111,7 +113,7 @@ def test_blocking_command_waits_in_a_cluster_that_can_be_paused() -> None:
         async with make("memory") as cluster:
             assert await cluster.as_client().blpop(["jobs"], 0.05) is None
 
-    run(story())
+    run_virtually(story())
 
 
 def test_client_waits_for_a_lock_in_a_cluster_that_can_be_paused() -> None:
@@ -130,7 +132,7 @@ def test_changing_the_pace_without_slow_motion_is_refused() -> None:
             with pytest.raises(SettingError, match="slow_motion=True"):
                 await cluster.set_pace(0.5)
 
-    run(story())
+    run_virtually(story())
 
 
 def test_paused_event_loop_runs_its_callbacks_in_order_after_it_resumes() -> None:
@@ -147,7 +149,7 @@ def test_paused_event_loop_runs_its_callbacks_in_order_after_it_resumes() -> Non
         loop.resume()
         assert done == [1, 2]
 
-    run(story())
+    run_virtually(story())
 
 
 @pytest.mark.parametrize("slow_motion", [False, True])

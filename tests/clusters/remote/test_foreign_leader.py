@@ -33,6 +33,7 @@ async def with_foreign_server_at_n3(name):
         yield ours, leader
 
 
+@pytest.mark.ci
 def test_leader_of_another_cluster_is_not_mistaken_for_the_own_leader():
     async def story():
         for name in ("n3", "x1"):
@@ -45,6 +46,7 @@ def test_leader_of_another_cluster_is_not_mistaken_for_the_own_leader():
     run(story())
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("transport", ["tcp", "grpc"])
 @pytest.mark.parametrize(("command", "reply"), [([b"INCR", b"n"], b":1\r\n"), ([b"GET", b"n"], b"_\r\n")])
 def test_search_for_the_leader_passes_over_a_server_of_another_cluster(transport, command, reply):

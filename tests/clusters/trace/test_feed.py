@@ -7,8 +7,9 @@ from contextlib import aclosing
 from pathlib import Path
 from typing import Any
 
-from tests.support.cluster_lab import BOTH_KINDS, leader_after, leader_of, make, others, run, until
-from tfraft.clusters.local.memory import MemoryCluster
+import pytest
+
+from tests.support.cluster_lab import BOTH_KINDS, QuickCluster, leader_after, leader_of, make, others, run, until
 from tfraft.clusters.trace.feed import Feed, TraceBatch
 from tfraft.clusters.trace.history import StepHistory
 from tfraft.clusters.trace.recording import Recording
@@ -60,7 +61,7 @@ def test_recording_contains_all_steps_from_the_first_start_to_the_last_stop(kind
 
 def test_nodes_are_traced_only_while_the_feed_has_a_follower() -> None:
     async def story() -> None:
-        cluster = MemoryCluster(3)
+        cluster = QuickCluster(3)
         feed = Feed(cluster)
 
         def watched() -> set[bool]:
@@ -82,7 +83,7 @@ def test_nodes_are_traced_only_while_the_feed_has_a_follower() -> None:
 
 def test_late_follower_receives_the_history_then_the_current_states() -> None:
     async def story() -> None:
-        cluster = MemoryCluster(3)
+        cluster = QuickCluster(3)
         feed = Feed(cluster)
         async with cluster:
             batches = await follow_until(feed, "Look")
@@ -96,9 +97,10 @@ def test_late_follower_receives_the_history_then_the_current_states() -> None:
     run(story())
 
 
+@pytest.mark.ci
 def test_follower_continues_after_a_short_absence_and_restarts_after_a_long_one() -> None:
     async def story() -> None:
-        cluster = MemoryCluster(3)
+        cluster = QuickCluster(3)
         feed = Feed(cluster)
         async with cluster:
             seen = (await follow_until(feed, "AppendEntries"))[-1].last_number
@@ -106,16 +108,18 @@ def test_follower_continues_after_a_short_absence_and_restarts_after_a_long_one(
             assert [batch.header for batch in after] == [None] * len(after)
             assert sum(len(batch.lines) for batch in after) == after[-1].last_number - seen
             feed._history._most_recent = 3
-            feed._on_event(Event(0.0, "n1", EventKind.SNAPSHOT, 1, "something"))
-            await until(lambda: asyncio.sleep(0, len(feed._history._recent) <= 3))
-            assert (await follow_until(feed, "AppendEntries", seen))[0].header is not None
+            for _ in range(3):
+                feed._on_event(Event(0.0, "n1", EventKind.SNAPSHOT, 1, "something"))
+            await until(lambda: asyncio.sleep(0, not feed._history.has(seen)))
+            async with aclosing(feed.follow(seen)) as following:
+                assert (await anext(following)).header is not None
 
     run(story())
 
 
 def test_trace_marks_a_paused_node_until_it_resumes_or_stops() -> None:
     async def story() -> None:
-        cluster = MemoryCluster(3, slow_motion=True)
+        cluster = QuickCluster(3, slow_motion=True)
         feed = Feed(cluster)
         async with cluster, aclosing(feed.follow()) as following:
             await anext(following)

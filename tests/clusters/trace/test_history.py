@@ -46,6 +46,7 @@ def write(row):
     ]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("repeated", [retry, pre_vote, refused_pre_vote, piece, write])
 def test_election_is_kept_longer_than_repeated_steps(repeated):
     past = StepHistory(limit=500, recent=100)

@@ -4,6 +4,8 @@ import random
 import string
 from math import inf
 
+import pytest
+
 from tfraft.course.final.answers import wrong_answer
 from tfraft.course.final.network import ClientCall
 from tfraft.course.final.order import first_impossible
@@ -32,6 +34,7 @@ def operation(call):
     return Operation(call.client, (words,), call.sent_at[0], call.answered_at, (reply,) if call.is_answered else ())
 
 
+@pytest.mark.ci
 def test_first_impossible_answer_is_that_of_the_general_checker():
     outcomes = set()
     for seed in range(1000):

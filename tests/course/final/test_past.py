@@ -125,12 +125,14 @@ def first_failure(tmp_path, code, title):
     return next(failures_in(scene, FileProgram(path)))
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("mistake", MISTAKES)
 def test_scene_shows_the_harm_of_a_mistake(tmp_path, mistake):
     code, title, symptom = MISTAKES[mistake]
     assert explained(first_failure(tmp_path, code, title)).mistake.symptom == symptom
 
 
+@pytest.mark.ci
 def test_request_that_is_refused_and_sent_again_for_ever_ends_its_run_early(tmp_path):
     code = edited(ANSWER, GOES_BACK, "True", '        me.next_index[follower] = reply["index"]\n', "")
     failure = first_failure(tmp_path, code, "a follower catches up")
@@ -148,6 +150,7 @@ def test_node_that_repairs_a_long_log_entry_by_entry_is_no_flood(tmp_path):
     assert not any(failures_in(scene, FileProgram(path)))
 
 
+@pytest.mark.ci
 def test_election_that_compares_term_and_index_as_one_number_is_unsafe(tmp_path):
     path, step = tmp_path / "election.py", step_named("election")
     hook = """

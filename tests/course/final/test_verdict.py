@@ -61,6 +61,7 @@ def test_mistake_fails_in_a_scene(path, mistake):
     assert explained(next(failures(path, MISTAKES[mistake], seed=0))).mistake.facts
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("mistake", CLIENT_MISTAKES)
 def test_mistake_with_requests_fails_in_a_scene_that_has_its_advice(path, mistake):
     code, advice = CLIENT_MISTAKES[mistake]

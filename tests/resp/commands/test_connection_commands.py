@@ -351,6 +351,7 @@ async def test_help_lists_each_subcommand(command: ConnectionCommand) -> None:
         assert seen.startswith(b"*%d\r\n+%b <subcommand>" % (1 + 2 * len(command.subcommands), command.name.encode()))
 
 
+@pytest.mark.ci
 @on_both_loops
 async def test_commands_never_raise_for_any_arguments() -> None:
     """Every command gets a reply, and the connection stays open."""

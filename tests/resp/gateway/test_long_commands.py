@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 from tests.resp.gateway_lab import follower
 from tests.resp.test_order_in_a_cluster import request_of, three_nodes
-from tests.support.recorder import eventually, run
+from tests.support.recorder import eventually, run_virtually
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.resp.gateway.leader_queue import BATCH_BYTES, LARGE_BATCHES_AHEAD, LeaderQueue, RequestTimeouts
 
@@ -31,7 +31,7 @@ def time_of_timeout(moments, commits_others=False):
                     callback(*arguments)
             raft.commit_index = committed
 
-    run(scenario())
+    run_virtually(scenario())
     return answers[0]
 
 
@@ -66,7 +66,7 @@ def test_a_write_that_waits_for_its_session_outlasts_a_long_command_of_this_lead
                 callback, *arguments = timers.pop(0)
                 callback(*arguments)
 
-    run(scenario())
+    run_virtually(scenario())
     assert answers == [(7.0, AnswerStatus.NOT_LEADER)]
 
 
@@ -97,7 +97,7 @@ def test_a_write_waits_behind_others_for_as_long_as_the_leader_answers_them(monk
             queue._retry_waiting(clock.now)
             assert lab.answers["z"].status is AnswerStatus.NOT_LEADER
 
-    run(scenario())
+    run_virtually(scenario())
 
 
 def test_a_follower_pauses_while_it_lacks_its_own_large_writes(monkeypatch):
@@ -114,4 +114,4 @@ def test_a_follower_pauses_while_it_lacks_its_own_large_writes(monkeypatch):
                 patch.setattr(lab.node.raft.state, "last_applied", 100)
                 assert queue._may_send_batch(now)
 
-    run(scenario())
+    run_virtually(scenario())

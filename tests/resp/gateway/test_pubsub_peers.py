@@ -7,7 +7,7 @@ from functools import partial
 import msgspec
 
 from tests.resp.gateway_lab import Follower, follower, three_gateways
-from tests.support.recorder import eventually, run
+from tests.support.recorder import eventually, run_virtually
 from tfraft.core.requests import Answer, AnswerStatus, PubSub
 from tfraft.resp.gateway.pubsub_peers import MAX_WAITING_BYTES, PROBE, PeerReply
 from tfraft.store import codec
@@ -58,7 +58,7 @@ def test_messages_to_other_servers_keep_their_order_with_one_batch_in_progress()
             await eventually(lambda: len(asked.replies) == 2)
             assert asked.replies == {b"1": [[1], [10]], b"2": [[2], [20]]}
 
-    run(scenario())
+    run_virtually(scenario())
 
 
 def test_replies_to_queries_do_not_wait_for_an_unresponsive_server() -> None:
@@ -92,7 +92,7 @@ def test_replies_to_queries_do_not_wait_for_an_unresponsive_server() -> None:
             lab.answer("c", answer_with([4]), 3)
             await eventually(lambda: asked.replies.get(b"4") == [[4], [4]])
 
-    run(scenario())
+    run_virtually(scenario())
 
 
 def test_server_that_has_missed_a_query_counts_for_the_first_one_after_its_return():
@@ -112,7 +112,7 @@ def test_server_that_has_missed_a_query_counts_for_the_first_one_after_its_retur
                 lab.answer(server, answer_with([2]), number)
             await eventually(lambda: asked.replies.get(b"2") == [[2], [2]])
 
-    run(scenario())
+    run_virtually(scenario())
 
 
 def test_messages_above_the_limit_are_dropped() -> None:
@@ -125,7 +125,7 @@ def test_messages_above_the_limit_are_dropped() -> None:
             asked.ask(large, b"2")
             assert asked.replies == {b"2": [[], []]}
 
-    run(scenario())
+    run_virtually(scenario())
 
 
 def test_a_node_without_redis_clients_has_no_subscribers() -> None:
@@ -135,4 +135,4 @@ def test_a_node_without_redis_clients_has_no_subscribers() -> None:
             nodes.gateways["a"].query_peers(codec.encode([b"NAMES", b""]), replies.append)
             await eventually(lambda: replies == [[[], []]])
 
-    run(scenario())
+    run_virtually(scenario())

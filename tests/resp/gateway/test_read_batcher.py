@@ -4,7 +4,7 @@ import asyncio
 from functools import partial
 
 from tests.resp.gateway_lab import follower, three_gateways
-from tests.support.recorder import eventually, run
+from tests.support.recorder import eventually, run_virtually
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientQuery
 
 
@@ -19,7 +19,7 @@ def test_reads_that_arrive_before_a_round_of_heartbeats_share_it():
             await eventually(lambda: len(answers) == 5)
             assert raft.read_round == rounds + 1
 
-    run(story())
+    run_virtually(story())
 
 
 def test_after_a_batch_of_several_reads_the_next_one_waits_for_more(monkeypatch):
@@ -41,7 +41,7 @@ def test_after_a_batch_of_several_reads_the_next_one_waits_for_more(monkeypatch)
             await eventually(lambda: len(answers) == 7)
             assert raft.read_round == rounds + 1
 
-    run(story())
+    run_virtually(story())
 
 
 def test_a_read_that_arrives_after_the_start_of_a_round_sees_all_writes_answered_before():
@@ -56,7 +56,7 @@ def test_a_read_that_arrives_after_the_start_of_a_round_sees_all_writes_answered
             await eventually(lambda: len(answers) == 2)
             assert answers[1] == Answer(AnswerStatus.OK, b"w")
 
-    run(story())
+    run_virtually(story())
 
 
 def test_reads_of_a_deposed_leader_go_to_the_next_one():
@@ -71,7 +71,7 @@ def test_reads_of_a_deposed_leader_go_to_the_next_one():
             node.answer("c", Answer(AnswerStatus.OK, answers=tuple(replies)))
             assert await node.answered("1", "2") == replies
 
-    run(story())
+    run_virtually(story())
 
 
 def test_a_leader_refuses_reads_beyond_the_number_that_may_wait():
@@ -85,7 +85,7 @@ def test_a_leader_refuses_reads_beyond_the_number_that_may_wait():
             assert answers == [Answer(AnswerStatus.OVERLOADED, reason=f"{limit} reads are already waiting")]
             await eventually(lambda: len(answers) == limit + 1)
 
-    run(story())
+    run_virtually(story())
 
 
 def test_closing_the_gateway_answers_each_read_once():
@@ -96,7 +96,7 @@ def test_closing_the_gateway_answers_each_read_once():
             await node.gateway.close()
             assert [answer.status for answer in await node.answered("r")] == [AnswerStatus.NOT_LEADER]
 
-    run(story())
+    run_virtually(story())
 
 
 def test_after_a_large_answer_the_reads_of_a_disconnected_client_are_skipped():
@@ -116,4 +116,4 @@ def test_after_a_large_answer_the_reads_of_a_disconnected_client_are_skipped():
             await eventually(lambda: len(answers) == 2)
             assert greedy.answers == 1
 
-    run(story())
+    run_virtually(story())

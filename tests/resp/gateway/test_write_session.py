@@ -7,7 +7,7 @@ import pytest
 
 from tests.resp.counting import CountingClients
 from tests.resp.gateway_lab import follower, three_gateways
-from tests.support.recorder import eventually, run
+from tests.support.recorder import eventually, run, run_virtually
 from tfraft import TcpCluster
 from tfraft.client.session import IDLE_S, MAX_UNANSWERED
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, RegisterClient
@@ -117,7 +117,7 @@ def test_writes_refused_because_the_session_is_full_are_sent_again_in_order():
             lab.answer("b", Answer(AnswerStatus.OK, answers=(FULL, OK)), 1)
             assert await lab.answered("1", "2", "3") == [OK, FULL, OK]
 
-    run(scenario())
+    run_virtually(scenario())
 
 
 def test_a_write_is_sent_in_a_new_session_when_the_old_one_has_expired():
@@ -130,7 +130,7 @@ def test_a_write_is_sent_in_a_new_session_when_the_old_one_has_expired():
             lab.answer("b", Answer(AnswerStatus.OK, b"77"), 1)
             assert await lab.sent("b", 2) == (ClientRequest(b"1", 77, 1, 1, in_order=True),)
 
-    run(scenario())
+    run_virtually(scenario())
 
 
 def test_a_write_after_a_long_pause_opens_a_new_session_first():
@@ -140,7 +140,7 @@ def test_a_write_after_a_long_pause_opens_a_new_session_first():
             lab.ask("1", ClientRequest(b"1"))
             assert await lab.sent("b", 0) == (RegisterClient(),)
 
-    run(scenario())
+    run_virtually(scenario())
 
 
 def test_a_write_that_may_have_been_executed_in_an_expired_session_is_not_sent_in_another():
@@ -154,7 +154,7 @@ def test_a_write_that_may_have_been_executed_in_an_expired_session_is_not_sent_i
             [answer] = await lab.answered("1")
             assert answer.status is AnswerStatus.TIMEOUT
 
-    run(scenario())
+    run_virtually(scenario())
 
 
 async def leader_with_a_write(lab):
@@ -176,7 +176,7 @@ def test_a_write_accepted_as_leader_is_sent_to_the_next_leader_if_its_outcome_st
             lab.answer("c", Answer(AnswerStatus.OK, b"x"))
             assert await lab.answered("1") == [Answer(AnswerStatus.OK, b"x")]
 
-    run(scenario())
+    run_virtually(scenario())
 
 
 def test_a_paused_process_waits_again_for_answers_before_it_repeats_writes():
@@ -187,7 +187,7 @@ def test_a_paused_process_waits_again_for_answers_before_it_repeats_writes():
             lab.gateway._writes._check_timeouts(asyncio.get_running_loop().time() - 5)
             assert lab.answers == {}
 
-    run(scenario())
+    run_virtually(scenario())
 
 
 # --- In a cluster ---
@@ -222,7 +222,7 @@ def test_each_write_on_any_node_is_executed_once_and_answered_after_a_crash_of_t
                     f"{name}{number}".encode() for number in range(600)
                 ]
 
-    run(scenario())
+    run_virtually(scenario())
 
 
 @pytest.mark.process
@@ -253,7 +253,7 @@ def test_the_servers_forget_a_large_response_although_no_client_writes_again(is_
             assert answers[0].status is AnswerStatus.OK
             await eventually(lambda: all(session._stored_bytes < STORED_BYTES for session in sessions.values()))
 
-    run(scenario())
+    run_virtually(scenario())
 
 
 def round_of(session, response):
@@ -286,4 +286,4 @@ def test_writes_with_large_responses_enter_the_log_twice_at_most():
             log = nodes.nodes[leader].raft.state.log
             assert log.size_bytes(1, log.last_index) // (2 * STORED_BYTES) <= 2 * 12
 
-    run(scenario())
+    run_virtually(scenario())

@@ -6,7 +6,6 @@ import os
 import signal
 import subprocess
 import sys
-import time
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -14,6 +13,7 @@ import pytest
 
 from tests.process.lab import children_of, wait_until_gone
 from tests.support.recorder import DEADLINE_S
+from tests.support.server_processes import eventually
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
 
@@ -47,10 +47,8 @@ def test_chaos_reports_the_faults_and_that_no_error_was_found(tmp_path: Path, en
 @pytest.mark.process
 def test_signal_ends_chaos_and_removes_its_servers_and_files(tmp_path: Path, environ: dict[str, str]) -> None:
     with subprocess.Popen([*COMMAND, "--faults", "none"], env=environ, stdout=subprocess.DEVNULL) as chaos:
-        deadline = time.monotonic() + DEADLINE_S
-        while len(servers := children_of(chaos.pid)) < 3:
-            assert time.monotonic() < deadline, f"its servers: {servers}"
-            time.sleep(0.02)
+        eventually(lambda: len(children_of(chaos.pid)) >= 3, "its servers")
+        servers = children_of(chaos.pid)
         chaos.send_signal(signal.SIGTERM)
         assert chaos.wait(DEADLINE_S) == ExitCode.TERMINATED
     wait_until_gone(servers)

@@ -133,6 +133,7 @@ def test_many_writes_with_unknown_outcome_are_judged_in_few_steps() -> None:
     assert judge([*lost, *removals], steps=2_000).is_linearizable
 
 
+@pytest.mark.ci
 def test_many_transactions_with_unknown_outcome_are_judged_in_few_steps() -> None:
     """Values that only such a write could explain are possible as long as the write may still take effect."""
     history = concurrent_transactions(Random(5), clients=5, operations=600)

@@ -17,6 +17,7 @@ from tfraft.testing.load.run import LoadResult, StopRequests, run_load
 from tfraft.testing.load.statistics import document_of
 
 
+@pytest.mark.ci
 def test_benchmark_authenticates_each_connection(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     cheap(monkeypatch)
 

@@ -8,7 +8,6 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
-from time import monotonic, sleep
 from xml.etree import ElementTree
 
 import pexpect
@@ -16,6 +15,7 @@ import pytest
 
 from tests.cli.test_main import restored_logging
 from tests.support.project import ROOT
+from tests.support.server_processes import eventually
 from tests.testing.load.fake_redis import FakeRedis, closed_port
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
@@ -120,9 +120,7 @@ def test_ctrl_c_prints_the_figures_so_far_and_removes_the_keys(state_home: Path)
         command = [sys.executable, "-m", "tfraft", "bench", fake.address, "--duration", "1h"]
         environ = {**os.environ, "XDG_STATE_HOME": str(state_home)}
         bench = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=environ)
-        deadline_s = monotonic() + 60
-        while fake.seen["SET"] < 100 and monotonic() < deadline_s:
-            sleep(0.01)
+        eventually(lambda: fake.seen["SET"] >= 100, "some requests")
         bench.send_signal(signal.SIGINT)
         out, errors = bench.communicate(timeout=60)
         assert (bench.returncode, errors) == (ExitCode.INTERRUPTED, "")

@@ -5,6 +5,7 @@ from collections.abc import Callable
 
 import pytest
 
+from tests.support.recorder import eventually
 from tests.testing.load.fake_redis import DROP, SILENCE, FakeRedis, closed_port
 from tfraft.errors import CommandError, Unavailable
 from tfraft.testing.load.plan import LoadPlan
@@ -19,8 +20,7 @@ def load(plan: LoadPlan, until: Callable[[], bool] = lambda: False, *, interrupt
         interrupts = StopRequests()
         task = asyncio.create_task(run_load(plan, NoProgress(), interrupts))
         async with asyncio.timeout(60):
-            while not task.done() and not until():  # noqa: ASYNC110 -- what is waited for is in another thread
-                await asyncio.sleep(0.01)
+            await eventually(lambda: task.done() or until())
             for _ in range(interrupting):
                 interrupts.interrupt()
             await task

@@ -24,6 +24,7 @@ def fastest(count: int) -> list[str]:
     return sorted(sorted(by_events, key=lambda name: by_events[name])[:count])
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("name", EXHIBITS)
 def test_script_of_each_bug_shows_it(name: str) -> None:
     violation = search_by_script(EXHIBITS[name])

@@ -37,6 +37,7 @@ def hanging_follower(drills, leader, follower):
 OTHER_DRILLS = Drills._read_and_leave, Drills._depose, Drills._crash_among_stale_reads, Drills._congest
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("drill", [frozen_leader, hanging_follower, *OTHER_DRILLS])
 def test_drill_breaks_no_rule(monkeypatch, drill):
     assert broken_rule(monkeypatch, drill) is None
@@ -71,6 +72,7 @@ def test_mute_follower_that_stays_ready_is_detected(monkeypatch):
     assert broken_rule(monkeypatch, mute_follower) == "a server that is cut off says so"
 
 
+@pytest.mark.ci
 def test_read_that_outlives_its_client_is_detected(monkeypatch):
     monkeypatch.setattr(PendingRequest, "is_unwanted", False)
     assert broken_rule(monkeypatch, Drills._read_and_leave) == "nothing is repeated for a client that has left"

@@ -30,6 +30,7 @@ def peaceful_plans():
     return (plan for plan in plans(range(1, 30)) if plan.is_peaceful)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "seed", [1, 2, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 5))], ids="seed {}".format
 )

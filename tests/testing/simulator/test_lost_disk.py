@@ -21,6 +21,7 @@ CONFIG = RaftConfig(election_timeout_s=1.0, heartbeat_interval_s=0.1)
 FOUNDERS = Base(configuration=Configuration.of({"a": "a", "b": "b", "c": "c"}))
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("seed", [3, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3))])
 def test_lost_disk_is_restored_by_the_other_servers(seed: int) -> None:
     """One disk after the other is lost, without other faults: all writes are there at the end."""

@@ -15,6 +15,7 @@ def plan_of(seed, duration_s):
     return plan if seed % 4 else with_upgrades(plan)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("seed", [2, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 6))])
 def test_methods_break_no_rule(seed):
     assert run_plan(plan_of(seed, 10.0), Trace()).violation is None

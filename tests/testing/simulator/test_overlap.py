@@ -19,6 +19,7 @@ def first_broken_rule():
     return next(filter(None, map(broken_rule, range(1, 20))), None)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "seed", [1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (2, 3, 4, 18))], ids="seed {}".format
 )

@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+import pytest
+
 PROGRAM = """
 import asyncio, gc, grpc
 from tfraft.testing.simulator.campaign import run_seeds
@@ -21,6 +23,7 @@ print(len(list(run_seeds([oldest] * 4, 2, gc.collect))))
 """
 
 
+@pytest.mark.ci
 def test_leftover_grpc_objects_do_not_block_the_worker_processes() -> None:
     """Worker processes collect unused objects, which can block forever in a forked process."""
     done = subprocess.run([sys.executable, "-c", PROGRAM], capture_output=True, text=True, timeout=60)

@@ -13,6 +13,8 @@ from tfraft.testing.simulator.plan import Workload, draw_plan, with_upgrades
 from tfraft.testing.simulator.seeds import LINEARIZABILITY, run_plan
 from tfraft.testing.simulator.trace import Trace
 
+pytestmark = pytest.mark.lua
+
 
 def plan_of(seed, duration_s=15.0):
     plan = replace(draw_plan(seed, duration_s=duration_s), workloads=(Workload.SCRIPTS,))
@@ -29,6 +31,7 @@ def broken_rule_when_crowded():
     return run_plan(replace(plan_of(2, 2.0), think_time_s=0.02, save_time_s=0.01), Trace()).violation.rule
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "seed", [2, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 5))], ids="seed {}".format
 )
@@ -42,20 +45,24 @@ def test_campaign_of_scripts(first):
     assert [seed for seed in range(first, first + 50) if broken_rule(seed, 60.0)] == []
 
 
+@pytest.mark.ci
 def test_a_seed_with_scripts_gives_the_same_run_each_time():
     assert len({run_plan(plan_of(2, 3.0), Trace()).checksum for _ in range(2)}) == 1
 
 
+@pytest.mark.ci
 def test_leader_that_drafts_before_it_has_applied_its_log_is_detected(monkeypatch):
     monkeypatch.setattr(DraftStage, "_is_applied", lambda stage: stage._sessions.version > 0)
     assert broken_rule_when_crowded() == LINEARIZABILITY
 
 
+@pytest.mark.ci
 def test_round_that_continues_on_a_draft_without_the_latest_entries_is_detected(monkeypatch):
     monkeypatch.setattr(DraftStage, "_position", lambda stage: stage._raft.state.current_term)
     assert broken_rule_when_crowded() == LINEARIZABILITY
 
 
+@pytest.mark.ci
 def test_draft_that_keeps_the_writes_of_a_stopped_script_is_detected(monkeypatch):
     monkeypatch.setattr(Draft, "rewind", lambda draft: None)
     assert broken_rule_when_crowded() == LINEARIZABILITY

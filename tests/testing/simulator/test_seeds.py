@@ -24,6 +24,7 @@ def campaign_of(first: int, seeds: int) -> Campaign:
     return campaign
 
 
+@pytest.mark.ci
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("first", range(0, FEW_SEEDS, 2))
 def test_seeds_violate_no_property(first: int) -> None:
@@ -86,12 +87,14 @@ def test_seeds_that_once_failed_pass(seed: int) -> None:
     assert run_seed(seed).violation is None
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("seed", "servers"), [(1, 3), (1, 5), (2, 1), (3, 2), (4, 7)])
 def test_cluster_size_can_be_set(seed: int, servers: int) -> None:
     """The properties hold for clusters of one, two and seven servers, too."""
     assert run_seed(seed, servers, duration_s=15.0).violation is None
 
 
+@pytest.mark.ci
 def test_run_with_too_few_successful_operations_fails() -> None:
     """It would prove nothing."""
     report = run_plan(replace(draw_plan(1), clients=0), Trace())

@@ -21,6 +21,7 @@ def first_broken_rule():
     return next(filter(None, map(broken_rule, range(1, 20))), None)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "seed", [1, 2, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 5))], ids="seed {}".format
 )
@@ -34,6 +35,7 @@ def test_campaign_of_shortages(first):
     assert [seed for seed in range(first, first + 100) if broken_rule(seed, 60.0)] == []
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("is_refused", "rule"),
     [(True, "a full server refuses only what adds data"), (False, "a full server adds no data")],

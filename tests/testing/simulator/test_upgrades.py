@@ -15,6 +15,7 @@ def broken_rule(seed, duration_s=20.0):
     return None if violation is None else violation.rule
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "seed", [1, 2, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 5))], ids="seed {}".format
 )
@@ -33,6 +34,7 @@ def test_release_that_ignores_the_cluster_version_is_detected(monkeypatch):
     assert broken_rule(1) == "state machine safety"
 
 
+@pytest.mark.ci
 def test_cluster_whose_version_never_moves_is_detected(monkeypatch):
     async def ask_no_one(self):
         pass
