@@ -2,13 +2,14 @@
 
 import asyncio
 import signal
+import sys
 
 import pytest
 import redis
 
 import tfraft
 from tests.resp.resp_lab import Client, request
-from tests.support.cluster_lab import make, run
+from tests.support.cluster_lab import caught_up, make, run
 from tests.support.server_processes import CALM, Site
 from tfraft.node.settings import NodeSettings
 
@@ -26,6 +27,24 @@ def test_script_gets_the_remedy_at_every_node_and_the_cluster_continues(without_
                 assert b"pip install lupa" in await client.replies_to(request(*words))
                 await client.ask(request("SET", "a", "1"), b"+OK\r\n")
                 await client.close()
+
+    run(story())
+
+
+@pytest.mark.lua
+def test_repeated_script_gets_its_stored_reply_from_a_leader_without_lua(monkeypatch):
+    """A refusal would say that the script was not executed. The leader may have the reply from a snapshot."""
+
+    async def story():
+        async with make("memory", settings=NodeSettings(max_cluster_version=2), redis_port=0) as cluster:
+            client = Client(*await asyncio.open_connection(*cluster.members[0].redis.split(":")))
+            await client.replies_to(request("SESSION", "OPEN"))
+            script = request("SESSION", "RUN", "1", "EVAL", ADD, "0")
+            await client.ask(script, b":1\r\n")
+            await caught_up(cluster)
+            monkeypatch.setitem(sys.modules, "lupa", None)
+            assert await client.replies_to(script) == b":1\r\n"
+            await client.close()
 
     run(story())
 

@@ -67,7 +67,7 @@ class Admission:
         if objection is not None:
             on_answer(objection)
             return None
-        if version.logged < SCRIPT_EFFECTS_SINCE and contains_script(request.command) and not has_lua():
+        if version.logged < SCRIPT_EFFECTS_SINCE and self._lacks_lua_for(request):
             on_answer(Answer(AnswerStatus.REFUSED, reason=NEEDS_LUPA))  # In the log, it would stop this server.
             return None
         if (shortage := self._limits.shortage_for(len(request.command))) is not None and not self._repeats(request):
@@ -79,6 +79,9 @@ class Admission:
             self._drafts.hold(request, on_answer, self._preparer_of(request) if is_drafted else None)
             return None
         return request, on_answer
+
+    def _lacks_lua_for(self, request: ClientRequest) -> bool:
+        return contains_script(request.command) and not has_lua() and not self._repeats(request)
 
     def _needs_draft(self, command: bytes) -> bool:
         return needs_draft(command, self._limits.has_memory_limit) or (
