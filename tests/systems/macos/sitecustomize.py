@@ -52,9 +52,10 @@ ctypes.CDLL.__getitem__ = function_outside_glibc
 
 
 def refuse_linux_path(path):
+    """macOS has no /dev/shm either, but the temporary files of the tests may be there."""
     if isinstance(path, str | bytes | os.PathLike):
         text = f"{os.fsdecode(path)}/"
-        if text.startswith(("/proc/", "/sys/", "/dev/full/", "/dev/shm/")) and not is_called_by_psutil():
+        if text.startswith(("/proc/", "/sys/", "/dev/full/")) and not is_called_by_psutil():
             raise failure(errno.ENOENT)
 
 
