@@ -15,7 +15,9 @@ PUBLISH = [b"PUBLISH", b"news", MESSAGE]
 
 def ledger_after(*values):
     ledger = WriteLedger()
-    ledger.record_executed(together([codec.encode([b"SET", b"redis 1", value]) for value in values]))
+    ledger.record_sent([FIRST, SECOND])
+    commands = [codec.encode([b"SET", b"k", value]) for value in values]
+    ledger.record_executed(together(commands), codec.encode([b"+OK\r\n"] * len(values)))
     return ledger
 
 
@@ -26,6 +28,25 @@ def ledger_after(*values):
 def test_pipeline_that_differs_from_the_log_is_a_violation(logged, rule):
     with pytest.raises(Violation, match=rule):
         ledger_after(*logged).check_acknowledged([FIRST, SECOND])
+
+
+def test_writes_with_unknown_outcomes_must_keep_their_order_too():
+    with pytest.raises(Violation, match="a pipeline is executed in order"):
+        ledger_after(SECOND, FIRST).check()
+
+
+@pytest.mark.parametrize(
+    ("start", "reply", "is_executed"),
+    [
+        ([b"TF.EXEC", b"0"], b"*1\r\n+OK\r\n", True),
+        ([b"TF.EXEC", b"1", b"k", b"7"], b"_\r\n", False),
+        ([b"TF.EFFECTS", b"sha", b"-BUSY x\r\n", b"0"], b"-BUSY x\r\n", True),
+    ],
+)
+def test_write_in_a_transaction_or_script_counts_if_it_has_taken_effect(start, reply, is_executed):
+    ledger = ledger_after(FIRST)
+    ledger.record_executed(codec.encode([*start, codec.encode([b"SET", b"k", SECOND])]), reply)
+    assert ledger.is_executed(SECOND) == is_executed
 
 
 def test_write_that_is_executed_twice_is_a_violation():

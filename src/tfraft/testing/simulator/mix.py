@@ -11,9 +11,11 @@ from tfraft.node.settings import MIN_SCRIPT_MEMORY_BYTES, NodeSettings
 from tfraft.resp.gateway.gateway import ANSWER_WAIT_S
 from tfraft.store.scripting.runtime import has_lua
 from tfraft.testing.simulator.plan import (
+    FaultKind,
     Plan,
     Workload,
     calm,
+    limited,
     with_locks,
     with_long_commands,
     with_shortages,
@@ -24,7 +26,10 @@ from tfraft.testing.simulator.random_streams import RandomStreams, between, pick
 
 SHARES: Final = {
     "drills": 0.25,
-    "python": 0.35,
+    "python": 0.6,
+    "Redis programs": 0.6,
+    "outage": 0.25,
+    "calm": 0.15,
     "upgrades": 0.2,
     "long commands": 0.15,
     "shortages": 0.25,
@@ -95,15 +100,28 @@ def with_drawn_clients(plan: Plan) -> Plan:
     plan = with_locks(plan) if has(plan, "locks") else plan
     plan = with_watch(plan) if has(plan, "watch") else plan
     return replace(
-        plan, queue_clients=3 * has(plan, "queues"), has_races=has(plan, "races"), has_python_client=has(plan, "python")
+        plan,
+        queue_clients=3 * has(plan, "queues"),
+        has_races=has(plan, "races"),
+        has_python_client=has(plan, "python"),
+        redis_programs=2 * has(plan, "Redis programs"),
     )
 
 
 def with_drawn_faults(plan: Plan) -> Plan:
-    """`plan` with the upgrades, long commands and shortages of its mix."""
+    """`plan` with the upgrades, long commands, shortages and outage of its mix."""
+    if has(plan, "outage"):
+        draw = RandomStreams(plan.seed).stream("mix", "outage")
+        plan = replace(plan, outage=pick(draw, (FaultKind.PAUSE, FaultKind.CRASH_ALL)))
     plan = with_upgrades(plan) if has(plan, "upgrades") else plan
     plan = with_shortages(plan) if has(plan, "shortages") else plan
     return with_long_commands(plan) if has(plan, "long commands") else plan
+
+
+def with_limits_only(plan: Plan) -> Plan:
+    """`plan` with small limits, and without faults that could excuse a refusal or a stall."""
+    plan = replace(plan, has_small_limits=True, change_every_s=None, transfer_every_s=None, priorities=False)
+    return limited(plan, frozenset())
 
 
 def with_drills(plan: Plan) -> Plan:
@@ -139,4 +157,6 @@ def mixed(plan: Plan, *, draws_clients: bool = True, draws_faults: bool = True, 
     plan = with_drawn_clients(plan) if draws_clients else plan
     if not draws_faults:
         return plan
-    return with_drills(plan) if may_drill and plan.servers >= 3 and has(plan, "drills") else with_drawn_faults(plan)
+    if may_drill and plan.servers >= 3 and has(plan, "drills"):
+        return with_drills(plan)
+    return with_limits_only(plan) if may_drill and has(plan, "calm") else with_drawn_faults(plan)

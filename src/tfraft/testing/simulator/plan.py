@@ -168,6 +168,10 @@ class Plan:
     """Whether batches, sessions and drafts are full after a few requests (see `small_limits`)."""
     has_drills: bool = False
     """Whether there is one fault at a time, with bounds on time and work (see `drills`)."""
+    redis_programs: int = 0
+    """The number of additional Redis clients that send random pipelines (see `clients/redis_programs.py`)."""
+    outage: FaultKind | None = None
+    """What happens to all servers after the other faults, for longer than every timeout: PAUSE or CRASH_ALL."""
 
     @property
     def overlaps(self) -> bool:
@@ -297,7 +301,9 @@ def calm(plan: Plan) -> Plan:
 def limited(plan: Plan, kinds: frozenset[FaultKind]) -> Plan:
     """`plan` with only these kinds of faults, unchanged. Without any kind, the network is reliable as well."""
     left = {kind: every_s for kind, every_s in plan.fault_every_s.items() if kind in kinds}
-    limited_plan = replace(plan, fault_every_s=left, allowed=kinds)
+    limited_plan = replace(
+        plan, fault_every_s=left, allowed=kinds, outage=plan.outage if plan.outage in kinds else None
+    )
     return limited_plan if kinds else calm(limited_plan)
 
 

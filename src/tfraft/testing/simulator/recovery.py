@@ -10,10 +10,12 @@ from tfraft.core.state import RaftState
 from tfraft.testing.simulator.checks.quorum import is_quorum
 from tfraft.testing.simulator.checks.request_checker import CheckedRequest
 from tfraft.testing.simulator.clients.operations import KEYS, ClientOperation, read_of, write_of
+from tfraft.testing.simulator.clients.python_clients import PythonClient
 from tfraft.testing.simulator.clients.redis_clients import FINAL_READS, PATIENCE_S, RedisClient
 from tfraft.testing.simulator.clients.request_sender import AttemptOutcome
 from tfraft.testing.simulator.clients.workloads import final_reads
-from tfraft.testing.simulator.random_streams import pick
+from tfraft.testing.simulator.plan import FaultKind, PlannedFault
+from tfraft.testing.simulator.random_streams import between, pick
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.world import World
@@ -26,6 +28,10 @@ WRITES_WITHIN_S: Final = 10.0
 """A write must succeed within this time after the repair."""
 WRITES_AFTER_SNAPSHOT_S: Final = 120.0
 """The same, if a server needs a snapshot. Its tiny pieces are still reordered and damaged, and then sent again."""
+OUTAGE_S: Final = 25.0
+"""Longer than the timeout of a call together with that of the write which cleans up after it."""
+AROUND_OUTAGE_S: Final = (1.0, 3.0)
+"""The range of the time without faults before and after an outage."""
 
 
 class Prober:
@@ -39,7 +45,10 @@ class Prober:
         self._sender = world.sender("prober", 4 * world.plan.config.election_timeout_s)
         self._sender.loss = 0.0
         self._draw = world.streams.stream("prober")
-        has_redis_clients = bool(world.plan.redis_clients or world.plan.script_clients or world.plan.has_python_client)
+        plan = world.plan
+        has_redis_clients = bool(
+            plan.redis_clients or plan.script_clients or plan.redis_programs or plan.has_python_client
+        )
         self._final_reads = final_reads(world.plan.workloads) + list(FINAL_READS) * has_redis_clients
         self._tries = 0
         self._target: ServerId = ""
@@ -81,7 +90,8 @@ class Prober:
 def recover(world: World) -> None:
     """Repair everything. Raises Violation unless the cluster converges, works, and answers all requests."""
     for client in world.clients:
-        client.stop()
+        if not isinstance(client, RedisClient | PythonClient):
+            client.stop()
     if world.watch_client is not None:
         world.watch_client.stop()
     world.operator.stop()
@@ -94,6 +104,10 @@ def recover(world: World) -> None:
     world.shortages.stop()
     if quorum_is_lost(world):
         return
+    if world.plan.outage is not None:
+        run_outage(world, world.plan.outage)
+    for client in world.clients:
+        client.stop()
     prober = Prober(world)
     patience_s = max(
         PATIENCE_TIMEOUTS * world.plan.config.election_timeout_s, PATIENCE_S * world.plan.has_whole_servers
@@ -112,6 +126,21 @@ def recover(world: World) -> None:
             moved_at = world.loop.now
         if world.loop.now - moved_at > patience_s:
             raise Violation("the cluster recovers", f"{fault}, {patience_s:g} s after the last progress")
+
+
+def run_outage(world: World, kind: FaultKind) -> None:
+    """Freeze or crash all servers for `OUTAGE_S`, while the Python client and the Redis clients continue."""
+    loop, draw = world.loop, world.streams.stream("outage")
+    loop.run(max(loop.now, world.plan.near_a_burst(loop.now + between(draw, *AROUND_OUTAGE_S), draw)))
+    world.record_fault(PlannedFault(kind, tuple(world.hosts), OUTAGE_S))
+    for host in world.hosts.values():
+        if kind is FaultKind.PAUSE:
+            host.pause()
+        else:
+            host.crash()
+    loop.run(loop.now + OUTAGE_S)
+    world.fault_injector.stop()
+    loop.run(loop.now + between(draw, *AROUND_OUTAGE_S))
 
 
 def quorum_is_lost(world: World) -> bool:

@@ -115,6 +115,7 @@ class SimulatedHost:
         self._wall_clock_s = between(self._stream("wall clock"), *WALL_CLOCK_S)
         self.clock_error_s = 0.0
         """The error of the wall clock. It does not affect the monotonic clock of the node."""
+        self.has_stepped_clock = False
         self.clock_was_behind = False
         """Whether the node has found its wall clock behind log time since this was last reset."""
 
@@ -294,6 +295,7 @@ class SimulatedHost:
     def step_clock(self, seconds: float) -> None:
         """Change the wall clock by this number of seconds, which may be negative."""
         self.clock_error_s += seconds
+        self.has_stepped_clock = True
 
     def _on_warning(self, warning: str) -> None:
         self.clock_was_behind = True

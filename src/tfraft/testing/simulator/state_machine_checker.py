@@ -136,7 +136,7 @@ class StateMachineChecker:
         return sum(_ROW_BYTES + self._response_sizes[at - 1] for at in numbers)
 
     def record_command(
-        self, server: str, applied: int, outcome: int, executed: bool, data: bytes, response_bytes: int = 0
+        self, server: str, applied: int, outcome: int, executed: bool, data: bytes, response: bytes = b""
     ) -> None:
         """Record that `server` has applied command number `applied`. `outcome` is a checksum of all outcomes so far.
 
@@ -144,10 +144,11 @@ class StateMachineChecker:
         if applied > len(self._outcomes):
             self._outcomes.append(outcome)
             self._executed.append(executed)
-            self._response_sizes.append(response_bytes)
+            self._response_sizes.append(len(response))
             if executed:
-                self.writes.record_executed(data)
-                self._check_executed_once(applied, CommandEnvelope.decode(data))
+                envelope = CommandEnvelope.decode(data)
+                self.writes.record_executed(envelope.command, response)
+                self._check_executed_once(applied, envelope)
         elif self._outcomes[applied - 1] != outcome:
             self._record_difference(
                 "state machine safety", f"{server} applied another command number {applied}, or another way"
@@ -365,7 +366,7 @@ class CheckedSessions(Sessions):
         what = crc32(outcome.response, crc32(data, self._outcome))
         self._outcome = crc32(bytes((outcome.kind, executed)), what)
         self._state_machine_checker.record_command(
-            self._server, self._applied, self._outcome, executed, data, len(outcome.response)
+            self._server, self._applied, self._outcome, executed, data, outcome.response
         )
         if self._applied % COMPARE_STATE_EVERY == 0:
             self._state_machine_checker.record_state(self._server, self._applied, self.digest())

@@ -26,6 +26,7 @@ from tfraft.testing.judge.history import History
 from tfraft.testing.simulator.active_faults import ActiveFaults, active_faults_of
 from tfraft.testing.simulator.backups import BackupOperator
 from tfraft.testing.simulator.checks.assumption_checker import AssumptionChecker
+from tfraft.testing.simulator.checks.excuses import Excuses
 from tfraft.testing.simulator.checks.message_checker import MessageChecker
 from tfraft.testing.simulator.checks.oracle import Oracle
 from tfraft.testing.simulator.checks.read_checker import ReadChecker
@@ -37,6 +38,7 @@ from tfraft.testing.simulator.clients.plain_clients import SimulatedClient
 from tfraft.testing.simulator.clients.python_clients import PythonClient
 from tfraft.testing.simulator.clients.queue_clients import Jobs, QueueClient
 from tfraft.testing.simulator.clients.redis_clients import PATIENCE_S, RedisClient
+from tfraft.testing.simulator.clients.redis_programs import RedisProgram
 from tfraft.testing.simulator.clients.redis_server import ClientPeer, SimulatedRedisServer
 from tfraft.testing.simulator.clients.request_sender import RequestSender
 from tfraft.testing.simulator.clients.script_clients import ScriptClient
@@ -92,8 +94,9 @@ class World:
             on_send=self.message_checker.check_sent,
             on_event=trace.of_message if trace.is_wanted else None,
         )
+        self.excuses = Excuses(self.loop, plan, self.hosts, self.network, self.leader)
         self.fault_injector = FaultInjector(
-            self.loop, self.streams, plan, self.hosts, self.network, self.leader, self._record_fault
+            self.loop, self.streams, plan, self.hosts, self.network, self.leader, self.record_fault
         )
         self.operator = MembershipOperator(
             self.loop, self.streams, plan, self.hosts, self.request_checker, self.leader, self.new_host, self.coverage
@@ -149,6 +152,8 @@ class World:
         self.upgrades.begin()
         self.long_commands.begin()
         self.shortages.begin()
+        if self.plan.has_whole_servers:
+            self.excuses.begin()
 
     def _start_clients(self) -> None:
         for number in range(1, self.plan.clients + 1):
@@ -159,6 +164,8 @@ class World:
             )
         for number in range(1, self.plan.redis_clients + 1):
             self.clients.append(self.new_redis_client(f"r{number}", RedisClient))
+        for number in range(1, self.plan.redis_programs + 1):
+            self.clients.append(self.new_redis_client(f"p{number}", RedisProgram))
         for number in range(1, self.plan.queue_clients + 1):
             client = self.new_redis_client(f"q{number}", QueueClient)
             client.jobs, client.log_time_ms = self.jobs, lambda: self.state_machine_checker.log_time_ms
@@ -209,6 +216,7 @@ class World:
         client.gap_s = self.plan.latency_s if self.plan.overlaps else 0.0
         client.burst_every_s, client.is_patient = self.plan.burst_every_s, self.plan.has_whole_servers
         client.writes = self.state_machine_checker.writes
+        client.excuses, client.plan = self.excuses, self.plan
         return client
 
     def _redis_server_of(self, host: SimulatedHost) -> SimulatedRedisServer | None:
@@ -271,6 +279,7 @@ class World:
             self.fault_injector.on_transfer(host.raft.transfer.target)
         if trigger is Trigger.BECAME_LEADER:
             self.service.elected()
+            self.excuses.record_trouble()
             if self.python_client is not None:
                 self.python_client.announce(host.server_id)
             self.operator.leader_elected()
@@ -285,7 +294,9 @@ class World:
     def _active_faults(self) -> ActiveFaults:
         return active_faults_of(self.hosts, self.network.links)
 
-    def _record_fault(self, fault: PlannedFault) -> None:
+    def record_fault(self, fault: PlannedFault) -> None:
+        """Note a fault that begins now."""
+        self.excuses.record_trouble()
         text = f"{fault.kind} {','.join(fault.targets)} {fault.duration_s:.3f} s"
         sentence = f"fault: {fault.kind}, {' '.join(fault.targets)}, for {fault.duration_s:.2f} s"
         self.trace.note(self.loop.now, text, sentence=sentence)
@@ -305,6 +316,7 @@ class World:
             case "RequestVoteReply" if raft.role is Role.LEADER and not self.oracle.views[host.server_id].leads:
                 self._write_at_once(host)
             case "start":
+                self.excuses.record_trouble()
                 self.oracle.started(raft)
                 self.turn_observer.started(host)
                 if self.plan.queue_clients or self.plan.has_drills:  # It gives up the deliveries of earlier lives.

@@ -1,47 +1,84 @@
-"""Compares what Redis clients are told about their SETs with the log. Each of these has a value of its own.
+"""Compares what clients are told about their writes with the applied log.
 
-The history shows a wrong reply only if a read happens to come at the right moment. This check needs none.
+Each write has a *token*: an argument that no other write has, such as the value of a SET. Calls with the same `once`
+key have the same token. The history shows a wrong reply only if a read happens to come at the right moment. This check
+needs none.
 """
 
-import re
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Iterator, Sequence
 
+from tfraft.errors import CommandError
+from tfraft.store import codec
+from tfraft.store.command import AS_NULL_ARRAY
+from tfraft.store.selection import IN
+from tfraft.store.transactions import EACH, EXEC, commands_in, replies_in
 from tfraft.testing.simulator.violation import Violation
-
-_values_in: Final = re.compile(rb"\xc4\x03SET\xc4\x07redis \d\xc4.([a-z]\d+:\d+\.\d)", re.DOTALL).findall
-"""Finds the values in a log entry, be it in commands or in the effects of scripts."""
 
 
 class WriteLedger:
-    """The values that were written, in the order of the log, and those that were refused."""
+    """The tokens that were written, in the order of the log, and what their clients have learnt."""
 
     def __init__(self) -> None:
+        self._tokens: set[bytes] = set()
         self._positions: dict[bytes, int] = {}
         self._repeated: list[bytes] = []
         self._refused: list[bytes] = []
+        self._pipelines: list[Sequence[bytes]] = []
 
-    def record_executed(self, data: bytes) -> None:
-        """Record that an entry was executed. Call this once, for the first server."""
-        for value in _values_in(data):
-            if value in self._positions:
-                self._repeated.append(value)
-            self._positions.setdefault(value, len(self._positions))
+    def record_sent(self, tokens: Sequence[bytes]) -> None:
+        """Record the writes of one pipeline, or a lone write. Those that are executed must have this order."""
+        self._tokens.update(tokens)
+        self._pipelines.append(tokens)
 
-    def record_refused(self, value: bytes) -> None:
+    def record_executed(self, command: bytes, response: bytes) -> None:
+        """Record that the command of an entry was executed. Call this once, for the first server."""
+        for token in filter(self._tokens.__contains__, _written_by(command, response) if self._tokens else ()):
+            if token in self._positions:
+                self._repeated.append(token)
+            self._positions.setdefault(token, len(self._positions))
+
+    def record_refused(self, token: bytes) -> None:
         """Record that a client was told that its write was not executed."""
-        self._refused.append(value)
+        self._refused.append(token)
 
-    def check_acknowledged(self, values: Sequence[bytes]) -> None:
+    def is_executed(self, token: bytes) -> bool:
+        """Whether any server has executed this write."""
+        return token in self._positions
+
+    def check_acknowledged(self, tokens: Sequence[bytes]) -> None:
         """Raise Violation unless these acknowledged writes of one pipeline were executed, in this order."""
-        if missing := [value for value in values if value not in self._positions]:
-            raise Violation("acknowledged requests were executed", f"the log has no SET with {missing}")
-        if list(values) != (executed := sorted(values, key=self._positions.__getitem__)):
-            raise Violation("a pipeline is executed in order", f"{values} were written in the order {executed}")
+        if missing := [token for token in tokens if token not in self._positions]:
+            raise Violation("acknowledged requests were executed", f"the log has no write with {missing}")
+        if list(tokens) != (executed := sorted(tokens, key=self._positions.__getitem__)):
+            raise Violation("a pipeline is executed in order", f"{tokens} were written in the order {executed}")
 
     def check(self) -> None:
-        """Raise Violation if a write was executed twice, or although it was refused."""
+        """Raise Violation if a write was executed twice, out of order, or although it was refused."""
         if self._repeated:
             raise Violation("a write is executed once", f"{self._repeated} were written twice")
-        if executed := [value for value in self._refused if value in self._positions]:
+        if executed := [token for token in self._refused if token in self._positions]:
             raise Violation("refused requests are never executed", f"{executed} were written")
+        for tokens in self._pipelines:
+            self.check_acknowledged([token for token in tokens if token in self._positions])
+
+
+def _written_by(command: bytes, reply: bytes = b"") -> Iterator[bytes]:
+    """The arguments of all commands in `command` that have taken effect, given its reply."""
+    try:
+        words = codec.decode(command)
+    except CommandError:
+        return
+    while words[0] in (IN, AS_NULL_ARRAY):
+        words = words[2 if words[0] == IN else 1 :]
+    if words[0] == EACH:
+        for part, own_reply in zip(words[1:], replies_in(reply), strict=True):
+            yield from _written_by(part, own_reply)
+    elif words[0] == EXEC:
+        is_executed = reply.startswith(b"*") and not reply.startswith(b"*-")
+        for part in commands_in(words) if is_executed else ():
+            yield from _written_by(part)
+    elif words[0] == b"TF.EFFECTS":  # A script keeps its writes, whatever it replies.
+        for part in words[4:]:
+            yield from _written_by(part)
+    elif not reply.startswith(b"-"):
+        yield from words[1:]

@@ -17,12 +17,14 @@ from tfraft.resp.protocol.answers import NO_LEADER
 from tfraft.resp.protocol.resp2 import end_of_reply
 from tfraft.store import replies
 from tfraft.testing.judge.history import History, Words
+from tfraft.testing.simulator.checks.excuses import Excuses
 from tfraft.testing.simulator.checks.service_checker import Awaited, ServiceChecker
 from tfraft.testing.simulator.clients.operations import ClientOperation, as_recorded
 from tfraft.testing.simulator.clients.plain_clients import RETRY_PAUSE_S
 from tfraft.testing.simulator.clients.redis_server import SimulatedRedisServer, SimulatedTransport
 from tfraft.testing.simulator.clients.request_sender import NETWORK_DELAY_S
 from tfraft.testing.simulator.coverage import Coverage, RareState
+from tfraft.testing.simulator.plan import Plan
 from tfraft.testing.simulator.random_streams import RandomStreams, about, between, pick
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
@@ -70,7 +72,9 @@ class RedisClient:
     `redis_server_of` returns the Redis server of a host's node. Must be called within an event of that node."""
 
     writes: WriteLedger
-    """Must be set before the first request."""
+    excuses: Excuses
+    plan: Plan
+    """These three must be set before the first request."""
     is_patient = False
     """Whether it waits for a reply as long as its server runs, and notices soon when that has ended."""
 
@@ -246,6 +250,7 @@ class RedisClient:
             requests = [(b"INCR", COUNTER)] * length
         operations = [self._record_invocation(place, words) for place, words in enumerate(requests)]
         groups, sent_at = [self._as_sent(words) for words in requests], self._loop.now
+        self.writes.record_sent([words[2] for words in requests if words[0] == b"SET"])
 
         def on_replies(received: list[bytes]) -> None:
             own = [received[end - 1] for end in accumulate(map(len, groups))]

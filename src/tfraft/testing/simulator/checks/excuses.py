@@ -1,0 +1,116 @@
+"""Checks that each refusal, unknown outcome or stall of a client has a cause: a fault at that time, or a limit.
+
+This applies to all runs with a mix. The stricter `service_checker.py` only works in drills.
+"""
+
+from collections.abc import Callable, Mapping
+from enum import Enum, auto
+from typing import Final, assert_never
+
+from tfraft.core.config import RaftConfig
+from tfraft.core.configuration import ServerId
+from tfraft.node.settings import NodeSettings
+from tfraft.testing.simulator.network import SimulatedNetwork
+from tfraft.testing.simulator.plan import Plan
+from tfraft.testing.simulator.simulated_host import SimulatedHost
+from tfraft.testing.simulator.violation import Violation
+from tfraft.testing.simulator.virtual_loop import VirtualLoop
+
+RULE: Final = "no refusal or stall without a fault or a limit"
+CHECK_EVERY_S: Final = 0.1
+AFTERMATH_S: Final = 1.5
+"""A fault also excuses the requests that are sent this long after its end."""
+STALL_S: Final = 4.0
+"""A request that takes longer than this, apart from the time for which it is meant to wait, has stalled."""
+
+
+class Setback(Enum):
+    """What has happened to a request."""
+
+    NO_ANSWER = auto()
+    """It has found no leader, has an unknown outcome, or has stalled."""
+    NO_ROOM = auto()
+    """It was refused for lack of memory or disk space, or because too many others wait."""
+    NO_SESSION = auto()
+    """Its session has ended."""
+
+
+class Excuses:
+    """Knows when the cluster was last in trouble. Before `begin`, everything is excused."""
+
+    def __init__(
+        self,
+        loop: VirtualLoop,
+        plan: Plan,
+        hosts: Mapping[ServerId, SimulatedHost],
+        network: SimulatedNetwork,
+        leader: Callable[[], SimulatedHost | None],
+    ) -> None:
+        self._loop, self._plan, self._hosts = loop, plan, hosts
+        self._network, self._leader = network, leader
+        self._is_on = False
+        self._troubled_at = 0.0
+        self._committed = 0
+        """The commit index at the previous check."""
+
+    def begin(self) -> None:
+        """Start to watch the cluster."""
+        self._is_on = True
+        self._watch()
+
+    def record_trouble(self) -> None:
+        """Record a fault or an election, which may be over by the next check."""
+        self._troubled_at = self._loop.now
+
+    def check(self, setback: Setback, sent_at: float, facts: str) -> None:
+        """Raise Violation with these `facts`, unless something explains the setback of a request that ends now."""
+        if self._is_on and not self._explains(setback, sent_at):
+            raise Violation(RULE, f"{facts}; it was sent at {sent_at:.3f} s")
+
+    def check_duration(self, sent_at: float, what: object, wait_s: float = 0.0) -> None:
+        """Raise Violation if a request that ends now has stalled for no reason. It is meant to wait for `wait_s`."""
+        if (took_s := self._loop.now - sent_at) > STALL_S + wait_s / self._plan.clock_rates[0]:
+            self.check(Setback.NO_ANSWER, sent_at, f"{what} takes {took_s:.3f} s")
+
+    def _explains(self, setback: Setback, sent_at: float) -> bool:
+        plan, usual = self._plan, RaftConfig()
+        match setback:
+            case Setback.NO_ANSWER:
+                return self._troubled_at > sent_at - AFTERMATH_S or not self._is_healthy()
+            case Setback.NO_ROOM:
+                return (
+                    plan.shortage_every_s is not None
+                    or plan.config.max_waiting < usual.max_waiting
+                    or plan.config.max_uncommitted_bytes < usual.max_uncommitted_bytes
+                )
+            case Setback.NO_SESSION:
+                return (
+                    plan.settings.max_sessions < NodeSettings().max_sessions
+                    or plan.settings.session_timeout_s < NodeSettings().session_timeout_s
+                    or any(host.has_stepped_clock for host in self._hosts.values())
+                )
+            case _:
+                assert_never(setback)
+
+    def _watch(self) -> None:
+        if not self._is_healthy():
+            self.record_trouble()
+        if (leader := self._leader()) is not None:
+            self._committed = leader.raft.commit_index
+        self._loop.call_later(CHECK_EVERY_S, self._watch)
+
+    def _is_healthy(self) -> bool:
+        leader = self._leader()
+        if leader is None or leader.raft.transfer is not None:
+            return False
+        if any(link.blocks or link.extra_delay_s > CHECK_EVERY_S / 100 for link in self._network.links.values()):
+            return False
+        return all(self._keeps_up(host, leader) for host in self._hosts.values() if not host.removed)
+
+    def _keeps_up(self, host: SimulatedHost, leader: SimulatedHost) -> bool:
+        disk = host.disk
+        if not host.running or host.paused or host.is_stopping:
+            return False
+        if disk.slowness > 1 or disk.stalled_until > self._loop.now:
+            return False
+        return host.raft.leader_id == leader.server_id and host.raft.log.last_index >= self._committed
