@@ -3,7 +3,7 @@
     TfRaftError
     ├── SettingError            an invalid setting or argument
     │   └── AddressUnavailable  an address or a port that is not available at the moment
-    ├── CommandError            an invalid command; it was not executed
+    ├── CommandError            an invalid command, or an error reply
     │   └── TypeMismatch        a field, argument or result of a replicated object does not have its declared type
     ├── MethodFailed            a method of a replicated object raised an exception whose class the caller lacks
     ├── DataError               the data directory cannot be used; nothing in it was changed
@@ -35,16 +35,53 @@ values; these exceptions are only raised by the public interface.
 """
 
 from collections.abc import Callable
-from typing import Any, Self
+from typing import Any
 
 OTHER_CLUSTER = "this is a server of cluster"
 """The start of the reason with which a server refuses a call that is meant for another cluster."""
 REQUIRES_ROLE = "this requires the role"
 """The start of the reason with which it refuses a user who may not make the call."""
+OVERTAKEN = "a later request of the session has been executed"
+"""The reason with which it refuses a write that is `in_order`, and comes too late."""
+REFUSAL_REPLIES = (
+    b"-OOM command not allowed when used memory",
+    b"-BUSY the disk of ",
+    b"-BUSY the script was not executed",
+    b"-BUSY it was not executed",
+    b"-NOSCRIPT No matching script",
+    b"-ERR Function not found",
+    b"-ERR Error compiling script",
+    b"-ERR Lua scripts need the Python package lupa",
+    b"-ERR the script was stopped, and has changed nothing",
+    b"-ERR the method was stopped, and has changed nothing: its writes and",
+)
+"""The starts of the replies by which a server says that a command, or even a script, was not executed."""
+AFTER_WRITES = b" (returned by a script that has written)\r\n"
+"""The end of such a reply if it is false. The leader adds it, so that no script can deny its own writes."""
 
 
 class TfRaftError(Exception):
     """The base class of all exceptions that tf-raft raises intentionally. The message is written for users."""
+
+    again: Callable[[float | None], Any] | None = None
+    """Continues the call and returns its result."""
+
+    @property
+    def can_retry(self) -> bool:
+        """True for a write with an unknown outcome while its session exists, and for the rest of a pipeline."""
+        return self.again is not None
+
+    def retry(self, timeout_s: float | None = None) -> Any:
+        """Continue the call, and execute no write twice. Returns and raises as the call does; with asyncio, await it.
+
+        The timeout is that of the original call, or `timeout_s`. Raises this error again unless `can_retry` is true."""
+        if self.again is None:
+            raise self
+        return self.again(timeout_s)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """A pickled or copied error cannot be retried."""
+        return type(self), self.args, {name: value for name, value in vars(self).items() if name != "again"}
 
 
 class SettingError(TfRaftError, ValueError):
@@ -56,7 +93,7 @@ class AddressUnavailable(SettingError):
 
 
 class CommandError(TfRaftError):
-    """An invalid command. It was not executed."""
+    """An invalid command, or an error reply. The command has changed nothing, unless it is a script."""
 
 
 class TypeMismatch(CommandError, TypeError):
@@ -151,27 +188,6 @@ class OutcomeUnknown(TfRaftError):
 
     With the Python client, a write can be repeated with `retry` if `can_retry` is true. This uses the session of the
     first attempt, so the write is executed only once, whatever happened to that attempt (§6.3)."""
-
-    again: Callable[[float | None], Any] | None = None
-    """Repeats the request and returns its result."""
-
-    @property
-    def can_retry(self) -> bool:
-        """False for membership changes, and after the session has ended."""
-        return self.again is not None
-
-    def retry(self, timeout_s: float | None = None) -> Any:
-        """Repeat the request. Returns and raises the same as the original call; with asyncio, await the result.
-
-        The timeout is that of the original call, or `timeout_s`. Raises this error again if the request cannot be
-        repeated."""
-        if self.again is None:
-            raise self
-        return self.again(timeout_s)
-
-    def __reduce__(self) -> tuple[type[Self], tuple[Any, ...]]:
-        """Pickling keeps the message, but not the session."""
-        return type(self), self.args
 
 
 class ExecutionFailed(OutcomeUnknown):

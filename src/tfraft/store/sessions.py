@@ -19,7 +19,7 @@ from typing import Final, Protocol, runtime_checkable
 
 import msgspec
 
-from tfraft.errors import ForeignData, PackageMissing
+from tfraft.errors import OVERTAKEN, ForeignData, PackageMissing
 from tfraft.store.envelope import CommandEnvelope, EnvelopeError, Registration
 from tfraft.store.fingerprint import Fingerprint
 from tfraft.store.session import RAISED, Outcome, OutcomeKind, Session, SessionRow
@@ -166,6 +166,10 @@ class Sessions:
         """Whether this request has been executed, and its outcome is still stored."""
         return client_id in self._sessions and self._sessions[client_id].has_outcome(sequence_num)
 
+    def is_past(self, client_id: int, sequence_num: int) -> bool:
+        """Whether a request of this session with a higher number has been executed."""
+        return client_id in self._sessions and self._sessions[client_id].is_past(sequence_num)
+
     def draft(self, machine: Machine, time_ms: int, client_ids: Iterable[int]) -> "Sessions":
         """A draft of these sessions around `machine`, a draft of the state machine at `time_ms`.
 
@@ -274,7 +278,7 @@ class Sessions:
         outcome = session.outcome_of(command.sequence_num)
         if outcome is None:
             if command.in_order and session.is_past(command.sequence_num):
-                return Outcome(OutcomeKind.REFUSED, reason="a later request of the session has been executed")
+                return Outcome(OutcomeKind.REFUSED, reason=OVERTAKEN)
             outcome = self._execute(command.command)
             session.store(command.sequence_num, outcome)
         return outcome

@@ -19,6 +19,7 @@ from tfraft.node.peers import Peers
 from tfraft.node.settings import NodeSettings
 from tfraft.node.snapshots import SnapshotTaker
 from tfraft.node.status import NodeStatus
+from tfraft.node.write_order import WriteOrder
 from tfraft.ports import OnAnswer, Scheduler
 from tfraft.record import record
 from tfraft.store.sessions import Sessions
@@ -50,6 +51,7 @@ class Service:
 
     def __init__(self, node: NodeParts) -> None:
         self.node = node
+        self._order = WriteOrder(node.raft.state, node.sessions)
         self.slow_log = DurationLog()
         self.own_queries: tuple[bytes, ...] = ()
         """How the queries begin that go to `query` instead of the state machine."""
@@ -60,7 +62,9 @@ class Service:
 
     def admit(self, request: ClientRequest, on_answer: OnAnswer) -> Write | None:
         """What the leader proposes now for a write; None if the service has answered it, or will propose it later."""
-        # Without cluster versions, it is unknown whether all servers can read the entry of a command in order.
+        if (objection := self._order.objection(request)) is not None:
+            self.node.raft.state.settle(on_answer, objection.status, objection.reason)
+            return None
         return replace(request, in_order=False) if request.in_order else request, on_answer
 
     def register(self, data: bytes, on_answer: OnAnswer) -> None:

@@ -1,0 +1,55 @@
+"""Keeps writes that are `in_order` from being executed after later ones, for a state machine without cluster versions.
+
+The store leaves that to its sessions, with a mark in the log entry. But servers of 0.1.0 cannot read such an entry, and
+without cluster versions it is unknown whether there are any. So the leader refuses the write before it enters the log.
+That is as safe, since an entry is only ever committed after the same entries as in the log of its leader (§3.5).
+"""
+
+import sys
+from typing import Final
+
+from tfraft.core.entry import EntryKind
+from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
+from tfraft.core.state import RaftState
+from tfraft.errors import OVERTAKEN
+from tfraft.store.envelope import numbers_in
+from tfraft.store.sessions import Sessions
+
+MAX_REMEMBERED: Final = 10_000
+_UNDECIDED: Final = Answer(AnswerStatus.NOT_LEADER, reason="other requests of the session are not applied yet")
+
+
+class WriteOrder:
+    """The check of one leader."""
+
+    def __init__(self, raft: RaftState, sessions: Sessions) -> None:
+        self._raft, self._sessions = raft, sessions
+        self._term = 0
+        self._highest: dict[int, int] = {}
+        """For some sessions, a number that no unapplied entry exceeds. It saves searching the log for each write."""
+
+    def objection(self, request: ClientRequest) -> Answer | None:
+        """The answer to a write that may not be proposed now. Call this for each write."""
+        client_id, number = request.client_id, request.sequence_num
+        if self._term != self._raft.current_term or len(self._highest) > MAX_REMEMBERED:
+            self._term, self._highest = self._raft.current_term, {}
+        if request.in_order and client_id and not self._sessions.has_outcome(client_id, number):
+            if self._raft.installing:
+                return _UNDECIDED
+            if self._sessions.is_past(client_id, number):
+                is_logged = number in self._unapplied(client_id)  # By a leader of a release without this check.
+                return _UNDECIDED if is_logged else Answer(AnswerStatus.REFUSED, reason=OVERTAKEN)
+            if self._highest.get(client_id, number) >= number:
+                self._highest[client_id] = max(self._unapplied(client_id), default=0)
+            if self._highest[client_id] > number:  # That one may be refused, or follow a copy of this one.
+                return _UNDECIDED
+        if client_id in self._highest:
+            self._highest[client_id] = max(self._highest[client_id], number)
+        return None
+
+    def _unapplied(self, client_id: int) -> list[int]:
+        raft = self._raft
+        logged = raft.log.batch(raft.last_applied + 1, raft.log.last_index, sys.maxsize)
+        entries = [*((entry.kind, entry.data) for entry in logged), *(one[:2] for one in raft.delayed_proposals)]
+        numbers = (numbers_in(data) for kind, data in entries if kind is EntryKind.COMMAND)
+        return [pair[1] for pair in numbers if pair[:1] == (client_id,)]
