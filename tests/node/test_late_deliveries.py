@@ -8,13 +8,15 @@ from tfraft.core.messages import AppendEntriesReply
 from tfraft.core.requests import ClientRequest
 
 
-def seconds_until_put_back(server, *, is_open=False):
+def seconds_until_put_back(server, *, is_open=False, mode=">=1", returned_after_s=None):
     """`a` leads, `b` answers it, and `c` is silent."""
     lab = Lab().lead()
     lab.machine.wait_listener.is_open = lambda ticket: is_open
     lab.ask(ClientRequest(encoded("RPUSH", "jobs", "job")))
-    lab.ask(ClientRequest(encoded("TF.BLOCK", "BLPOP", "jobs", 0, f"a ticket@{server}", 1, ">=1")))
+    lab.ask(ClientRequest(encoded("TF.BLOCK", "BLPOP", "jobs", 0, f"a ticket@{server}", 1, mode)))
     for step in range(1240):
+        if step / 4 == returned_after_s:
+            lab.ask(ClientRequest(encoded("TF.RETURN", f"a ticket@{server}")))
         while lab.disk.saves:
             lab.saved()
         lab.receive(AppendEntriesReply(1, "b", True, match_index=lab.node.raft.state.log.last_index))
@@ -35,6 +37,10 @@ def test_a_server_soon_gives_up_the_deliveries_from_before_its_restart():
 
 def test_a_follower_that_answers_has_five_minutes():
     assert seconds_until_put_back("b") == 300
+
+
+def test_a_python_client_can_give_back_a_claimed_item_after_it_was_cut_off():
+    assert seconds_until_put_back("", mode="<=1", returned_after_s=290) == 290
 
 
 def test_the_leader_keeps_its_own_open_deliveries():

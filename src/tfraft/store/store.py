@@ -306,6 +306,10 @@ class Store:
         """The tickets of the waiters that have been served, until their replies are confirmed."""
         return self._shared.deliveries.by_ticket.keys()
 
+    def is_claimed(self, ticket: bytes) -> bool:
+        """Whether the client of one of the `served_tickets` may have its reply, so that only it can give that back."""
+        return self._shared.deliveries.by_ticket[ticket].is_claimed
+
     def reply_for(self, ticket: bytes, attempt: bytes) -> bytes | None:
         """The reply with which this attempt of a waiter was served, while it is unconfirmed."""
         delivery = self._shared.deliveries.by_ticket.get(ticket)

@@ -5,8 +5,8 @@ cluster would then deliver jobs twice. So a delivery is given up only in these c
 
 * by its own server, if that does not know the ticket, as after a restart;
 * by the leader after `LATE_S`, if that server has been silent for `SILENT_S`;
-* by the leader after `LATE_S`, if it is for a Python client. That claims its items first, so none is doubled;
-* by the leader after `LATEST_S`, if it is for any other server.
+* by the leader after `LATE_S`, if it is for a Python client that has not claimed it;
+* by the leader after `LATEST_S` in any case. Until then, a Python client can give back what it has claimed.
 """
 
 from collections.abc import Callable
@@ -63,6 +63,8 @@ class LateDeliveries:
             return age_s >= UNKNOWN_S and not self._store.wait_listener.is_open(ticket)
         if raft.role is not Role.LEADER or age_s < LATE_S:
             return False
+        if not server and self._store.is_claimed(ticket):
+            return age_s >= LATEST_S
         progress = raft.progress.get(server)
         return progress is None or raft.now - present_at(progress) >= SILENT_S or age_s >= LATEST_S
 
