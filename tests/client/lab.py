@@ -1,16 +1,21 @@
 """A cluster of one server with a real store, and a client; the tests decide which messages are lost between them."""
 
+import asyncio
 from collections.abc import Callable, Coroutine
+from random import Random
 from typing import Any
 
 from tests.support.recorder import run_virtually
+from tfraft import Client
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
+from tfraft.client.fork_safe import ForkSafeConnection
 from tfraft.client.routing import ClusterClient
 from tfraft.core.messages import Message
 from tfraft.core.requests import (
     Answer,
     AnswerStatus,
     ClientBatch,
+    ClientQuery,
     ClientRequest,
     NodeRequest,
     RegisterClient,
@@ -102,6 +107,29 @@ class Leader:
             on_answer(Answer(OUTCOMES[outcome.kind], outcome.response, reason=outcome.reason))
 
 
+class ReadableLeader(Leader):
+    """A leader that also answers reads from its store."""
+
+    def request(self, request, on_answer):
+        if isinstance(request, ClientQuery):
+            on_answer(Answer(AnswerStatus.OK, self.sessions.query(request.query)))
+        else:
+            super().request(request, on_answer)
+
+
+def blocking_client(leader, settings):
+    """A blocking client of `leader`, which runs in its background thread."""
+
+    async def connect(known):
+        network, server = MemoryNetwork(), MemoryServer()
+        network.add("n1", server)
+        await server.start(leader)
+        cluster = ClusterClient(network.connect, {"n1": "n1"})
+        return cluster, cluster.close
+
+    return Client(ForkSafeConnection(connect), settings)
+
+
 def with_client(test: Callable[[ClusterClient], Coroutine[Any, Any, None]], *leaders: Leader) -> None:
     """Run `test` with a client of these servers, named n1, n2 and so on."""
 
@@ -113,6 +141,7 @@ def with_client(test: Callable[[ClusterClient], Coroutine[Any, Any, None]], *lea
             network.add(name, server)
             await server.start(leader)
         client = ClusterClient(network.connect, {name: name for name in names})
+        client.clock, client.random = asyncio.get_running_loop().time, Random(1)
         try:
             await test(client)
         finally:

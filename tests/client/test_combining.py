@@ -14,8 +14,10 @@ from tfraft.client.conversion import value_of
 from tfraft.client.settings import CallSettings
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import CommandError, OutcomeUnknown, Overloaded
+from tfraft.node.service.script_stops import TOO_LATE
+from tfraft.node.service.shortage import NO_MEMORY
 from tfraft.store import Store, codec
-from tfraft.store.transactions import apart
+from tfraft.store.transactions import LEFT_OUT, apart
 
 PATIENT, HASTY = CallSettings(60.0), CallSettings(0.19)
 """With the second, a write is sent once."""
@@ -157,13 +159,24 @@ def test_calls_of_a_refused_batch_get_their_own_answers():
     with_client(test, Leader("answered", "answered", OVERLOADED, "answered", OVERLOADED))
 
 
-@pytest.mark.parametrize("refusal", [b"-OOM no memory\r\n", b"-BUSY no time\r\n"])
+@pytest.mark.parametrize("refusal", [b"-%b\r\n" % NO_MEMORY.error, TOO_LATE], ids=["memory", "time"])
 def test_call_that_the_leader_leaves_out_is_sent_alone(refusal):
     async def test(cluster):
         client = await connected(cluster)
         assert await at_once(client.incr("n"), client.incr("n"), client.incr("other")) == [1, 2, 7]
 
     with_client(test, Leader("answered", "answered", Answer(AnswerStatus.OK, codec.encode([refusal, b":7\r\n"]))))
+
+
+def test_call_whose_reply_is_left_out_is_not_sent_again():
+    leader = Leader("answered", "answered", Answer(AnswerStatus.OK, codec.encode([LEFT_OUT, b":7\r\n"])))
+
+    async def test(cluster):
+        client = await connected(cluster)
+        await at_once(*(client.incr("n") for _ in range(3)))
+
+    with_client(test, leader)
+    assert sizes(leader) == [1, 1, 2]
 
 
 def test_calls_are_sent_alone_to_a_state_machine_that_knows_no_batches():
@@ -286,7 +299,7 @@ def test_retry_executes_no_other_call_even_if_the_batch_arrives_late():
     assert [stored(leader, key) for key in "bc"] == [None, b"100"]
 
 
-@pytest.mark.parametrize("fate", ["lost", "nothing", OVERLOADED], ids=["executed", "not executed", "refused"])
+@pytest.mark.parametrize("fate", ["lost", "nothing"], ids=["executed", "not executed"])
 def test_retry_whose_new_write_fails_can_be_retried(fate):
     leader = Leader("answered", "answered", "nothing", "answered", fate)
 
@@ -298,6 +311,14 @@ def test_retry_whose_new_write_fails_can_be_retried(fate):
 
     with_client(test, leader)
     assert stored(leader, "c") == b"100"
+
+
+def test_retry_whose_new_write_is_refused_raises_that_refusal_for_good():
+    async def test(cluster):
+        _, c = await unknown_batch(cluster)
+        assert [type(error) for error in await at_once(c.retry(60), c.retry(60))] == [Overloaded] * 2
+
+    with_client(test, Leader("answered", "answered", "nothing", "answered", OVERLOADED))
 
 
 def test_retry_ends_with_the_session():
@@ -313,14 +334,12 @@ def test_retry_ends_with_the_session():
     with_client(test, leader)
 
 
-def test_retry_ends_if_its_session_is_full():
+def test_retry_moves_to_another_session_if_its_own_is_full():
     full = Answer(AnswerStatus.REFUSED, reason="2 responses of 1301624 bytes are stored for the session")
 
     async def test(cluster):
         b, _ = await unknown_batch(cluster)
-        with pytest.raises(OutcomeUnknown) as raised:
-            await b.retry(60)
-        assert (b.can_retry, raised.value.can_retry) == (False, False)
+        assert await b.retry(60) == 10
 
     with_client(test, Leader("answered", "answered", "nothing", full))
 
@@ -365,12 +384,12 @@ def test_retry_that_is_cancelled_sends_nothing_more_and_can_be_repeated():
     with_client(test, leader)
 
 
-def test_retry_that_is_cancelled_during_its_new_write_cannot_be_repeated():
+def test_retry_that_is_cancelled_during_its_new_write_can_be_repeated():
     leader = Leader("answered", "answered", "nothing", "answered", "lost")
 
     async def test(cluster):
         b, _ = await unknown_batch(cluster)
         await cancel_retry(leader, b, 5)
-        assert (b.can_retry, stored(leader, "b")) == (False, b"10")
+        assert (await b.retry(60), stored(leader, "b")) == (10, b"10")
 
     with_client(test, leader)

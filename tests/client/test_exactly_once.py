@@ -98,7 +98,7 @@ def test_write_after_a_long_pause_can_be_repeated_although_the_last_session_has_
     async def test(client):
         await client.execute(ADD)
         leader.open_session()
-        client._sessions._used_at -= IDLE_S + 1
+        client.clock = lambda clock=client.clock: clock() + IDLE_S + 1
         assert await client.execute(ADD) == OLD
 
     with_client(test, leader)
@@ -141,14 +141,15 @@ def test_session_with_too_many_open_requests_is_replaced() -> None:
 
 def test_session_is_full_if_its_first_open_request_is_far_behind() -> None:
     session = ClientSession(7)
-    with session.requests([b"stuck"]):
-        for _ in range(MAX_UNANSWERED - 1):
-            assert session.has_room(1)
-            with session.requests([b"next"]):
-                pass
-        assert not session.has_room(2)
-        with session.requests([b"last"]) as (last,):
-            assert not session.has_room(1)
+    stuck = session.begin(b"stuck")
+    for _ in range(MAX_UNANSWERED - 1):
+        assert session.has_room(1)
+        session.end(session.begin(b"next"))
+    assert not session.has_room(2)
+    last = session.begin(b"last")
+    assert not session.has_room(1)
+    session.end(last)
+    session.end(stuck)
     assert (last.sequence_num, last.lowest_unanswered) == (MAX_UNANSWERED + 1, 1)
     assert session.has_room(MAX_UNANSWERED)
 

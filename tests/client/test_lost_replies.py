@@ -1,11 +1,11 @@
 """Large replies to writes arrive, or an error says that the write was executed. It is not executed again."""
 
 import asyncio
+from functools import partial
 
 import pytest
 
-from tests.client.lab import Leader, with_client
-from tests.client.test_once import ReadableLeader
+from tests.client.lab import Leader, ReadableLeader, with_client
 from tfraft import AsyncClient, ResultUnknown
 from tfraft.client.settings import CallSettings
 from tfraft.core.requests import Answer, AnswerStatus
@@ -103,3 +103,22 @@ def test_pipeline_with_open_attempts_is_executed_once_in_a_full_session(monkeypa
         assert ([item.result for item in items], await left(client)) == ([ITEM.encode()] * 8, 12)
 
     with_client(test, SilentAtFirst(is_late))
+
+
+def test_pipeline_with_large_replies_does_not_starve_another_call_of_its_client(monkeypatch):
+    monkeypatch.setattr("tfraft.store.session.MAX_STORED_BYTES", 500)
+
+    class SlowReplies(Leader):
+        def _write(self, request, on_answer):
+            delay_s = 0.5 if b"LPOP" in request.command else 0.04
+            super()._write(request, partial(asyncio.get_running_loop().call_later, delay_s, on_answer))
+
+    async def test(cluster):
+        client = await filled(cluster, 20)
+        pipeline = client.pipeline()
+        for _ in range(20):
+            pipeline.lpop("q")
+        _, length = await asyncio.gather(pipeline.execute(), left(client))
+        assert length == 19
+
+    with_client(test, SlowReplies())

@@ -6,24 +6,15 @@ from itertools import product
 
 import pytest
 
-from tests.client.lab import OVERLOADED, Leader, with_client
+from tests.client.lab import OVERLOADED, ReadableLeader, with_client
+from tests.support.recorder import run_virtually
 from tfraft import AsyncClient, MemoryCluster
 from tfraft.client.once import PREFIX, REMEMBERED_MS
 from tfraft.client.settings import CallSettings
-from tfraft.core.requests import Answer, AnswerStatus, ClientQuery
-from tfraft.errors import CommandError, OutcomeUnknown, ResultUnknown, TfRaftError, WatchedKeyChanged
+from tfraft.errors import REFUSAL_REPLIES, CommandError, OutcomeUnknown, ResultUnknown, TfRaftError, WatchedKeyChanged
+from tfraft.store import codec
 
 SETTINGS = CallSettings(0.3)
-
-
-class ReadableLeader(Leader):
-    """A leader that also answers reads from its store."""
-
-    def request(self, request, on_answer):
-        if isinstance(request, ClientQuery):
-            on_answer(Answer(AnswerStatus.OK, self.sessions.query(request.query)))
-        else:
-            super().request(request, on_answer)
 
 
 def with_programs(test, leader):
@@ -234,3 +225,69 @@ def test_key_stays_used_after_the_error_of_a_script_that_may_have_written(comman
         assert (await program().get(PREFIX + b"job") is not None) is is_used
 
     with_programs(test, ReadableLeader())
+
+
+@pytest.mark.lua
+@pytest.mark.parametrize("error", [b"-BUSY x", b"-OOM x", *REFUSAL_REPLIES])
+def test_script_that_has_written_is_executed_once_whatever_error_it_returns(error):
+    script = "redis.call('INCR', 'n') return redis.error_reply(ARGV[1])"
+
+    async def main():
+        async with MemoryCluster(1) as cluster:
+            for _ in range(2):
+                with pytest.raises(CommandError):
+                    await cluster.as_client().execute("EVAL", script, 0, error[1:], once="job")
+            assert await cluster.get("n") == b"1"
+
+    run_virtually(main())
+
+
+@pytest.mark.parametrize(("count", "size_bytes"), [(2, 600_000), (100, 20_000)])
+def test_concurrent_writes_with_large_results_neither_stall_nor_fail(count, size_bytes):
+    async def test(program):
+        client, loop = program().with_timeout(10), asyncio.get_running_loop()
+        await client.rpush("q", *[bytes(size_bytes)] * count)
+        began = loop.time()  # Virtual time.
+        items = await asyncio.gather(*(client.lpop("q", once=f"job {number}") for number in range(count)))
+        assert (items == [bytes(size_bytes)] * count, loop.time() - began < 1) == (True, True)
+
+    with_programs(test, ReadableLeader())
+
+
+@pytest.mark.parametrize("value", ["1", "no number"], ids=["result", "error"])
+def test_marker_that_another_client_has_replaced_is_left_alone(value):
+    class Replacing(ReadableLeader):
+        def _write(self, request, on_answer):
+            super()._write(request, on_answer)
+            if b"INCR" in request.command:
+                self.sessions.machine.apply(codec.encode([b"SET", PREFIX + b"job", b"another marker"]))
+
+    async def test(program):
+        await program().set("n", value)
+        with suppress(CommandError):
+            await program().incr("n", once="job")
+        assert await program().get(PREFIX + b"job") == b"another marker"
+
+    with_programs(test, Replacing())
+
+
+def test_retry_executes_nothing_twice_after_the_key_has_been_forgotten():
+    async def test(program):
+        with pytest.raises(OutcomeUnknown) as raised:
+            await program().incr("n", once="job")
+        await program().delete(PREFIX + b"job")
+        assert await raised.value.retry() == 1
+
+    with_programs(test, ReadableLeader("lost", "lost"))
+
+
+def test_retry_uses_the_key_after_its_session_has_ended():
+    leader = ReadableLeader("nothing", "nothing", max_sessions=1)
+
+    async def test(program):
+        with pytest.raises(OutcomeUnknown) as raised:
+            await program().incr("n", once="job")
+        leader.open_session()
+        assert await raised.value.retry() == 1
+
+    with_programs(test, leader)

@@ -174,10 +174,11 @@ async def increments(cluster, timeout_s, count):
 @pytest.mark.parametrize(
     ("fates", "count", "kind", "can_retry"),
     [
-        (("answered", OVERLOADED), 2, OutcomeUnknown, False),
-        (("lost", "lost"), 2, OutcomeUnknown, False),
+        ((OVERLOADED, "answered"), 2, OutcomeUnknown, False),
+        (("answered", OVERLOADED), 2, OutcomeUnknown, True),
+        (("lost", "lost"), 2, OutcomeUnknown, True),
         (("lost",), 1, OutcomeUnknown, True),
-        ((OVERLOADED, OVERLOADED), 2, Overloaded, False),
+        ((OVERLOADED, OVERLOADED), 2, Overloaded, True),
     ],
 )
 def test_error_of_a_pipeline_holds_for_all_its_commands(fates, count, kind, can_retry):
@@ -237,7 +238,7 @@ def test_pipeline_that_another_call_has_overtaken_is_sent_again():
     def overtaken(request, on_answer):
         if len(leader.writes) == 4:
             send(replace(request, command=READ, sequence_num=4), lambda answer: None)
-            cluster._sessions.current._sequence_num += 1
+            next(iter(cluster._lanes._sessions.values())).next_number += 1
         send(request, on_answer)
 
     async def test(client):

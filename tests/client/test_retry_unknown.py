@@ -5,11 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.client.lab import ADD, OLD, OVERLOADED, Leader, with_client
-from tfraft import AsyncClient, Client
-from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
-from tfraft.client.fork_safe import ForkSafeConnection
-from tfraft.client.routing import ClusterClient
+from tests.client.lab import ADD, OLD, OVERLOADED, Leader, blocking_client, with_client
+from tfraft import AsyncClient
 from tfraft.client.settings import CallSettings
 from tfraft.errors import CommandError, OutcomeUnknown
 
@@ -105,14 +102,7 @@ def test_retry_of_a_transaction_returns_all_results():
 def test_blocking_client_retries_without_asyncio():
     leader = Leader(*["lost"] * 1000)
 
-    async def connect(known):
-        network, server = MemoryNetwork(), MemoryServer()
-        network.add("n1", server)
-        await server.start(leader)
-        cluster = ClusterClient(network.connect, {"n1": "n1"})
-        return cluster, cluster.close
-
-    with Client(ForkSafeConnection(connect), SETTINGS.with_timeout(1.0)) as client:
+    with blocking_client(leader, SETTINGS.with_timeout(1.0)) as client:
         with pytest.raises(OutcomeUnknown) as of_call:
             client.sadd("colours", "red")
         with pytest.raises(OutcomeUnknown) as of_block, client.pipeline() as pipeline:
@@ -120,7 +110,7 @@ def test_blocking_client_retries_without_asyncio():
         with pytest.raises(OutcomeUnknown) as of_transaction, client.transaction() as transaction:
             transaction.sadd("colours", "blue")
         leader.fates.clear()
-        assert [raised.value.retry(5.0) for raised in (of_call, of_block, of_transaction)] == [1, 1, [1]]
+        assert [raised.value.retry(5.0) for raised in (of_call, of_block, of_transaction)] == [1, [1], [1]]
         with ThreadPoolExecutor(1) as threads:
             assert threads.submit(of_call.value.retry, 5.0).result() == 1
     with pytest.raises(OutcomeUnknown, match="may have been executed, but the client is closed"):

@@ -1,7 +1,6 @@
 """A stale read that is older than a watch would let a transaction overwrite a newer value."""
 
-from tests.client.lab import with_client
-from tests.client.test_once import ReadableLeader
+from tests.client.lab import ReadableLeader, with_client
 from tfraft import AsyncClient, Consistency
 from tfraft.client.settings import CallSettings
 from tfraft.core.requests import ClientQuery

@@ -127,15 +127,16 @@ def test_closing_the_client_ends_the_wait(monkeypatch, is_woken_first):
         async with cluster() as (hosted, client):
             task = asyncio.create_task(client.blpop("jobs"))
             await waiters(hosted, 1)
-            apply_all = routing.ClusterClient.apply_all
+            ask = routing.ClusterClient._ask
 
-            async def answered_last(*arguments):
-                results = await apply_all(*arguments)
-                await asyncio.wait([task])
+            async def answered_last(*arguments, is_idempotent=False):
+                results = await ask(*arguments, is_idempotent=is_idempotent)
+                if is_idempotent:
+                    await asyncio.wait([task])
                 return results
 
             if is_woken_first:
-                monkeypatch.setattr(routing.ClusterClient, "apply_all", answered_last)
+                monkeypatch.setattr(routing.ClusterClient, "_ask", answered_last)
             await client.close()
             with pytest.raises(Unavailable, match="closed"):
                 await task

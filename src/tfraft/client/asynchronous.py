@@ -4,13 +4,13 @@ client = await tfraft.aconnect("10.0.0.1:7001,10.0.0.2:7001")
 """
 
 import asyncio
-import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from types import TracebackType
 from typing import Any, Literal, Self, overload
 
+from tfraft.client.conflicts import AsyncConflicts
 from tfraft.client.conversion import Text, Word, or_raise, result_in, words_of
 from tfraft.client.elections import AsyncElection
 from tfraft.client.encoded_command import prepare
@@ -117,7 +117,8 @@ class AsyncClient(AwaitedScans):
     def pipeline(self, transaction: Literal[True]) -> AsyncTransaction: ...
     def pipeline(self, transaction: bool = False, *, raise_errors: bool = True) -> AsyncPipeline | AsyncTransaction:
         """Send many commands at once. At the end of the block the first error is raised; without `raise_errors`, errors
-        are in `results`. If only a part was executed because of a refusal or a timeout, it is `OutcomeUnknown`.
+        are in `results`. If only a part was executed because of a refusal or a timeout, it is `OutcomeUnknown`, whose
+        `retry` sends the rest. The timeout starts again whenever a command is answered.
 
         With `transaction` they are executed atomically, as in redis-py: see `transaction`."""
         if transaction:
@@ -145,16 +146,17 @@ class AsyncClient(AwaitedScans):
     ) -> list[Any]:
         """Run `change`, which queues commands, and execute them atomically; repeat this if a watched key has changed.
 
-        Returns the results. Raises `WatchedKeyChanged` when the timeout of a call is over."""
-        deadline = time.monotonic() + self.settings.left_s
-        while True:
-            try:
-                async with self.transaction(watch, once=once, lease=lease) as transaction:
-                    await change(transaction)
-                return transaction.results
-            except WatchedKeyChanged:
-                if time.monotonic() >= deadline:
-                    raise
+        Returns the results. Pauses between the attempts, and raises `WatchedKeyChanged` at the timeout."""
+        with AsyncConflicts(self.cluster, watch, self.settings.left_s) as conflicts:
+            while True:
+                await conflicts.wait()
+                try:
+                    async with self.transaction(watch, once=once, lease=lease) as transaction:
+                        await change(transaction)
+                    return transaction.results
+                except WatchedKeyChanged:
+                    if not conflicts.left_s:
+                        raise
 
     # --- Locks and elections ---
 

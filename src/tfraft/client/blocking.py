@@ -3,13 +3,13 @@
 client = tfraft.connect("10.0.0.1:7001,10.0.0.2:7001")
 """
 
-import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from types import TracebackType
 from typing import Any, Literal, Self, overload
 
 from tfraft.client.asynchronous import AsyncClient
+from tfraft.client.conflicts import BlockingConflicts
 from tfraft.client.conversion import Text, Word
 from tfraft.client.elections import BlockingElection
 from tfraft.client.fork_safe import ForkSafeConnection
@@ -110,7 +110,8 @@ class Client(BlockingScans):
         self, transaction: bool = False, *, raise_errors: bool = True
     ) -> BlockingPipeline | BlockingTransaction:
         """Send many commands at once. At the end of the block the first error is raised; without `raise_errors`, errors
-        are in `results`. If only a part was executed because of a refusal or a timeout, it is `OutcomeUnknown`.
+        are in `results`. If only a part was executed because of a refusal or a timeout, it is `OutcomeUnknown`, whose
+        `retry` sends the rest. The timeout starts again whenever a command is answered.
 
         With `transaction` they are executed atomically, as in redis-py: see `transaction`."""
         if transaction:
@@ -140,16 +141,17 @@ class Client(BlockingScans):
     ) -> list[Any]:
         """Run `change`, which queues commands, and execute them atomically; repeat this if a watched key has changed.
 
-        Returns the results. Raises `WatchedKeyChanged` when the timeout of a call is over."""
-        deadline = time.monotonic() + self.settings.left_s
-        while True:
-            try:
-                with self.transaction(watch, once=once, lease=lease) as transaction:
-                    change(transaction)
-                return transaction.results
-            except WatchedKeyChanged:
-                if time.monotonic() >= deadline:
-                    raise
+        Returns the results. Pauses between the attempts, and raises `WatchedKeyChanged` at the timeout."""
+        with BlockingConflicts(self._connection.current()[0], watch, self.settings.left_s) as conflicts:
+            while True:
+                conflicts.wait()
+                try:
+                    with self.transaction(watch, once=once, lease=lease) as transaction:
+                        change(transaction)
+                    return transaction.results
+                except WatchedKeyChanged:
+                    if not conflicts.left_s:
+                        raise
 
     # --- Locks and elections ---
 

@@ -6,50 +6,43 @@ batch was executed, the call finds its reply in the stored response. Otherwise t
 sent again as a new write.
 """
 
-import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Sequence
 from functools import partial
-from typing import Any, Final, Protocol
+from typing import Final, Protocol
 
 import msgspec
 
 from tfraft.client.combining import Batch, Outcomes
 from tfraft.client.encoded_command import encode
 from tfraft.client.leader_search import Deadline
-from tfraft.errors import OutcomeUnknown, Refused, TfRaftError
+from tfraft.client.retry import Result, Verdict, result_or_raise, verdict_of
+from tfraft.client.retry_unknown import Retries
+from tfraft.client.write import Write
+from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.errors import OutcomeUnknown, Refused
 
 NO_EFFECT: Final = encode([b"DBSIZE"])
 _NO_BATCH: Final = (b":", b"-")
 """How the reply to `NO_EFFECT` begins, and the error of a custom state machine that lacks TF.EACH."""
-_NOT_EXECUTED: Final = (b"-OOM ", b"-BUSY ", b"-ERR the method was stopped, and has changed nothing: its writes and")
-"""How the reply to a write begins if its batch had no room or no time left for it."""
 _replies_in: Final = msgspec.msgpack.Decoder(list[bytes]).decode
 
 
-class Apply(Protocol):
-    """`ClusterClient.apply`."""
+class Send(Protocol):
+    """`SessionWrites.send`."""
 
-    def __call__(
-        self, command: bytes, timeout_s: float, *, revise: Callable[[], bytes] | None = None
-    ) -> Awaitable[bytes]: ...
+    def __call__(self, writes: Sequence[Write], deadline: Deadline, *, is_retry: bool = False) -> Awaitable[None]: ...
 
 
-async def send_writes(apply: Apply, batch: Batch) -> Outcomes:
+async def send_batch(send: Send, batch: Batch) -> Outcomes:
     """Execute the writes of `batch` once."""
-    try:
-        response = await apply(NO_EFFECT, batch.timeout_s, revise=partial(_together, batch))
-    except Refused:
+    whole = Write(NO_EFFECT, revise=partial(_together, batch))
+    await send([whole], Deadline(batch.timeout_s))
+    if isinstance(result := whole.result, bytes):
+        return _outcomes(result, len(batch.commands))
+    if isinstance(result, Refused):
         return [None] * len(batch.commands)
-    except TfRaftError as error:
-        return [_own_error(apply, batch, position, error) for position in range(len(batch.commands))]
-    return _outcomes(response, len(batch.commands))
-
-
-def _outcomes(response: bytes, count: int) -> list[bytes | None]:
-    """The reply to each of at least `count` writes; None for those that were not executed."""
-    if response.startswith(_NO_BATCH):
-        return [None] * count
-    return [None if reply.startswith(_NOT_EXECUTED) else reply for reply in _replies_in(response)]
+    whole.revise, retries = None, Retries(batch.timeout_s)
+    return [Retry(send, retries, whole, *call).result_of(whole) for call in enumerate(batch.commands)]
 
 
 def _together(batch: Batch) -> bytes:
@@ -57,74 +50,41 @@ def _together(batch: Batch) -> bytes:
     return encode([b"TF.EACH", *(NO_EFFECT if future.cancelled() else command for command, future in calls)])
 
 
-def _own_error(apply: Apply, batch: Batch, position: int, error: TfRaftError) -> TfRaftError:
-    own = type(error)(*error.args)
-    if isinstance(error, OutcomeUnknown) and isinstance(own, OutcomeUnknown) and error.again is not None:
-        own.again = Retry(apply, batch.commands[position], position, batch.timeout_s, own, error.again)
-    return own
+def _outcomes(response: bytes, count: int) -> list[bytes | None]:
+    """The reply to each of at least `count` writes; None for those that had no room or no time left in their batch."""
+    if response.startswith(_NO_BATCH):
+        return [None] * count
+    return [
+        None if reply[:1] == b"-" and verdict_of(Answer(AnswerStatus.OK, reply)) is Verdict.NOT_EXECUTED else reply
+        for reply in _replies_in(response)
+    ]
 
 
 class Retry:
-    """Implements `retry` of `error`, for the write at `position` in a batch. `again` returns the stored response."""
+    """Implements `retry` for the `command` at `position` in the batch `whole`."""
 
-    def __init__(
-        self,
-        apply: Apply,
-        command: bytes,
-        position: int,
-        timeout_s: float,
-        error: OutcomeUnknown,
-        again: Callable[[float | None], Any],
-    ) -> None:
-        self._apply, self._command, self._timeout_s, self._error = apply, command, timeout_s, error
-        self._again: Callable[[float | None], Any] | None = again
-        self._position: int | None = position
-        """None once `_again` is that of the new write."""
-        self._reply: bytes | None = None
-        self._lock = asyncio.Lock()
-        """Retries take turns, so that there is only one new write."""
+    def __init__(self, send: Send, retries: Retries, whole: Write, position: int, command: bytes) -> None:
+        self._send, self._retries = send, retries
+        self._whole, self._position = whole, position
+        self._alone = Write(command)
 
-    async def __call__(self, timeout_s: float | None) -> bytes:
-        deadline = Deadline(timeout_s or self._timeout_s)
-        try:
-            async with asyncio.timeout_at(deadline.at):
-                await self._lock.acquire()
-            try:
-                self._reply = self._reply or await self._try(deadline)
-                return self._reply
-            finally:
-                self._lock.release()
-        except TimeoutError:
-            error = OutcomeUnknown("another retry of this write has no answer yet")
-        except OutcomeUnknown as unknown:
-            error = type(unknown)(*unknown.args)
-        except TfRaftError as refusal:
-            error = OutcomeUnknown(f"the write could not be sent again: {refusal}")
-        finally:
-            if self._again is None:
-                self._error.again = None
-        error.again = None if self._again is None else self
-        raise error
+    def result_of(self, write: Write) -> Result:
+        """The result of the batch or of the new write, with this retry if it is not final."""
+        result = write.result
+        if isinstance(result, OutcomeUnknown) and not write.is_settled:
+            self._retries.offer(result, self._resume)
+        return result
 
-    async def _try(self, deadline: Deadline) -> bytes:
-        if self._again is None:
-            raise self._error
-        try:
-            response: bytes = await self._again(deadline.left_s)
-        except OutcomeUnknown as error:
-            self._again = error.again
-            raise
-        reply = response if self._position is None else self.own_reply(response, self._position)
-        if reply is not None:
+    async def _resume(self, timeout_s: float) -> bytes:
+        deadline = Deadline(timeout_s)
+        await self._send([self._whole], deadline, is_retry=True)
+        result = self.result_of(self._whole)
+        if isinstance(result, OutcomeUnknown):
+            raise result
+        if isinstance(result, bytes) and (reply := self.own_reply(result, self._position)) is not None:
             return reply
-        try:
-            return await self._apply(self._command, max(0.0, deadline.left_s))
-        except OutcomeUnknown as error:
-            self._again, self._position = error.again, None
-            raise
-        except asyncio.CancelledError:  # The session does not keep the response to a write that is cancelled.
-            self._again = None
-            raise
+        await self._send([self._alone], deadline, is_retry=True)
+        return result_or_raise(self.result_of(self._alone))
 
     def own_reply(self, response: bytes, position: int) -> bytes | None:
         """The reply to this write in the stored response of its batch; None if it was not executed."""

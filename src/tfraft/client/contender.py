@@ -12,7 +12,6 @@ holder releases it or it expires, since the holder may still be working.
 """
 
 import asyncio
-import os
 from contextlib import suppress
 from math import ceil, inf
 from typing import Any, Final
@@ -24,7 +23,6 @@ from tfraft.client.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.client.waiting import held_query
 from tfraft.errors import CommandError, LeaseLost, Refused, TfRaftError
-from tfraft.system import elapsed_s
 
 RENEWED_AFTER: Final = 1 / 3
 TRUSTED_FOR: Final = 0.9
@@ -59,14 +57,15 @@ class Contender:
 
     def __init__(self, cluster: ClusterClient, call: CallSettings, key: bytes, ttl_s: float) -> None:
         self._cluster = cluster
+        self._clock = cluster.clock
         self._call = call
         self._ttl_s = ttl_s
         self._queue = LockQueue.used(cluster, key, ttl_s)
-        self._renewed_at = self._renewal_sent_at = elapsed_s()
+        self._renewed_at = self._renewal_sent_at = self._clock()
         self._has_lapsed = self._may_be_stored = False
         self._keeper: asyncio.Task[None] | None = None
         self._leaving: asyncio.Task[Any] | None = None
-        self.key, self.name = key, os.urandom(12).hex().encode()
+        self.key, self.name = key, cluster.random.randbytes(12).hex().encode()
         self.token = 0
         self.cluster_id = ""
         """The id of the cluster that has given it the token."""
@@ -78,7 +77,7 @@ class Contender:
     @property
     def remaining_s(self) -> float:
         """The time until it ends, unless it is renewed; 0 if it has ended."""
-        remaining_s = self._renewed_at + TRUSTED_FOR * self._ttl_s - elapsed_s()
+        remaining_s = self._renewed_at + TRUSTED_FOR * self._ttl_s - self._clock()
         if remaining_s <= 0:
             self._has_lapsed = True  # For good, even if a renewal is answered later.
         return 0.0 if self._has_lapsed else remaining_s
@@ -86,7 +85,7 @@ class Contender:
     @property
     def age_s(self) -> float:
         """The time since it was last renewed."""
-        return elapsed_s() - self._renewed_at
+        return self._clock() - self._renewed_at
 
     @property
     def is_active(self) -> bool:
@@ -103,12 +102,12 @@ class Contender:
             if self.ended.is_set():
                 return
             left_s = min(timeout_s, max(0.0, self._call.timeout_s - self.age_s))
-            self._renewed_at, self._may_be_stored = elapsed_s(), True
+            self._renewed_at, self._may_be_stored = self._clock(), True
             self.token, owner = lock_result(await self._cluster.apply(command, left_s, self._note_cluster))
         if self.cluster_id != self._cluster.cluster_id:
             self.end()
         if not self.ended.is_set():
-            self._cluster.on_replaced.add(self._on_replaced)
+            self._cluster.on_replaced[self._on_replaced] = None
             self._queue.add(self)
             self._learn(owner)
 
@@ -142,7 +141,7 @@ class Contender:
             self.settled.set()
             self.ended.set()
             self._cluster.on_close.discard(self.end)
-            self._cluster.on_replaced.discard(self._on_replaced)
+            self._cluster.on_replaced.pop(self._on_replaced, None)
             if self._keeper is not None:
                 self._keeper.cancel()
             self._leaving = self._queue.leave(self, is_removed=self._may_be_stored)
@@ -165,7 +164,7 @@ class Contender:
 
     def begin_renewal(self) -> bytes:
         """The command that renews it. Pass its result to `end_renewal`."""
-        self._renewal_sent_at = elapsed_s()
+        self._renewal_sent_at = self._clock()
         return self._renewal(self._ttl_s)
 
     def end_renewal(self, owner: Any) -> None:
@@ -191,7 +190,7 @@ class Contender:
     async def _watch_owner(self) -> None:
         """Return when a renewal is due, or is needed to find out whether this contender is still there."""
         with suppress(TimeoutError):
-            async with asyncio.timeout(due_s := self._renewed_at + RENEWED_AFTER * self._ttl_s - elapsed_s()):
+            async with asyncio.timeout(due_s := self._renewed_at + RENEWED_AFTER * self._ttl_s - self._clock()):
                 while due_s > 0:
                     tokens = range(self.token, self.token + 1) if self.is_owner else range(1, self.token)
                     owner, _ = await next_owner(self._cluster, self._call, self.key, tokens, due_s)
@@ -201,7 +200,7 @@ class Contender:
                     self._learn(owner)
 
     async def _renew(self) -> None:
-        sent_at = elapsed_s()
+        sent_at = self._clock()
         self._note_renewal(result_in(await self._cluster.apply(self._renewal(self._ttl_s), self.remaining_s)), sent_at)
 
     def _renewal(self, seconds: float) -> bytes:

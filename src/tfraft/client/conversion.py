@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, TypeAlias
 
+from tfraft.client.retry import Verdict, verdict_of_error
 from tfraft.errors import CommandError, ResultUnknown
 
 Text: TypeAlias = str | bytes
@@ -16,7 +17,6 @@ Pairs: TypeAlias = Mapping[Any, Word]
 
 _KINDS: Final = "str, bytes, int or float"
 _FORMAT_BYTES: Final = len(b"txt:")
-_TOO_LARGE: Final = "ERR reply exceeds maximum allowed size"
 
 
 class LostReply(ResultUnknown, CommandError):
@@ -107,7 +107,7 @@ def of_transaction(values: list[Any]) -> list[Any]:
     """The results of a transaction, with `LostReply` for those that were too large."""
     return [
         LostReply("the transaction was executed, but this result is lost: the results are too large")
-        if isinstance(value, CommandError) and str(value).startswith(_TOO_LARGE)
+        if isinstance(value, CommandError) and verdict_of_error(value, is_atomic=True) is Verdict.EXECUTED
         else value
         for value in values
     ]

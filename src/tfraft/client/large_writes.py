@@ -1,12 +1,12 @@
-"""Limits the size of the writes that one client has in progress.
+"""Limits the size of the writes that one client has in progress, and the rate at which it repeats refused ones.
 
 Without a limit, a burst of large writes fills the connection for seconds. Their attempts time out and are sent again,
 and small requests, such as the renewal of a lock, wait behind them all.
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable
-from contextlib import ExitStack
+from collections.abc import AsyncIterator
+from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanager, nullcontext
 from typing import Final
 
 from tfraft.client.leader_search import Deadline
@@ -15,6 +15,11 @@ from tfraft.errors import Unavailable
 LARGE_BYTES: Final = 64 * 1024
 """Shorter writes never wait."""
 MAX_OPEN_BYTES: Final = 16 * 1024 * 1024
+PAUSE_S: Final = 0.005
+REPEATED_BYTES_PER_S: Final = 20e6
+"""Writes that a full session has refused are sent again at this rate. Each attempt takes its room in the log."""
+MIN_REPEATED_BYTES: Final = 16 * 1024
+"""What an attempt counts at least. Otherwise a thousand short pops would keep the leader busy with refusals."""
 
 
 class LargeWrites:
@@ -23,10 +28,14 @@ class LargeWrites:
     def __init__(self) -> None:
         self._room = asyncio.Semaphore(MAX_OPEN_BYTES // LARGE_BYTES)
         self._turn = asyncio.Lock()
+        self._refused_bytes = 0
 
-    async def send(self, write: Callable[[float], Awaitable[bytes]], size_bytes: int, timeout_s: float) -> bytes:
-        """Wait for room, then call `write` with the time that is left. Raises `Unavailable` if there is none."""
-        deadline = Deadline(timeout_s)
+    def room(self, size_bytes: int, deadline: Deadline) -> AbstractAsyncContextManager[None]:
+        """Wait for room, and keep it within the block. Raises `Unavailable` at the deadline."""
+        return nullcontext() if size_bytes < LARGE_BYTES else self._take(size_bytes, deadline)
+
+    @asynccontextmanager
+    async def _take(self, size_bytes: int, deadline: Deadline) -> AsyncIterator[None]:
         with ExitStack() as taken:
             try:
                 async with asyncio.timeout_at(deadline.at), self._turn:
@@ -34,5 +43,16 @@ class LargeWrites:
                         await self._room.acquire()
                         taken.callback(self._room.release)
             except TimeoutError:
-                raise Unavailable(f"nothing was sent: earlier large writes took more than {timeout_s:g} s") from None
-            return await write(max(0.0, deadline.left_s))
+                reason = f"nothing was sent: earlier large writes took more than {deadline.timeout_s:g} s"
+                raise Unavailable(reason) from None
+            yield
+
+    async def pause(self, size_bytes: int, deadline: Deadline) -> None:
+        """Wait behind the other refused writes, with commands of this size."""
+        pause_s = PAUSE_S + min(self._refused_bytes / REPEATED_BYTES_PER_S, max(0.0, deadline.left_s) / 2)
+        size_bytes = max(size_bytes, MIN_REPEATED_BYTES)
+        self._refused_bytes += size_bytes
+        try:
+            await asyncio.sleep(pause_s)
+        finally:
+            self._refused_bytes -= size_bytes

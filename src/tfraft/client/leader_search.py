@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Collection, Iterable
+from math import inf
 from typing import Final
 
 from tfraft.backoff import Backoff
@@ -40,6 +41,22 @@ class Deadline:
     def left_s(self) -> float:
         """The remaining time; 0 or less after the deadline."""
         return self.at - self._time()
+
+    def note_progress(self) -> None:
+        """Note that a part of the call has been answered."""
+
+
+class SlidingDeadline(Deadline):
+    """A deadline whose timeout starts again after each progress, but that ends `within_s` from now at the latest."""
+
+    __slots__ = ("_latest",)
+
+    def __init__(self, timeout_s: float, within_s: float = inf) -> None:
+        super().__init__(min(timeout_s, within_s))
+        self._latest = self.began_at + within_s
+
+    def note_progress(self) -> None:
+        self.at = min(self._time() + self.timeout_s, self._latest)
 
 
 class ReadRotation:

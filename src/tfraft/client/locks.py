@@ -10,7 +10,6 @@ import threading
 from collections.abc import Coroutine
 from contextlib import suppress
 from math import inf
-from time import monotonic
 from typing import Any, Final, TypeVar
 
 from tfraft.client.contender import PAUSE_S, Contender, next_owner
@@ -72,7 +71,7 @@ class Acquisition:
 
     def __init__(self, cluster: ClusterClient, call: CallSettings, request: LockRequest) -> None:
         self._cluster, self._call, self._request = cluster, call, request
-        self._ends_at = min(monotonic() + request.wait_s, call.deadline or inf)
+        self._ends_at = cluster.clock() + min(request.wait_s, call.until_deadline_s)
         self._contender: Contender | None = None
         self._is_withdrawn = False
 
@@ -114,7 +113,7 @@ class Acquisition:
 
     @property
     def _left_s(self) -> float:
-        return self._ends_at - monotonic()
+        return self._ends_at - self._cluster.clock()
 
     @property
     def _patience_s(self) -> float:

@@ -4,7 +4,7 @@ The key is stored in the replicated store, with commands that every version supp
 that also stores a *marker*, the string `tf-raft:once:KEY`, and that is executed only if there is no marker yet. The
 marker has the write's session and sequence number, so a later call can get the response from the session table (§6.3),
 as if it repeated the write. When the response has arrived, a second write stores it in the marker, which outlives the
-session.
+session. That write has no effect if another call has replaced the marker meanwhile.
 
     digest of the commands (16 bytes) · "?" · client id · " " · sequence number
     digest of the commands (16 bytes) · "=" · response
@@ -17,16 +17,18 @@ from functools import partial
 from math import ceil
 from typing import Any, Final
 
-import msgspec
-
 from tfraft.client.conversion import Text, of_transaction, result_in, value_of, words_of
 from tfraft.client.encoded_command import encode, prepare_transaction, transaction, values_in
 from tfraft.client.leader_search import Deadline
+from tfraft.client.retry import has_changed_nothing
+from tfraft.client.retry_unknown import Retries
 from tfraft.client.routing import ClusterClient
-from tfraft.client.session_writes import Guard
+from tfraft.client.write import Guard, Write
 from tfraft.errors import (
     CommandError,
+    ExecutionFailed,
     OutcomeUnknown,
+    Overloaded,
     Refused,
     ResultUnknown,
     TfRaftError,
@@ -41,11 +43,6 @@ MAX_KEPT_BYTES: Final = 1024 * 1024
 """Maximum size of a response in a marker; larger ones are available only while the session exists."""
 
 _DIGEST_BYTES: Final = 16
-_SCRIPT_DID_NOT_WRITE: Final = (
-    *("NOSCRIPT ", "OOM ", "BUSY ", "ERR Function not found", "ERR Error compiling script"),
-    "ERR the script was stopped, and has changed nothing",
-    "ERR Lua scripts need the Python package lupa",
-)
 _OPEN, _DONE = b"?", b"="
 
 
@@ -77,80 +74,107 @@ class Once:
         self._fence = fence
         self._ttl_ms = REMEMBERED_MS if ttl_s is None else ceil(1000 * ttl_s)
         self._digest = hashlib.blake2b(encode(self._commands), digest_size=_DIGEST_BYTES).digest()
+        self._write: Write | None = None
+        """The write that a retry continues."""
+        self._own_marker = b""
+        self._is_in_doubt = False
+        """Whether the commands may have been executed, and only the marker can tell."""
 
     async def execute(self, timeout_s: float) -> list[Any]:
         """The results of the first execution, including errors.
 
         Raises `ResultUnknown` if they are no longer available, and `CommandError` if the key was used for other
         commands."""
-        deadline = Deadline(timeout_s)
+        return await self._execute(Retries(timeout_s), timeout_s)
+
+    async def _execute(self, retries: Retries, timeout_s: float) -> list[Any]:
+        deadline, resume = Deadline(timeout_s), partial(self._execute, retries)
         try:
             while True:
                 with suppress(_Replaced):
                     if (values := await self._attempt(deadline)) is not None:
                         return values
-        except OutcomeUnknown as error:
-            error.again = lambda given_s: self._again(given_s or timeout_s)
+        except ExecutionFailed:
             raise
+        except OutcomeUnknown as error:
+            if self._write is None or self._write.is_settled:
+                self._write, self._is_in_doubt = None, True
+            retries.offer(error, resume)
+            raise
+        except (Unavailable, Refused) as refusal:
+            if not self._is_in_doubt:
+                raise
+            self._write = None
+            unknown = OutcomeUnknown(f"an earlier attempt may have been executed, but {refusal}")
+            if isinstance(refusal, Unavailable | Overloaded):
+                retries.offer(unknown, resume)
+            raise unknown from None
 
     async def _attempt(self, deadline: Deadline) -> list[Any] | None:
         """The results; None if the marker or a watched key has changed since it was read."""
-        self._read_from = self._cluster.cluster_id
-        versions, marker = await self._read_marker(deadline)
-        self._check_cluster()
-        if marker is not None:
-            return await self._earlier_result(marker, deadline)
-        if versions[1:] != [version for _, version in self._watched]:
-            raise WatchedKeyChanged("nothing was executed: a watched key has changed")
-        watched = [(self._marker, versions[0]), *self._watched]
-        reply = await self._cluster.apply_numbered(
-            partial(self._write, watched), lambda reply: self._keep(reply, deadline), deadline
-        )
-        values = values_in(reply)
-        return None if values is None else _without_marker(values)
+        is_retry = self._write is not None
+        if self._write is None:
+            self._read_from = self._cluster.cluster_id
+            versions, marker = await self._read_marker(deadline)
+            if marker is not None:
+                return await self._earlier_result(marker, deadline)
+            if versions[1:] != [version for _, version in self._watched]:
+                self._is_in_doubt = False  # No earlier attempt was executed, and now none can be.
+                raise WatchedKeyChanged("nothing was executed: a watched key has changed")
+            watched = [(self._marker, versions[0]), *self._watched]
+            self._write = Write(b"".join(self._commands), make=partial(self._transaction, watched))
+        write = self._write
+        await self._cluster.send_writes([write], deadline, is_retry=is_retry)
+        if is_retry and write.is_settled and type(write.result) is OutcomeUnknown:  # Its session has ended.
+            self._is_in_doubt = True
+        elif not isinstance(write.result, _Replaced):
+            values = values_in(await write.hand_over(partial(self._keep, self._own_marker, deadline)))
+            if values is not None:
+                return _without_marker(values)
+        self._write = None
+        return None
 
     def _check_cluster(self) -> None:
         if self._read_from != self._cluster.cluster_id:
             raise _Replaced
-
-    async def _again(self, timeout_s: float) -> list[Any]:
-        try:
-            return await self.execute(timeout_s)
-        except (Unavailable, Refused) as refusal:
-            error = OutcomeUnknown(f"an earlier attempt may have been executed, but {refusal}")
-            error.again = lambda given_s: self._again(given_s or timeout_s)
-            raise error from None
 
     async def _read_marker(self, deadline: Deadline) -> tuple[list[int], bytes | None]:
         """The versions of the marker and the watched keys, and the marker, read atomically."""
         keys = [self._marker, *(key for key, _ in self._watched)]
         reads = [encode([b"TF.VERSIONS", *keys]), encode([b"GET", self._marker])]
         versions, marker = result_in(await self._cluster.query(encode(transaction([], reads)), _left_s(deadline)))
+        self._check_cluster()
         if isinstance(marker, CommandError):
             raise marker
         return versions, marker
 
-    def _write(self, watched: list[tuple[bytes, int]], client_id: int, number: int) -> bytes:
+    def _transaction(self, watched: list[tuple[bytes, int]], client_id: int, number: int) -> bytes:
         """The transaction, for this session and sequence number."""
         self._check_cluster()
         self._guard()
-        marker = self._digest + _OPEN + b"%d %d" % (client_id, number)
+        marker = self._own_marker = self._digest + _OPEN + b"%d %d" % (client_id, number)
         marking = encode([b"SET", self._marker, marker, b"PX", b"%d" % self._ttl_ms])
         return prepare_transaction(transaction(watched, [*self._commands, marking], self._fence), writes=True).encoded
 
-    async def _keep(self, reply: bytes, deadline: Deadline) -> None:
-        """Store the response in the marker. If nothing has changed, the key can be used again."""
+    async def _keep(self, marker: bytes, deadline: Deadline, reply: bytes) -> None:
+        """Store the response in `marker`, if that is still there. If nothing has changed, the key can be used again."""
         values = value_of(reply)
         if not isinstance(values, list) or len(reply) > MAX_KEPT_BYTES:
             return
-        if all(map(_had_no_effect, self._commands, _without_marker(values))):
+        if all(map(has_changed_nothing, self._commands, _without_marker(values))):
             command = [b"DEL", self._marker]
         else:
             command = [b"SET", self._marker, self._digest + _DONE + reply, b"XX", b"KEEPTTL"]
-        await self._cluster.apply(encode(command), _left_s(deadline), self._check_cluster)
+        while True:  # The version also changes with other keys. SET with IFEQ would need cluster version 2.
+            versions, found = await self._read_marker(deadline)
+            if found != marker:
+                return
+            change = encode(transaction([(self._marker, versions[0])], [encode(command)]))
+            if values_in(await self._cluster.apply(change, _left_s(deadline), self._check_cluster)) is not None:
+                return
 
-    async def _earlier_result(self, marker: bytes, deadline: Deadline) -> list[Any]:
-        """The response of the first execution."""
+    async def _earlier_result(self, marker: bytes, deadline: Deadline) -> list[Any] | None:
+        """The response of the first execution; None if the marker has changed since it was read."""
         digest, state, rest = marker[:_DIGEST_BYTES], marker[_DIGEST_BYTES:][:1], marker[_DIGEST_BYTES + 1 :]
         if digest != self._digest:
             raise CommandError(f"nothing was executed: {self._name} was already used for another write")
@@ -163,23 +187,17 @@ class Once:
         reply = await self._cluster.response_to(client_id, number, harmless, deadline)
         self._check_cluster()
         if reply is None:
+            if (await self._read_marker(deadline))[1] != marker:  # The first call has just moved its response there.
+                return None
             raise ResultUnknown(f"{self._name} was executed, but its result is no longer stored")
         values = result_in(reply)
         with suppress(TfRaftError):  # If this fails, a later call can still get the response in the same way.
-            await self._keep(reply, deadline)
+            await self._keep(marker, deadline, reply)
         return _without_marker(values)
 
     @property
     def _name(self) -> str:
         return f"once={self._marker.removeprefix(PREFIX).decode(errors='backslashreplace')!r}"
-
-
-def _had_no_effect(command: bytes, value: Any) -> bool:
-    """Whether `value` shows that `command` has changed nothing. A Lua script keeps the writes before its error."""
-    if type(value) is not CommandError:
-        return False
-    is_lua = msgspec.msgpack.decode(command)[0].upper() in (b"EVAL", b"EVALSHA", b"FCALL")
-    return not is_lua or str(value).startswith(_SCRIPT_DID_NOT_WRITE)
 
 
 def _left_s(deadline: Deadline) -> float:

@@ -6,24 +6,29 @@
     print(a.result)
 
 They are executed in order, but commands of other clients may come between them. Use a `Transaction` for atomicity.
+
+A long pipeline takes several requests, one after another, and stops at the first that gets no answer. A retry first
+settles the writes of that request, and then sends all commands behind the last one that has a reply.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
+from copy import copy
 from dataclasses import replace
 from functools import partial
 from itertools import chain, groupby
 from typing import Any, Final
 
-from tfraft.client.command_queue import AsyncQueue, BlockingQueue, CommandQueue, set_results
+from tfraft.client.command_queue import AsyncQueue, BlockingQueue, CommandQueue, Queued
 from tfraft.client.conversion import value_of
 from tfraft.client.encoded_command import EncodedCommand
-from tfraft.client.leader_search import Deadline
-from tfraft.client.request import QueuedResult, T
-from tfraft.client.retry_unknown import convert_retry
+from tfraft.client.leader_search import Deadline, SlidingDeadline
+from tfraft.client.retry import Result, has_changed_nothing
+from tfraft.client.retry_unknown import Retries
 from tfraft.client.routing import ClusterClient
 from tfraft.client.settings import CallSettings
+from tfraft.client.write import Write
 from tfraft.core.requests import Consistency
-from tfraft.errors import CommandError, OutcomeUnknown, Refused, TfRaftError, Unavailable
+from tfraft.errors import OutcomeUnknown, Refused, TfRaftError, Unavailable
 
 MAX_REQUEST_COMMANDS: Final = 250
 """Maximum number of commands in one request: a quarter of what a session permits."""
@@ -31,9 +36,15 @@ MAX_REQUEST_BYTES: Final = 4 * 1024 * 1024
 """Maximum size of a request with more than one command."""
 MAX_LOGGED_READS: Final = 16
 
+_NOT_SENT: Final = Unavailable("it was not sent: an earlier command of the pipeline has no answer")
+_NO_ANSWER: Final = (Unavailable, OutcomeUnknown)
+_FAILURES: Final = (Refused, *_NO_ANSWER)
+
 
 class Pipeline(CommandQueue):
-    """Commands that are sent together; created by `client.pipeline`."""
+    """Commands that are sent together; created by `client.pipeline`.
+
+    Each read sees all earlier writes, and no later ones. The timeout starts again whenever a command is answered."""
 
     def __init__(self, cluster: ClusterClient, settings: CallSettings, raise_errors: bool) -> None:
         super().__init__(cluster, settings)
@@ -42,59 +53,143 @@ class Pipeline(CommandQueue):
     async def begin(self) -> None:
         """Nothing to prepare."""
 
-    async def finish(self) -> None:
-        """Send all commands and wait for the results. With `raise_errors`, raises an error if any command has failed.
-
-        Each read sees all earlier writes, and no later ones."""
-        values: list[Any] = []
-        deadline, consistency = Deadline(self._call.left_s), self._call.consistency
-        for commands in split_requests(with_logged_reads(self._commands)):
-            values += await self._results_of(commands, max(0.0, deadline.left_s), consistency)
-            if any(isinstance(value, OutcomeUnknown) for value in values[-len(commands) :]):
-                why = "nothing was sent: an earlier command of the pipeline has an unknown outcome"
-                values += [Unavailable(why) for _ in self._commands[len(values) :]]
-                break
-            if commands[0].writes and consistency is Consistency.STALE:
-                consistency = Consistency.LINEARIZABLE
-        for result, value in zip(self._results, values, strict=True):
-            if isinstance(value, OutcomeUnknown):
-                convert_retry(value, partial(_read_as, result), self._call.timeout_s)
-        error = _error_of_the_whole(self._commands, values) if self._raise_errors else None
-        set_results(self._results, values, raise_errors=self._raise_errors and error is None)
-        if error is not None:
-            raise error
-
-    async def _results_of(
-        self, commands: list[EncodedCommand], timeout_s: float, consistency: Consistency
-    ) -> list[Any]:
-        encoded = [command.encoded for command in commands]
-        if commands[0].writes:
-            deadline = Deadline(timeout_s)
-            results = await self._cluster.reading_scripts.try_as_queries(commands, timeout_s)
-            results += await self._cluster.apply_all(encoded[len(results) :], max(0.0, deadline.left_s))
-        else:
-            results = await self._cluster.query_all(encoded, timeout_s, consistency, self._call.max_staleness_s)
-        return [result if isinstance(result, TfRaftError) else value_of(result) for result in results]
+    async def _send(self, queued: Queued, *, raise_on_error: bool) -> list[Any]:
+        run = _PipelineRun(self._cluster, self._call, queued, self._adapt_retry)
+        await run.start()
+        return run.results_or_raise(raise_on_error) if self._raise_errors else queued.outcomes
 
 
-def _read_as(result: QueuedResult[T], reply: bytes) -> T:
-    return result.read(value_of(reply))
+class _PipelineRun:
+    """The commands of one use of a pipeline. `adapt_retry` gets each error among their results that can be retried."""
 
+    def __init__(
+        self, cluster: ClusterClient, call: CallSettings, queued: Queued, adapt_retry: Callable[[TfRaftError], None]
+    ) -> None:
+        self._cluster, self._call = cluster, call
+        self._queued, self._adapt_retry = queued, adapt_retry
+        self._commands = with_logged_reads(queued.commands)
+        self._values: list[Any] = [_NOT_SENT] * len(self._commands)
+        self._consistency = call.consistency
+        self._retries = Retries(call.timeout_s)
+        self._next = 0
+        """The position from which a retry continues."""
+        self._unsettled: list[Write] = []
+        """The writes from there on, up to the last one that is not settled."""
 
-def _error_of_the_whole(commands: list[EncodedCommand], values: list[Any]) -> OutcomeUnknown | None:
-    """The error of a pipeline that may be executed in part; None if the first error of a command will do.
+    async def start(self) -> None:
+        """Send the commands, and set their results."""
+        end = len(self._commands)
+        await self._send_until(end, SlidingDeadline(self._call.timeout_s, self._call.until_deadline_s), is_retry=False)
+        self._set_results(range(end))
 
-    That one could say that nothing was executed, or offer a `retry` that repeats only its own command."""
-    failed = [value for value in values if isinstance(value, Refused | Unavailable | OutcomeUnknown)]
-    results = (value for command, value in zip(commands, values, strict=True) if command.writes)
-    if not failed or all(isinstance(value, Refused | Unavailable | CommandError) for value in results):
-        return None
-    if len(failed) == 1 and isinstance(failed[0], OutcomeUnknown):
-        return failed[0]
-    return OutcomeUnknown(
-        f"the pipeline may be executed in part, see the result of each command: {len(failed)} of {len(values)} have "
-        f"failed, the first with {type(failed[0]).__name__}: {failed[0]}"
-    )
+    # --- Sending ---
+
+    async def _send_until(self, end: int, deadline: Deadline, *, is_retry: bool) -> None:
+        position = self._next + len(self._unsettled)
+        if self._unsettled and not await self._write(self._next, self._unsettled, deadline, is_retry=is_retry):
+            return
+        for commands in split_requests(self._commands[position:end]):
+            read = await self._read(commands, deadline)
+            if not self._take(position, read, are_reads=True):
+                return
+            writes = [Write(command.encoded) for command in commands[len(read) :]]
+            if writes and not await self._write(position + len(read), writes, deadline, is_retry=is_retry):
+                return
+            position += len(commands)
+
+    async def _read(self, commands: list[EncodedCommand], deadline: Deadline) -> list[Result]:
+        """The results of reads, or of the scripts at the start of `commands` that turn out to be reads."""
+        if not commands[0].writes:
+            encoded = [command.encoded for command in commands]
+            return await self._cluster.send_reads(encoded, deadline, self._consistency, self._call.max_staleness_s)
+        if self._consistency is Consistency.STALE:
+            self._consistency = Consistency.LINEARIZABLE
+        return await self._cluster.reading_scripts.try_as_queries(commands, deadline)
+
+    async def _write(self, position: int, writes: list[Write], deadline: Deadline, *, is_retry: bool) -> bool:
+        try:
+            await self._cluster.send_writes(writes, deadline, is_retry=is_retry)
+        finally:  # A retry that is cancelled can be repeated.
+            is_answered = self._take(position, [write.result for write in writes], are_reads=False)
+            self._unsettled = writes.copy()
+            while self._unsettled and self._unsettled[-1].is_settled:
+                self._unsettled.pop()
+            if self._unsettled:
+                self._next, self._unsettled = position, writes[: max(len(self._unsettled), self._next - position)]
+            elif not is_answered and any(isinstance(write.result, OutcomeUnknown) for write in writes):
+                self._next = len(self._commands)  # The outcome stays unknown, so no later command may be sent.
+        return is_answered
+
+    def _take(self, start: int, results: Sequence[Result], *, are_reads: bool) -> bool:
+        """Note the results of the commands from `start` on. Returns whether all of them were answered."""
+        is_answered = True
+        for position, result in enumerate(results, start):
+            if isinstance(result, bytes):
+                self._values[position] = value_of(result)
+                if is_answered or not are_reads:
+                    self._next = position + 1
+            else:
+                self._values[position] = result
+                is_answered = is_answered and not isinstance(result, _NO_ANSWER)
+        return is_answered
+
+    # --- Results and retries ---
+
+    def _set_results(self, positions: range) -> None:
+        for position in positions:
+            value = self._values[position]
+            if isinstance(value, _FAILURES):
+                self._adapt_retry(value := self._error_at(position))
+            self._queued.results[position].take(value)
+
+    def _error_at(self, position: int) -> TfRaftError:
+        error: TfRaftError = copy(self._values[position])
+        return error if position < self._next else self._retries.offer(error, partial(self._retry_one, position))
+
+    async def _continue_until(self, end: int, timeout_s: float) -> None:
+        positions = range(self._next, max(end, self._next + len(self._unsettled)))
+        try:
+            await self._send_until(end, SlidingDeadline(timeout_s), is_retry=True)
+        finally:
+            self._set_results(positions)
+
+    async def _retry_one(self, position: int, timeout_s: float) -> Any:
+        await self._continue_until(position + 1, timeout_s)
+        if isinstance(self._values[position], _FAILURES):
+            raise self._error_at(position)
+        return self._queued.results[position].result
+
+    async def _retry_all(self, raise_on_error: bool, timeout_s: float) -> list[Any]:
+        await self._continue_until(len(self._commands), timeout_s)
+        return self.results_or_raise(raise_on_error)
+
+    def results_or_raise(self, raise_on_error: bool) -> list[Any]:
+        """The results. Raises an error that holds for the whole pipeline, or else the first one of a command.
+
+        Without `raise_on_error`, it raises only if an answer is missing, and a write may have been executed."""
+        errors = [value for value in self._values if isinstance(value, TfRaftError)]
+        failures = [error for error in errors if isinstance(error, _FAILURES)]
+        if failures:
+            error = self._error_of_the_whole(failures)
+            is_interrupted = isinstance(error, OutcomeUnknown) and any(isinstance(one, _NO_ANSWER) for one in failures)
+            if self._next < len(self._commands):
+                self._retries.offer(error, partial(self._retry_all, raise_on_error))
+            if raise_on_error or is_interrupted:
+                raise error
+        elif errors and raise_on_error:
+            raise errors[0]
+        return self._queued.outcomes
+
+    def _error_of_the_whole(self, failures: Sequence[TfRaftError]) -> TfRaftError:
+        """The first failure would say that nothing was executed, so it will only do if no write may have been."""
+        first, pairs = failures[0], zip(self._queued.commands, self._values, strict=True)
+        is_harmless = all(not command.writes or has_changed_nothing(command.encoded, value) for command, value in pairs)
+        if is_harmless or (len(failures) == 1 and isinstance(first, OutcomeUnknown)):
+            return copy(first)
+        return OutcomeUnknown(
+            f"the pipeline may be executed in part, see the result of each command: {len(failures)} of "
+            f"{len(self._values)} have failed, the first with {type(first).__name__}: {first}"
+        )
 
 
 def with_logged_reads(commands: list[EncodedCommand]) -> list[EncodedCommand]:

@@ -5,6 +5,7 @@ from itertools import takewhile
 from typing import Final
 
 from tfraft.client.encoded_command import EncodedCommand
+from tfraft.client.leader_search import Deadline
 from tfraft.client.retry import Result
 
 MAX_REMEMBERED: Final = 4096
@@ -19,16 +20,16 @@ def is_refused_write(reply: Result) -> bool:
 class ReadingScripts:
     """Remembers which scripts and functions of a cluster write, so that each is tried as a query only once."""
 
-    def __init__(self, query_all: Callable[[Sequence[bytes], float], Awaitable[list[Result]]]) -> None:
+    def __init__(self, query_all: Callable[[Sequence[bytes], Deadline], Awaitable[list[Result]]]) -> None:
         self._query_all = query_all
         self._writing: set[tuple[bytes, ...]] = set()
 
-    async def try_as_queries(self, commands: Sequence[EncodedCommand], timeout_s: float) -> list[Result]:
+    async def try_as_queries(self, commands: Sequence[EncodedCommand], deadline: Deadline) -> list[Result]:
         """The results of the writes at the start of `commands` that turn out to be reads. The others have no effect."""
         tried = list(takewhile(lambda command: command.scripts and command.scripts not in self._writing, commands))
         if not tried:
             return []
-        results = await self._query_all([command.encoded for command in tried], timeout_s)
+        results = await self._query_all([command.encoded for command in tried], deadline)
         if len(self._writing) >= MAX_REMEMBERED:
             self._writing.clear()
         # An EVAL that cannot write is refused only until its script is stored.

@@ -46,6 +46,10 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 _PENDING: Final = object()
+_NOT_SENT: Final = (
+    "the result is available after the `with` block in which the command was queued, or after execute(). To decide "
+    "what to queue, read with the client instead: client.get(key), not transaction.get(key)"
+)
 
 
 class Request(Generic[T]):
@@ -62,7 +66,7 @@ class Request(Generic[T]):
 
 
 class QueuedResult(Generic[T]):
-    """The future result of a queued command."""
+    """The future result of a queued command. Conditions, comparisons and conversions to numbers use its `result`."""
 
     __slots__ = ("_outcome", "_reader")
 
@@ -79,15 +83,25 @@ class QueuedResult(Generic[T]):
     def result(self) -> T:
         """The result. Raises the error, if the command failed, or RuntimeError if it was not sent yet."""
         if self._outcome is _PENDING:
-            raise RuntimeError("the result is available after the `with` block in which the command was queued")
+            raise RuntimeError(_NOT_SENT)
         if isinstance(self._outcome, TfRaftError):
             raise self._outcome
         return cast(T, self._outcome)
 
-    def read(self, value: Any) -> T:
-        """Set and return the result for the answer `value`. Raises `value` if it is an error."""
-        self.take(value)
-        return self.result
+    def __bool__(self) -> bool:
+        return bool(self.result)
+
+    def __eq__(self, other: object) -> bool:
+        return self is other if isinstance(other, QueuedResult) else bool(self.result == other)
+
+    def __hash__(self) -> int:
+        return id(self)
+
+    def __int__(self) -> int:
+        return int(cast(Any, self.result))
+
+    def __float__(self) -> float:
+        return float(cast(Any, self.result))
 
     def take(self, value: Any) -> None:
         """Set the result for the answer `value`, which may be an error."""

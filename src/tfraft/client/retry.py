@@ -1,4 +1,4 @@
-"""Which requests may be sent again after an answer, and what the last answer tells about all attempts (§6.3).
+"""Was a write executed, and may it be sent again? `verdict_of` alone decides the first question (§6.3).
 
 The rules are the same for the Python client and for a node that forwards the requests of its Redis clients:
 
@@ -8,11 +8,15 @@ The rules are the same for the Python client and for a node that forwards the re
 * FAILED: the state machine raised in the middle of the request. It is not sent again: that could repeat a part of it.
 * A refusal is about the last attempt alone. If an earlier one ended with TIMEOUT, the outcome is unknown.
 * SESSION_EXPIRED: a write is sent again in a new session, if no earlier attempt may have been executed.
-* A session is full after 1 MiB of responses that are not acknowledged. The write is sent again in the same session.
+* A session is full after 1 MiB of responses that are not acknowledged. The write is sent again later.
+* OK: the response may still be an error reply, of which only some rule out that a script has written.
 """
 
 from collections.abc import Sequence
+from enum import Enum, auto
 from typing import Final
+
+import msgspec
 
 from tfraft.core.requests import (
     Answer,
@@ -24,7 +28,19 @@ from tfraft.core.requests import (
     NodeRequest,
     RegisterClient,
 )
-from tfraft.errors import ExecutionFailed, OutcomeUnknown, Overloaded, Refused, SessionExpired, TfRaftError, Unavailable
+from tfraft.errors import (
+    AFTER_WRITES,
+    OVERTAKEN,
+    REFUSAL_REPLIES,
+    CommandError,
+    ExecutionFailed,
+    OutcomeUnknown,
+    Overloaded,
+    Refused,
+    SessionExpired,
+    TfRaftError,
+    Unavailable,
+)
 from tfraft.record import record
 
 REFUSALS: Final = (AnswerStatus.REFUSED, AnswerStatus.SESSION_EXPIRED, AnswerStatus.OVERLOADED)
@@ -35,6 +51,50 @@ _ANYWHERE: Final = (Consistency.FOLLOWER, Consistency.STALE)
 Result = bytes | TfRaftError
 """The response of the state machine, or the error."""
 REPLACED: Final = Answer(AnswerStatus.SESSION_EXPIRED, reason="the cluster was replaced by a restored or recovered one")
+LOST_REPLIES: Final = (b"-ERR reply exceeds maximum allowed size", b"-BUSY too much is read at a time")
+"""The starts of the errors that replace the reply to an executed command."""
+_RUN_LUA: Final = (b"EVAL", b"EVALSHA", b"FCALL")
+
+
+class Verdict(Enum):
+    """Whether a write was executed."""
+
+    EXECUTED = auto()
+    """At least in part."""
+    NOT_EXECUTED = auto()
+    """It has changed nothing, and no attempt so far ever will."""
+    UNKNOWN = auto()
+
+
+def verdict_of(answer: Answer, maybe_executed: bool = False, *, is_atomic: bool = False) -> Verdict:
+    """What the last answer says about all attempts of a write. With `maybe_executed`, an earlier one had no answer.
+
+    A command `is_atomic` if it changes nothing when it fails. All commands of the store are, except Lua scripts."""
+    match answer.status:
+        case AnswerStatus.OK:
+            reply = answer.response
+            is_refusal = reply.startswith(REFUSAL_REPLIES) and not reply.endswith(AFTER_WRITES)
+            has_failed = is_atomic and reply.startswith(b"-") and not reply.startswith(LOST_REPLIES)
+            return Verdict.NOT_EXECUTED if is_refusal or has_failed else Verdict.EXECUTED
+        case AnswerStatus.FAILED:
+            return Verdict.EXECUTED
+        case AnswerStatus.TIMEOUT:
+            return Verdict.UNKNOWN
+        case _:
+            return Verdict.UNKNOWN if maybe_executed and not is_overtaken(answer) else Verdict.NOT_EXECUTED
+
+
+def verdict_of_error(error: CommandError, *, is_atomic: bool) -> Verdict:
+    """`verdict_of` for an error reply that is already parsed."""
+    return verdict_of(Answer(AnswerStatus.OK, f"-{error}\r\n".encode()), is_atomic=is_atomic)
+
+
+def has_changed_nothing(command: bytes, value: object) -> bool:
+    """Whether `value`, the result or the error of an encoded write, shows that it was not executed."""
+    if type(value) is not CommandError:
+        return isinstance(value, Refused | Unavailable)
+    is_atomic = msgspec.msgpack.decode(command)[0].upper() not in _RUN_LUA
+    return verdict_of_error(value, is_atomic=is_atomic) is Verdict.NOT_EXECUTED
 
 
 @record
@@ -49,10 +109,6 @@ class RequestOutcome:
         executed."""
         earlier = self.maybe_executed or self.answer.status is AnswerStatus.TIMEOUT
         return RequestOutcome(answer, maybe_executed or earlier)
-
-    def result_of_write(self) -> Result:
-        """The result of a write in a session."""
-        return result_of_write(outcome_of_write(self.answer, self.maybe_executed and not is_overtaken(self.answer)))
 
     def result_of_read(self) -> Result:
         """The result of a read."""
@@ -90,9 +146,8 @@ def may_retry(request: NodeRequest) -> bool:
 
 
 def outcome_of_write(answer: Answer, maybe_executed: bool) -> Answer:
-    """What the last answer says about all attempts of a write. `maybe_executed` means that an earlier attempt may have
-    been executed."""
-    if not maybe_executed or answer.status in (AnswerStatus.OK, AnswerStatus.FAILED, AnswerStatus.TIMEOUT):
+    """The last answer to a write, or a TIMEOUT if its verdict is unknown."""
+    if answer.status is AnswerStatus.TIMEOUT or verdict_of(answer, maybe_executed) is not Verdict.UNKNOWN:
         return answer
     earlier = "an earlier attempt may have been executed, but " if answer.status in REFUSALS else ""
     return Answer(AnswerStatus.TIMEOUT, reason=earlier + answer.reason)
@@ -105,7 +160,12 @@ def is_session_full(answer: Answer) -> bool:
 
 def is_overtaken(answer: Answer) -> bool:
     """Whether a write `in_order` came after a later one. No attempt of it has been executed, or ever will be."""
-    return answer.status is AnswerStatus.REFUSED and answer.reason.startswith("a later request of the session")
+    return answer.status is AnswerStatus.REFUSED and answer.reason == OVERTAKEN
+
+
+def needs_new_number(answer: Answer) -> bool:
+    """Whether a write was refused only because of its session or its number."""
+    return answer.status is AnswerStatus.SESSION_EXPIRED or is_session_full(answer) or is_overtaken(answer)
 
 
 def is_read(request: NodeRequest) -> bool:

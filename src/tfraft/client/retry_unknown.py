@@ -1,17 +1,57 @@
-"""Implements `OutcomeUnknown.retry`, which returns the same as the call that raised the error.
+"""Implements the `retry` of errors, which returns the same as the call that raised the error.
 
-The lowest layer (`routing.py`) sends the request again and returns the raw answer. Each layer above wraps that in the
-same way as the first attempt: in the conversion of the answer, and without asyncio in the wait for the result.
+The layer that owns the writes of a call continues with them (`Retries`). Each layer above wraps that in the same way as
+the first attempt: in the conversion of the answer, and without asyncio in the wait for the result.
 """
 
+import asyncio
+import os
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import Any, TypeVar
+from functools import partial
+from typing import Any, TypeAlias, TypeVar
 
 from tfraft.client.background import BackgroundLoop
-from tfraft.errors import OutcomeUnknown, Unavailable
+from tfraft.client.leader_search import Deadline
+from tfraft.errors import OutcomeUnknown, TfRaftError, Unavailable
 
 A = TypeVar("A")
 T = TypeVar("T")
+E = TypeVar("E", bound=TfRaftError)
+
+Resume: TypeAlias = Callable[[float], Awaitable[Any]]
+"""Continues a call with the given timeout, and returns its result."""
+
+
+class Retries:
+    """The retries of one call, whose timeout was `timeout_s`. They take turns, since they share its writes."""
+
+    def __init__(self, timeout_s: float) -> None:
+        self._timeout_s = timeout_s
+        self._process_id = os.getpid()
+        self._lock = asyncio.Lock()
+
+    def offer(self, error: E, resume: Resume) -> E:
+        """Let the `retry` of `error` call `resume`. Returns `error`."""
+        error.again = partial(self._retry, error, resume)
+        return error
+
+    async def _retry(self, error: TfRaftError, resume: Resume, timeout_s: float | None) -> Any:
+        if self._process_id != os.getpid():
+            raise OutcomeUnknown(f"an earlier attempt may have been executed, in process {self._process_id}")
+        deadline, has_to_wait = Deadline(timeout_s or self._timeout_s), self._lock.locked()
+        try:
+            async with asyncio.timeout_at(deadline.at):
+                await self._lock.acquire()
+        except TimeoutError:
+            raise self.offer(OutcomeUnknown("another retry of this call has no answer yet"), resume) from None
+        try:
+            return await resume(max(0.0, deadline.left_s) if has_to_wait else deadline.timeout_s)
+        except OutcomeUnknown as later:
+            if not later.can_retry:
+                error.again = None
+            raise
+        finally:
+            self._lock.release()
 
 
 async def convert_reply(reply: Awaitable[A], read: Callable[[A], T], timeout_s: float | None = None) -> T:
@@ -19,33 +59,38 @@ async def convert_reply(reply: Awaitable[A], read: Callable[[A], T], timeout_s: 
     try:
         return read(await reply)
     except OutcomeUnknown as error:
-        convert_retry(error, read, timeout_s)
+        if (again := error.again) is not None:
+            error.again = lambda given_s: convert_reply(again(given_s or timeout_s), read, timeout_s)
         raise
-
-
-def convert_retry(error: OutcomeUnknown, read: Callable[[Any], Any], timeout_s: float | None = None) -> None:
-    """Apply `read` to the reply of a retry."""
-    if (again := error.again) is not None:
-        error.again = lambda given_s: convert_reply(again(given_s or timeout_s), read, timeout_s)
 
 
 def run_blocking(background: BackgroundLoop, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
     """Run `work` on the background loop, as well as any retry, and return its result."""
     try:
         return background.run(work)
-    except OutcomeUnknown as error:
+    except TfRaftError as error:
         block_retry(error, background)
         raise
 
 
-def block_retry(error: OutcomeUnknown, background: BackgroundLoop) -> None:
+def block_retry(error: TfRaftError, background: BackgroundLoop) -> None:
     """Run retries on the background loop, and wait for them."""
-    if (again := error.again) is not None:
-        error.again = lambda given_s: _retry_blocking(background, lambda: again(given_s))
+    if error.again is not None:
+        error.again = partial(_retry_blocking, background, error.again)
 
 
-def _retry_blocking(background: BackgroundLoop, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
+def _retry_blocking(background: BackgroundLoop, again: Callable[[float | None], Any], timeout_s: float | None) -> Any:
+    async def result_or_error() -> Any:
+        try:
+            return await again(timeout_s)
+        except TfRaftError as error:
+            block_retry(error, background)
+            return error
+
     try:
-        return run_blocking(background, work)
+        result = background.run(result_or_error)
     except Unavailable as error:  # The client is closed, which says nothing about the first attempt.
         raise OutcomeUnknown(f"an earlier attempt may have been executed, but {error}") from None
+    if isinstance(result, TfRaftError):
+        raise result
+    return result

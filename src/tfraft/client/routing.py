@@ -20,13 +20,13 @@ import os
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
+from random import Random, SystemRandom
 from typing import Any, Final
+from weakref import WeakValueDictionary
 
-from tfraft.client.combined_writes import send_writes
-from tfraft.client.combining import Combiner
+from tfraft.client.combined_writes import send_batch
+from tfraft.client.combining import Batch, Combiner, Outcomes
 from tfraft.client.encoded_command import EncodedCommand, prepare
-from tfraft.client.large_writes import LARGE_BYTES, LargeWrites
 from tfraft.client.leader_search import MIN_ATTEMPT_S, Deadline, LeaderSearch, ReadRotation, is_foreign
 from tfraft.client.leavable_peer import LeavablePeer, leavable
 from tfraft.client.reading_scripts import ReadingScripts
@@ -44,7 +44,9 @@ from tfraft.client.retry import (
     result_of_read,
     result_or_raise,
 )
-from tfraft.client.session_writes import Guard, Revise, SessionWrites
+from tfraft.client.session import ClientSession, SessionLanes
+from tfraft.client.session_writes import SessionWrites
+from tfraft.client.write import Guard, Make, Revise, Write
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import (
     Answer,
@@ -55,13 +57,18 @@ from tfraft.core.requests import (
     ClientRequest,
     Consistency,
     NodeRequest,
+    RegisterClient,
 )
-from tfraft.errors import OutcomeUnknown, Unavailable
+from tfraft.errors import REQUIRES_ROLE, OutcomeUnknown, Unavailable
 from tfraft.ports import PeerConnection, PeerFactory
+from tfraft.system import elapsed_s
 
 CONNECT_AGAIN: Final = "Connect again after a fork"
 LAST_WRITES_S: Final = 1.0
 """How long `close` waits for writes in the background."""
+CLEAN_UP_S: Final = 4.0
+CLEAN_UP_PAUSE_S: Final = 0.2
+"""The timeout of each attempt of `clean_up`, and the pause after it."""
 _PLAIN: Final = (ClientQuery, ClientRequest)
 _OK, _LINEARIZABLE, _STALE = AnswerStatus.OK, Consistency.LINEARIZABLE, Consistency.STALE
 """Looking up a member of an enum is slow."""
@@ -75,6 +82,9 @@ class ClusterClient:
     def __init__(
         self, connect: PeerFactory, members: Mapping[ServerId, str], reachability: Callable[[], str] | None = None
     ) -> None:
+        self.clock: Callable[[], float] = elapsed_s
+        self.random: Random = SystemRandom()
+        """The simulator replaces these two. The clock also runs while the machine sleeps."""
         self._connect = connect
         self._members = dict(members)
         self._reachability = reachability or (lambda: f"none of {' '.join(self._members)} is the leader")
@@ -84,29 +94,31 @@ class ClusterClient:
         self._leader_found = asyncio.Event()
         self._peers: dict[ServerId, tuple[str, LeavablePeer]] = {}
         self._retired: list[PeerConnection] = []
-        self._sessions = SessionWrites(self._ask, self._ask_all, lambda: self.cluster_id, self._timeout_reason)
-        self._large_writes = LargeWrites()
+        self._lanes = SessionLanes(self._register, lambda: self.clock())
+        self._sessions = SessionWrites(self._ask, self._ask_all, self._lanes, self._timeout_reason)
         self._rotation = ReadRotation()
         self._closed = self._is_closing = False
         self._process_id = os.getpid()
         self._background: set[asyncio.Task[object]] = set()
         self.on_close: set[Callable[[], None]] = set()
         """Called when `close` begins. They can still use `apply_in_background`."""
-        self.on_replaced: set[Callable[[], None]] = set()
-        """Called at the end of `follow`."""
+        self.on_replaced: dict[Callable[[], None], None] = {}
+        """Called at the end of `follow`, in this order."""
         self.cluster_id = ""
         """Empty if this client never follows another cluster."""
         self.former_ids: frozenset[str] = frozenset()
         """The ids of the clusters that it has left."""
         self.lock_queues: dict[tuple[bytes, float], Any] = {}
         """See `lock_queue.py`."""
+        self.conflict_turns: WeakValueDictionary[tuple[object, ...], Any] = WeakValueDictionary()
+        """See `conflicts.py`."""
         self.fresh_until = 0.0
         """Until this time of the event loop, stale reads are linearizable: they could be older than a watch."""
         self.has_waiters = False
         """Whether the cluster is known to let this client wait without polling (see `waiting.py`)."""
-        self.reading_scripts = ReadingScripts(self.query_all)
-        self._writes = Combiner(self.apply, partial(send_writes, self.apply))
-        self._methods = Combiner(self.apply, partial(send_writes, self.apply))
+        self.reading_scripts = ReadingScripts(self.send_reads)
+        self._writes = Combiner(self.apply, self._send_batch)
+        self._methods = Combiner(self.apply, self._send_batch)
         """Methods have batches of their own: they may be slow, and the leader runs them together."""
 
     @property
@@ -163,7 +175,8 @@ class ClusterClient:
         """Continue with a cluster that has replaced the current one. All connections from now on must lead there."""
         self.former_ids = (self.former_ids | {self.cluster_id}) - {cluster_id}
         self.cluster_id = cluster_id
-        self._sessions.current = self._leader = self._announced = None
+        self._lanes.clear()
+        self._leader = self._announced = None
         self.has_waiters = False
         for server, (_, peer) in list(self._peers.items()):
             peer.leave()
@@ -194,17 +207,18 @@ class ClusterClient:
         write take no entry."""
         if command.can_combine and guard is None:
             return (self._methods if command.is_method else self._writes).call(command.encoded, timeout_s)
-        if (size_bytes := len(command.encoded)) >= LARGE_BYTES:
-            return self._large_writes.send(partial(self._write_alone, command, guard=guard), size_bytes, timeout_s)
         return self._write_alone(command, timeout_s, guard)
 
+    def _send_batch(self, batch: Batch) -> Coroutine[Any, Any, Outcomes]:
+        self._check_process()
+        return send_batch(self._sessions.send, batch)
+
     async def _write_alone(self, command: EncodedCommand, timeout_s: float, guard: Guard | None) -> bytes:
-        if self._writes.unsent or self._methods.unsent:
-            await self._let_batches_pass()
+        await self._let_batches_pass()
         if not command.scripts:
             return await self.apply(command.encoded, timeout_s, guard)
         deadline = Deadline(timeout_s)
-        results = await self.reading_scripts.try_as_queries([command], timeout_s)
+        results = await self.reading_scripts.try_as_queries([command], deadline)
         if not results:
             return await self.apply(command.encoded, max(0.0, deadline.left_s), guard)
         if guard is not None:
@@ -213,9 +227,10 @@ class ClusterClient:
 
     async def _let_batches_pass(self) -> None:
         """Return when the calls so far have been sent, and before later ones are."""
-        self._writes.close_batch()
-        self._methods.close_batch()
-        await asyncio.sleep(0)
+        if self._writes.unsent or self._methods.unsent:
+            self._writes.close_batch()
+            self._methods.close_batch()
+            await asyncio.sleep(0)
 
     async def apply(
         self, command: bytes, timeout_s: float = 10.0, guard: Guard | None = None, revise: Revise | None = None
@@ -233,10 +248,14 @@ class ClusterClient:
 
         At most `MAX_UNANSWERED` commands."""
         self._check_process()
-        deadline = Deadline(timeout_s)
-        if self._writes.unsent or self._methods.unsent:
-            await self._let_batches_pass()
-        return await self._sessions.apply_all(commands, deadline)
+        await self._let_batches_pass()
+        return await self._sessions.results([*map(Write, commands)], Deadline(timeout_s))
+
+    async def send_writes(self, writes: Sequence[Write], deadline: Deadline, *, is_retry: bool = False) -> None:
+        """Send `writes` in order, until all are settled or one has an unknown outcome; with `is_retry`, continue."""
+        self._check_process()
+        await self._let_batches_pass()
+        await self._sessions.send(writes, deadline, is_retry=is_retry)
 
     def apply_in_background(
         self, command: bytes | Callable[[], bytes], timeout_s: float
@@ -244,26 +263,50 @@ class ClusterClient:
         """Like `apply`, in a task that raises no errors; None if nothing can be sent. `close` waits for it briefly.
 
         A function is called for the command when the task starts."""
-        if self._closed or not self.is_of_this_process:
-            return None
 
         async def write() -> object:
             return await self.apply_all([command() if callable(command) else command], timeout_s)
 
-        task = asyncio.create_task(write(), name="write of a tf-raft client")
+        return self._in_background(write)
+
+    def clean_up(self, command: bytes, after: Write | None = None) -> None:
+        """Send a command that may be executed repeatedly, until it has been or the client is closed. Does not wait.
+
+        It needs no session, so it reaches even a frozen server at once. The write `after` is executed before it, or
+        never: the command is also sent under the number of that write."""
+
+        async def send() -> None:
+            while not self._closed:
+                requests = [ClientRequest(command)]
+                if after is not None and after.request is not None and after.session.cluster_id == self.cluster_id:
+                    requests.insert(0, replace(after.request, command=command))
+                batch = ClientBatch(tuple(requests))
+                answer, _ = await self._ask(batch, Deadline(CLEAN_UP_S), self.cluster_id, is_idempotent=True)
+                statuses = {one.status for one in own_answers(batch, answer)}
+                is_done = answer.status is _OK and statuses <= {*DEFINITE} - {AnswerStatus.OVERLOADED}
+                if is_done or answer.reason.startswith(REQUIRES_ROLE):
+                    return
+                await asyncio.sleep(CLEAN_UP_PAUSE_S)
+
+        self._in_background(send)
+
+    def _in_background(self, work: Callable[[], Coroutine[Any, Any, object]]) -> asyncio.Task[object] | None:
+        if self._closed or not self.is_of_this_process:
+            return None
+        task = asyncio.create_task(work(), name="write of a tf-raft client")
         self._background.add(task)
         task.add_done_callback(self._background.discard)
         return task
 
     async def apply_numbered(
-        self, make: Callable[[int, int], bytes], keep: Callable[[bytes], Coroutine[Any, Any, None]], deadline: Deadline
+        self, make: Make, keep: Callable[[bytes], Coroutine[Any, Any, None]], deadline: Deadline
     ) -> bytes:
         """Like `apply`, for a command that depends on its client id and sequence number, which `make` receives.
         `make` also serves as its guard.
 
         The store keeps the response until `keep` has returned, or as long as the session exists if `keep` fails."""
-        self._check_process()
-        return await self._sessions.apply_numbered(make, keep, deadline)
+        await self.send_writes([write := Write(b"", make=make)], deadline)
+        return await write.hand_over(keep)
 
     async def response_to(self, client_id: int, sequence_num: int, command: bytes, deadline: Deadline) -> bytes | None:
         """The response to an earlier request of any session of the current cluster; None if the store no longer has it.
@@ -315,11 +358,21 @@ class ClusterClient:
         max_staleness_s: float = 0.0,
     ) -> list[Result]:
         """Send several queries at once, with the rules of `query`. Returns the results, including errors."""
+        return await self.send_reads(queries, Deadline(timeout_s), consistency, max_staleness_s)
+
+    async def send_reads(
+        self,
+        queries: Sequence[bytes],
+        deadline: Deadline,
+        consistency: Consistency = Consistency.LINEARIZABLE,
+        max_staleness_s: float = 0.0,
+    ) -> list[Result]:
+        """Like `query_all`, with a deadline."""
         self._check_process()
         if consistency is _STALE and asyncio.get_running_loop().time() < self.fresh_until:
             consistency = _LINEARIZABLE
         requests = [ClientQuery(query, consistency, max_staleness_s) for query in queries]
-        return [outcome.result_of_read() for outcome in await self._ask_all(requests, Deadline(timeout_s), None)]
+        return [outcome.result_of_read() for outcome in await self._ask_all(requests, deadline, None)]
 
     async def ask(self, request: NodeRequest, timeout_s: float) -> Answer:
         """The leader's answer. After a timeout, NOT_LEADER if nothing was executed, otherwise TIMEOUT.
@@ -327,6 +380,16 @@ class ClusterClient:
         Every answer except OK has a reason. If the task is cancelled, the request may still take effect."""
         self._check_process()
         return (await self._ask(request, Deadline(timeout_s)))[0]
+
+    async def _register(self, deadline: Deadline) -> ClientSession | None:
+        """Open a session; None if the cluster was replaced meanwhile.
+
+        A registration can always be repeated: an additional, unused session does no harm."""
+        cluster_id = self.cluster_id
+        answer, _ = await self._ask(RegisterClient(), deadline, cluster_id)
+        if cluster_id != self.cluster_id:
+            return None
+        return ClientSession(int(result_or_raise(result_of_read(answer))), cluster_id)
 
     def _check_process(self) -> None:
         """Raise `Unavailable` in a forked child: the server would mistake it for its parent."""
@@ -349,16 +412,23 @@ class ClusterClient:
                 outcomes[position] = outcomes[position].after(own, maybe_executed)
             if answer.status is not AnswerStatus.OK:
                 break
+            if any(outcomes[position].answer.status is _OK for position in remaining):
+                deadline.note_progress()
             remaining = [position for position in remaining if outcomes[position].answer.status not in DEFINITE]
         return outcomes
 
     async def _ask(
-        self, request: NodeRequest, deadline: Deadline, cluster_id: str | None = None, revise: Revise | None = None
+        self,
+        request: NodeRequest,
+        deadline: Deadline,
+        cluster_id: str | None = None,
+        revise: Revise | None = None,
+        is_idempotent: bool = False,
     ) -> tuple[Answer, bool]:
         """The answer, and whether an earlier attempt of the same request may have been executed.
 
         With `cluster_id`, the request is sent to no other cluster."""
-        may_repeat = may_retry(request)
+        may_repeat = is_idempotent or may_retry(request)
         maybe_executed = False
         search, searched = LeaderSearch(), self.cluster_id if cluster_id is None else cluster_id
         answer = NO_ANSWER

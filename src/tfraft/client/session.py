@@ -1,10 +1,11 @@
-"""The client's side of a session (§6.3): assigns sequence numbers, and tracks unanswered requests."""
+"""The client's side of sessions (§6.3): opens them, assigns sequence numbers, and tracks unanswered requests."""
 
+import asyncio
 from collections import OrderedDict
-from collections.abc import Container, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable, Hashable
 from typing import Final
 
+from tfraft.client.leader_search import Deadline
 from tfraft.core.requests import ClientRequest
 
 MAX_UNANSWERED: Final = 1000
@@ -12,6 +13,10 @@ MAX_UNANSWERED: Final = 1000
 IDLE_S: Final = 1800.0
 """A session that was unused for this long, half of its default lifetime, is replaced before the next write. If that
 write met a change of leaders and then found its session expired, its outcome would be unknown."""
+PAUSED_S: Final = 0.5
+POLLS_AFTER_PAUSE: Final = 8
+"""The same would happen if the write were sent on a connection that has ended while the event loop did not run. So
+after a pause, the loop first gets this many iterations to read what has arrived."""
 
 
 class ClientSession:
@@ -20,47 +25,75 @@ class ClientSession:
     def __init__(self, client_id: int, cluster_id: str = "") -> None:
         self.client_id = client_id
         self.cluster_id = cluster_id
-        self._sequence_num = 0
+        self.next_number = 1
+        self.acknowledged_below = 1
+        """The highest `lowest_unanswered` of any request so far."""
+        self.used_at = 0.0
+        self.is_retired = False
+        """Whether it takes no new requests. It then acknowledges nothing more, so the store keeps what it has."""
         # Numbers only grow, so the first key is the lowest. A plain dict takes more and more time to find its first
         # key, because it has to skip the places of deleted ones.
         self._unanswered: OrderedDict[int, None] = OrderedDict()
-        self._reserved: set[int] = set()
 
     def has_room(self, count: int) -> bool:
         """Whether `count` further requests can be sent without waiting for the lowest unanswered one."""
-        if not self._unanswered:
-            return True
-        return self._sequence_num + count - next(iter(self._unanswered)) <= MAX_UNANSWERED
+        if self.is_retired:
+            return False
+        return not self._unanswered or self.next_number - 1 + count - next(iter(self._unanswered)) <= MAX_UNANSWERED
 
     def begin(self, command: bytes, in_order: bool = False) -> ClientRequest:
-        """The request for `command`. It may be sent repeatedly until `end`, but not after it, unless it is kept."""
-        number = self._sequence_num = self._sequence_num + 1
+        """The request for `command`. It may be sent repeatedly until `end`."""
+        number = self.next_number
+        self.next_number += 1
         self._unanswered[number] = None
-        return ClientRequest(command, self.client_id, number, next(iter(self._unanswered)), in_order)
+        lowest = self.acknowledged_below = next(iter(self._unanswered))
+        return ClientRequest(command, self.client_id, number, lowest, in_order)
 
     def end(self, request: ClientRequest) -> None:
-        """Let the store forget the response to `request`, unless it is kept."""
-        if request.sequence_num not in self._reserved:
-            del self._unanswered[request.sequence_num]
+        """Let the store forget the response to `request`."""
+        self._unanswered.pop(request.sequence_num, None)
 
-    def lowest_besides(self, answered: Container[int]) -> int | None:
-        """The lowest unanswered number, apart from those that are `answered`; None if it is kept, and never rises."""
-        lowest = next(number for number in self._unanswered if number not in answered)
-        return None if lowest in self._reserved else lowest
+    def reserve(self, request: ClientRequest) -> None:
+        """Keep the response to `request` as long as the session exists, unless the request has ended."""
+        self.is_retired |= request.sequence_num in self._unanswered
 
-    @contextmanager
-    def requests(self, commands: Sequence[bytes]) -> Iterator[list[ClientRequest]]:
-        """Requests for `commands`, which end with the block. They are never executed out of order."""
-        requests = [self.begin(command, len(commands) > 1) for command in commands]
-        try:
-            yield requests
-        finally:
-            for request in requests:
-                self.end(request)
 
-    def keep(self, request: ClientRequest) -> None:
-        """Permit sending `request` again as long as the session exists.
+class SessionLanes:
+    """The sessions for new writes, one for each *lane*. Most clients only ever use one (see `session_writes.py`).
 
-        The session must then not be used for new requests: the store keeps all responses from this one on, and refuses
-        requests when these are too many or too large."""
-        self._reserved.add(request.sequence_num)
+    `register` opens a session, or returns None if the cluster was replaced meanwhile."""
+
+    def __init__(
+        self, register: Callable[[Deadline], Awaitable[ClientSession | None]], clock: Callable[[], float]
+    ) -> None:
+        self._register, self._clock = register, clock
+        self._sessions: dict[Hashable, ClientSession] = {}
+        self._lock = asyncio.Lock()
+
+    def clear(self) -> None:
+        """Use none of the current sessions for new writes."""
+        self._sessions.clear()
+
+    def ready(self, lane: Hashable, count: int) -> ClientSession | None:
+        """The session of `lane`, if `count` requests can be sent in it at once."""
+        session, now = self._sessions.get(lane), self._clock()
+        if session is None or now - session.used_at > PAUSED_S or not session.has_room(count):
+            return None
+        session.used_at = now
+        return session
+
+    async def get(self, lane: Hashable, count: int, deadline: Deadline) -> ClientSession:
+        """A session of `lane` with room for `count` requests. Raises TimeoutError, and the errors of `register`."""
+        if (session := self.ready(lane, count)) is not None:
+            return session
+        # One request opens the session for all callers. Each waits at most for its own timeout.
+        async with asyncio.timeout_at(deadline.at), self._lock:
+            while (session := self.ready(lane, count)) is None:
+                session = self._sessions.get(lane)
+                if session is not None and session.has_room(count) and self._clock() - session.used_at < IDLE_S:
+                    for _ in range(POLLS_AFTER_PAUSE):
+                        await asyncio.sleep(0)
+                    session.used_at = self._clock()
+                elif (session := await self._register(deadline)) is not None:
+                    self._sessions[lane], session.used_at = session, self._clock()
+            return session

@@ -1,202 +1,155 @@
-"""The writes of a Python client, each executed once in a session (§6.3).
+"""The write loop of the Python client: sends a list of writes in order, and has each executed once (§6.3).
 
-One session serves all writes, until it has expired, was idle, has no room, or is kept for the retry of a write with an
-unknown outcome. A write that certainly was not executed moves on to the next session.
+Every write takes this way, and a lone one is a list of one. Each round sends the open writes again, or if there are
+none, gives numbers to waiting ones (see `write.py`). A retry calls the loop again with the same writes.
+
+**Full sessions.** A session refuses writes while it stores 1 MiB of responses that are not acknowledged. A refused
+write gets a new number, so that it does not hold up the acknowledgement of later ones. It also moves to the session of
+the next *lane*, so that a stream of large replies cannot starve it. Writes that hold their responses have lanes of
+their own, since they wait for an ordinary write before they acknowledge anything.
 """
 
-import asyncio
-import os
-from collections.abc import Awaitable, Callable, Coroutine, Sequence
-from contextlib import suppress
-from dataclasses import replace
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from typing import Any, Final, Protocol, TypeAlias
+from itertools import takewhile
+from typing import Final, TypeAlias
 
-from tfraft.client.full_sessions import FullSessions, refused_at_the_end
-from tfraft.client.leader_search import MIN_ATTEMPT_S, Deadline
-from tfraft.client.retry import RequestOutcome, Result, is_session_full, result_of_read, result_or_raise
-from tfraft.client.session import IDLE_S, ClientSession
-from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientRequest, NodeRequest, RegisterClient
-from tfraft.errors import OutcomeUnknown, SessionExpired, TfRaftError, Unavailable
+from tfraft.client.large_writes import LARGE_BYTES, LargeWrites
+from tfraft.client.leader_search import Deadline
+from tfraft.client.retry import RequestOutcome, Result, is_session_full, result_of_write, result_or_raise
+from tfraft.client.retry_unknown import Retries
+from tfraft.client.session import SessionLanes
+from tfraft.client.write import Guard, Revise, Write
+from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientRequest, NodeRequest
+from tfraft.errors import OutcomeUnknown, TfRaftError, Unavailable
 
+LANES: Final = 3
+_FIRST_LANE: Final = (False, 0)
+"""Whether the writes of a lane hold their responses, and how often in a row they have been refused."""
 _OK: Final = AnswerStatus.OK
 """Looking up a member of an enum is slow."""
+_CANCELLED: Final = RequestOutcome(Answer(AnswerStatus.TIMEOUT, reason="the call was cancelled"))
 
-Guard: TypeAlias = Callable[[], None]
-"""Called just before a write is first sent in a session. It raises an error if the write must not be sent."""
-Revise: TypeAlias = Callable[[], bytes]
-"""Returns the command for the next attempt of a write. The session executes at most one of its attempts."""
 Ask: TypeAlias = Callable[[NodeRequest, Deadline, str, Revise | None], Awaitable[tuple[Answer, bool]]]
-"""`ClusterClient._ask`."""
-
-
-class AskAll(Protocol):
-    """`ClusterClient._ask_all`."""
-
-    def __call__(
-        self, requests: Sequence[ClientCall], deadline: Deadline, cluster_id: str, revise: Revise | None = None
-    ) -> Awaitable[list[RequestOutcome]]: ...
+AskAll: TypeAlias = Callable[[Sequence[ClientCall], Deadline, str, Revise | None], Awaitable[list[RequestOutcome]]]
+"""`ClusterClient._ask` and `ClusterClient._ask_all`."""
 
 
 class SessionWrites:
-    """Sends writes with `ask` and `ask_all`. `cluster_id` returns the cluster that the client follows now."""
+    """Sends writes with `ask` and `ask_all`, in the sessions of `lanes`."""
 
     def __init__(
-        self, ask: Ask, ask_all: AskAll, cluster_id: Callable[[], str], timeout_reason: Callable[[Deadline], str]
+        self, ask: Ask, ask_all: AskAll, lanes: SessionLanes, timeout_reason: Callable[[Deadline], str]
     ) -> None:
-        self._ask, self._ask_all, self._cluster_id, self._timeout_reason = ask, ask_all, cluster_id, timeout_reason
-        self.current: ClientSession | None = None
-        """The session for new writes."""
-        self._used_at = 0.0
-        self._session_lock = asyncio.Lock()
-        self._full_sessions = FullSessions()
-        self._process_id = os.getpid()
+        self._ask, self._ask_all = ask, ask_all
+        self._lanes, self._timeout_reason = lanes, timeout_reason
+        self._large_writes = LargeWrites()
 
     async def apply(self, command: bytes, deadline: Deadline, guard: Guard | None, revise: Revise | None) -> bytes:
-        """See `ClusterClient.apply`."""
-        while True:  # Like `apply_all`, whose lists would add a fifth to the cost of a call.
-            session = self._usable_session(deadline, 1) or await self._open_session(deadline, 1)
-            if guard is not None:
-                guard()
-            request = session.begin(command)
+        """See `ClusterClient.apply`. It makes the first attempt itself: the lists of `send` cost a fifth of a call."""
+        write = Write(command, guard, revise)
+        if len(command) < LARGE_BYTES and (session := self._lanes.ready(_FIRST_LANE, 1)) is not None:
+            request = write.first_request(session, in_order=False)
             try:
                 answer, maybe_executed = await self._ask(request, deadline, session.cluster_id, revise)
-                if answer.status is _OK:
-                    return answer.response
-                ask = partial(self._ask_all, deadline=deadline, cluster_id=session.cluster_id, revise=revise)
-                outcome = RequestOutcome(answer, maybe_executed)
-                (outcome,) = await self._full_sessions.settle(session, [request], [outcome], ask, deadline)
-                result = self._result_of(session, request, outcome, deadline.timeout_s)
-            finally:
+            except BaseException:
                 session.end(request)
-            if refused_at_the_end([outcome]) and deadline.left_s > MIN_ATTEMPT_S:
-                await self._full_sessions.pause(len(command), deadline)
-            elif not isinstance(result, SessionExpired):
-                return result_or_raise(result)
-
-    async def apply_all(self, commands: Sequence[bytes], deadline: Deadline) -> list[Result]:
-        """See `ClusterClient.apply_all`."""
-        results: dict[int, Result] = {}
-        remaining = list(range(len(commands)))
-        count = len(remaining)
-        while sent := remaining[:count]:
-            try:
-                session = await self._open_session(deadline, len(sent))
-            except TfRaftError as error:
-                results |= dict.fromkeys(remaining, error)
-                break
-            with session.requests([commands[position] for position in sent]) as requests:
-                ask = partial(self._ask_all, deadline=deadline, cluster_id=session.cluster_id)
-                outcomes = await self._full_sessions.settle(session, requests, await ask(requests), ask, deadline)
-                for position, request, outcome in zip(sent, requests, outcomes, strict=True):
-                    results[position] = self._result_of(session, request, outcome, deadline.timeout_s)
-            again = [position for position in sent if isinstance(results[position], SessionExpired)]
-            count *= 2
-            if refused := refused_at_the_end(outcomes):
-                again, count = again + sent[-refused:], max(len(sent) - refused, 1)
-                await self._full_sessions.pause(0, deadline)
-            remaining = again + remaining[len(sent) :]
-        return [results[position] for position in range(len(commands))]
-
-    async def apply_numbered(
-        self, make: Callable[[int, int], bytes], keep: Callable[[bytes], Coroutine[Any, Any, None]], deadline: Deadline
-    ) -> bytes:
-        """See `ClusterClient.apply_numbered`."""
-        while True:
-            session = await self._open_session(deadline, 1)
-            with session.requests([b""]) as (blank,):
-                request = replace(blank, command=make(blank.client_id, blank.sequence_num))
-                try:
-                    (outcome,) = await self._ask_all([request], deadline, session.cluster_id)
-                    result = outcome.result_of_write()
-                    if isinstance(result, OutcomeUnknown):
-                        raise result
-                    if isinstance(result, bytes):
-                        with suppress(TfRaftError):
-                            await keep(result)
-                            return result
-                        self._keep(session, request)
-                except BaseException:
-                    self._keep(session, request)
-                    raise
-            if not isinstance(result, SessionExpired):
-                return result_or_raise(result)
-            if self.current is session:
-                self.current = None
-
-    def _result_of(
-        self, session: ClientSession, request: ClientRequest, outcome: RequestOutcome, timeout_s: float
-    ) -> Result:
-        """The result of a write. Gives up the session if it has expired, or is needed for a retry."""
-        result = outcome.result_of_write()
-        if isinstance(result, OutcomeUnknown):
-            self._keep(session, request)
-            self._allow_retry(result, outcome, session, request, timeout_s)
-        if outcome.answer.status is AnswerStatus.SESSION_EXPIRED and self.current is session:
-            self.current = None
-        return result
-
-    def _keep(self, session: ClientSession, request: ClientRequest) -> None:
-        """Reserve the session for this request."""
-        session.keep(request)
-        if self.current is session:
-            self.current = None
-
-    def _allow_retry(
-        self,
-        error: OutcomeUnknown,
-        outcome: RequestOutcome,
-        session: ClientSession,
-        request: ClientRequest,
-        timeout_s: float,
-    ) -> None:
-        if outcome.answer.status is not AnswerStatus.SESSION_EXPIRED:
-            error.again = lambda given_s: self._retry(error, session, request, given_s or timeout_s)
-
-    async def _retry(
-        self, error: OutcomeUnknown, session: ClientSession, request: ClientRequest, timeout_s: float
-    ) -> bytes:
-        """Send the write of `error` again. Raises `OutcomeUnknown` if that does not settle it."""
-        if self._process_id != os.getpid():
-            raise OutcomeUnknown(f"an earlier attempt may have been executed, in process {self._process_id}")
-        (outcome,) = await self._ask_all([request], Deadline(timeout_s), session.cluster_id)
-        result = RequestOutcome(outcome.answer, maybe_executed=True).result_of_write()
-        if isinstance(result, OutcomeUnknown):
-            if not is_session_full(outcome.answer):  # A session that is kept acknowledges nothing, so it stays full.
-                self._allow_retry(result, outcome, session, request, timeout_s)
-            if not result.can_retry:
-                error.again = None
+                raise
+            if answer.status is _OK:
+                session.end(request)
+                return answer.response
+            write.take(RequestOutcome(answer, maybe_executed))
+        (result,) = await self.results([write], deadline)
         return result_or_raise(result)
 
-    def _usable_session(self, deadline: Deadline, count: int) -> ClientSession | None:
-        """The current session, if it has room for `count` requests, and was not idle until the call with `deadline`."""
-        called_at = deadline.began_at
-        if called_at > self._used_at:
-            if called_at - self._used_at > IDLE_S:
-                self.current = None
-            self._used_at = called_at
-        return self.current if self.current is not None and self.current.has_room(count) else None
+    async def results(self, writes: Sequence[Write], deadline: Deadline) -> list[Result]:
+        """Send `writes`, and return their results. The `retry` of an unknown one settles all unknown ones."""
+        await self.send(writes, deadline)
+        retries = Retries(deadline.timeout_s)
 
-    async def _open_session(self, deadline: Deadline, count: int) -> ClientSession:
-        """The current session; a new one if there is none, or no room for `count` requests. Raises the errors of
-        `query`."""
-        if (session := self._usable_session(deadline, count)) is not None:
-            return session
+        def result_of(write: Write) -> Result:
+            result = write.result
+            if isinstance(result, OutcomeUnknown) and not write.is_settled:
+                retries.offer(result, partial(resume, write))
+            return result
+
+        async def resume(write: Write, timeout_s: float) -> bytes:
+            await self.send(writes, Deadline(timeout_s), is_retry=True)
+            return result_or_raise(result_of(write))
+
+        for write in writes:
+            write.revise = None
+        return [result_of(write) for write in writes]
+
+    async def send(self, writes: Sequence[Write], deadline: Deadline, *, is_retry: bool = False) -> None:
+        """Send `writes` until all are settled, or one has an unknown outcome. Errors are in their results.
+
+        If any remain unsettled, call this again with `is_retry`. That is also possible after a cancelled retry."""
+        error: TfRaftError = Unavailable("it was not sent: an earlier write has no answer")
         try:
-            # One request opens the session for all callers. Each waits at most for its own timeout.
-            async with asyncio.timeout_at(deadline.at), self._session_lock:
-                while self.current is None or not self.current.has_room(count):
-                    self.current = await self._register(deadline)
-                return self.current
+            async with self._large_writes.room(sum(len(write.command) for write in writes), deadline):
+                await self._send_rounds(writes, deadline, is_retry=is_retry)
         except TimeoutError:
-            raise Unavailable(self._timeout_reason(deadline)) from None
+            error = Unavailable(self._timeout_reason(deadline))
+        except TfRaftError as failure:
+            error = failure
+        finally:
+            # A waiting write before an open one is left for the retry, which finds out whether it was overtaken.
+            for write in takewhile(lambda write: not write.is_open, reversed(writes)):
+                if not write.is_settled:
+                    write.settle(error)
 
-    async def _register(self, deadline: Deadline) -> ClientSession | None:
-        """Open a session; None if the cluster was replaced meanwhile.
+    async def _send_rounds(self, writes: Sequence[Write], deadline: Deadline, *, is_retry: bool) -> None:
+        window, refusals, must_try = len(writes), 0, is_retry and any(write.is_open for write in writes)
+        while (left := _unsettled(writes)) and (must_try or not any(map(_stops_later_ones, writes))):
+            must_try = False
+            if batch := [write for write in left if write.is_open]:
+                await self._attempt(batch, [write.next_request() for write in batch], deadline, is_retry=is_retry)
+                continue
+            batch = left[:window]
+            if is_session_full(batch[0].answer):
+                await self._large_writes.pause(sum(len(write.command) for write in batch), deadline)
+            lane = batch[0].holds_response, min(refusals, LANES - 1)
+            session = await self._lanes.get(lane, len(batch), deadline)
+            requests = [write.first_request(session, in_order=len(batch) > 1) for write in batch]
+            await self._attempt(batch, requests, deadline, is_retry=is_retry)
+            # A refused write has been in the log all the same, so only as many are sent next as had room.
+            accepted = sum(not is_session_full(write.answer) for write in batch)
+            window = 2 * len(batch) if accepted == len(batch) else max(accepted, 1)
+            refusals = 0 if accepted else refusals + 1
 
-        A registration can always be repeated: an additional, unused session does no harm."""
-        cluster_id = self._cluster_id()
-        answer, _ = await self._ask(RegisterClient(), deadline, cluster_id, None)
-        if cluster_id != self._cluster_id():
-            return None
-        return ClientSession(int(result_or_raise(result_of_read(answer))), cluster_id)
+    async def _attempt(
+        self, writes: list[Write], requests: list[ClientRequest], deadline: Deadline, *, is_retry: bool
+    ) -> None:
+        try:
+            outcomes = await self._ask_all(requests, deadline, writes[0].session.cluster_id, writes[0].revise)
+        except BaseException:
+            for write in writes:
+                if is_retry or write.holds_response:
+                    write.take(_CANCELLED)
+                else:  # No error offers a retry, so the session need not be retired.
+                    write.settle(result_of_write(_CANCELLED.answer))
+            raise
+        for write, outcome in zip(writes, outcomes, strict=True):
+            write.take(outcome)
+
+
+def _unsettled(writes: Sequence[Write]) -> list[Write]:
+    """The writes that are left. A waiting one is refused for good if a later one may have been executed."""
+    left: list[Write] = []
+    is_overtaken = False
+    for write in reversed(writes):
+        if write.is_settled:
+            is_overtaken = is_overtaken or isinstance(write.result, bytes | OutcomeUnknown)
+        elif is_overtaken and not write.is_open:
+            write.settle(result_of_write(write.answer))
+        else:
+            left.append(write)
+    return left[::-1]
+
+
+def _stops_later_ones(write: Write) -> bool:
+    """Whether `write` has got no answer, and this call cannot change that."""
+    if write.is_open:
+        return not is_session_full(write.answer)
+    return write.is_settled and isinstance(write.result, OutcomeUnknown | Unavailable)

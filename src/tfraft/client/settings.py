@@ -63,6 +63,9 @@ class CallSettings:
     @property
     def left_s(self) -> float:
         """The maximum duration of a call that begins now."""
-        if self.deadline is None:
-            return self.timeout_s
-        return max(0.0, min(self.timeout_s, self.deadline - time.monotonic()))
+        return self.timeout_s if self.deadline is None else min(self.timeout_s, self.until_deadline_s)
+
+    @property
+    def until_deadline_s(self) -> float:
+        """The time until `deadline`: 0 after it, and infinite without one."""
+        return math.inf if self.deadline is None else max(0.0, self.deadline - time.monotonic())

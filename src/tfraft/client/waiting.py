@@ -3,25 +3,26 @@
 The command joins the waiters of the store, in the same queues as those of Redis clients (`store/commands/serving.py`).
 A query tells the client when it was served (`node/service/waits.py`), and it then *claims* the reply by sending the
 command again. Until then, the store puts the item back if the client fails. If the call ends in any other way than by
-returning the reply, the client gives the item back itself.
+returning the reply, the client gives the item back itself, however long it takes to reach the cluster.
 
 Before cluster version 4, and for users who may only read, the command is repeated at intervals instead.
 """
 
 import asyncio
-import os
 from contextlib import suppress
 from math import ceil, inf
-from time import monotonic
 from typing import Final
 
 from msgspec import msgpack
 
 from tfraft.client.conversion import result_in, value_of
 from tfraft.client.encoded_command import EncodedCommand, encode
+from tfraft.client.leader_search import Deadline
+from tfraft.client.retry import result_or_raise
 from tfraft.client.routing import ClusterClient
 from tfraft.client.settings import CallSettings
-from tfraft.errors import ExecutionFailed, OutcomeUnknown, Refused, Unavailable
+from tfraft.client.write import Write
+from tfraft.errors import OutcomeUnknown, Refused, Unavailable
 
 HELD_S: Final = 10.0
 """A server is asked to hold a query for at most this time."""
@@ -73,9 +74,11 @@ class WaitingCall:
         self._call = call
         self._words = words
         self._writes = command.writes
-        self._ends_at = min(monotonic() + timeout_s, call.deadline or inf)
-        self._ticket = os.urandom(12).hex().encode() + b"@"
+        self._ends_at = cluster.clock() + min(timeout_s, call.until_deadline_s)
+        self._ticket = cluster.random.randbytes(12).hex().encode() + b"@"
         self._is_given_back = False
+        self._last_write: Write | None = None
+        """The latest write that may have been executed, or may still be."""
 
     async def reply(self) -> bytes:
         """The reply of the command; nil after the timeout."""
@@ -103,22 +106,17 @@ class WaitingCall:
             if isinstance(error, OutcomeUnknown):
                 self._check_not_closed()  # Whatever the command has taken is given back.
             self._give_back()
-            if isinstance(error, OutcomeUnknown) and not isinstance(error, ExecutionFailed):
-                error.again = None  # It could return an item that has been given back.
             raise
         finally:
             self._cluster.on_close.discard(self._give_back)
         if reply != _NIL:
-            self._cluster.apply_in_background(encode([b"TF.DELIVERED", self._ticket]), self._call.timeout_s)
+            self._cluster.clean_up(encode([b"TF.DELIVERED", self._ticket]))
         return reply
 
     async def _take_turn(self) -> bytes:
         timeout_s = self._call.left_s
         while True:
-            self._check_not_closed()  # Giving back ends the wait, too. The command must not join the waiters again.
-            reply = await self._cluster.apply(
-                encode([b"TF.BLOCK", *self._words, self._ticket, b"1", b"<=1"]), timeout_s
-            )
+            reply = await self._apply([b"TF.BLOCK", *self._words, self._ticket, b"1", b"<=1"], timeout_s)
             timeout_s = self._call.timeout_s
             if reply.startswith(_LATER):  # The command refers to the current moment, as XREAD does with `$`.
                 self._words = msgpack.decode(reply.removeprefix(_LATER))
@@ -126,16 +124,26 @@ class WaitingCall:
                 return reply
             while result_in(await held_query(self._cluster, self._call, [b"TF.AWAIT", self._ticket], self._left_s)):
                 if self._left_s <= 0:
-                    return await self._cluster.apply(encode([b"TF.UNBLOCK", self._ticket]), timeout_s)
+                    return await self._apply([b"TF.UNBLOCK", self._ticket], timeout_s)
+
+    async def _apply(self, words: list[bytes], timeout_s: float) -> bytes:
+        """The reply to a write. Its error has no `retry`, which could return an item that has been given back."""
+        # Giving back ends the wait, too. The guard keeps the command from joining the waiters again.
+        write = Write(encode(words), guard=self._check_not_closed)
+        earlier, self._last_write = self._last_write, write
+        await self._cluster.send_writes([write], Deadline(timeout_s))
+        if isinstance(write.result, Refused | Unavailable):
+            self._last_write = earlier
+        return result_or_raise(write.result)
 
     def _check_not_closed(self) -> None:
         if self._is_given_back:
             raise Unavailable("the client is closed")
 
     def _give_back(self) -> None:
-        if not self._is_given_back:
-            self._is_given_back = True
-            self._cluster.apply_in_background(encode([b"TF.RETURN", self._ticket]), max(HELD_S, self._call.timeout_s))
+        if not self._is_given_back and self._last_write is not None:
+            self._cluster.clean_up(encode([b"TF.RETURN", self._ticket]), after=self._last_write)
+        self._is_given_back = True
 
     async def _poll(self) -> bytes:
         send = self._cluster.apply if self._writes else self._cluster.query
@@ -158,4 +166,4 @@ class WaitingCall:
 
     @property
     def _left_s(self) -> float:
-        return self._ends_at - monotonic()
+        return self._ends_at - self._cluster.clock()

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Final
 
-from tfraft.errors import PackageMissing
+from tfraft.errors import AFTER_WRITES, REFUSAL_REPLIES, PackageMissing
 from tfraft.record import record
 from tfraft.store import registry, replies
 from tfraft.store.command import Command
@@ -84,11 +84,13 @@ class ScriptRunner(ScriptCalls):
         self._database, self._effects, self._shortage, self._added_bytes = database, ScriptEffects(), shortage, 0
         self._deadline, self._timeout = self.clock() + self.limits.time_s, ""
         draws = database.shared.first.draws
-        self._is_running = True
+        self._is_running, self._has_written = True, False
         try:
             reply = self._reply_to(args)
             if self.failure is not None:
                 raise self.failure
+            if (self._has_written or self._effects.messages) and reply.startswith(REFUSAL_REPLIES):
+                reply = reply.removesuffix(b"\r\n") + AFTER_WRITES
             return ScriptResult(self.sha, reply, self._effects)
         finally:
             self._is_running = False
@@ -245,6 +247,7 @@ class ScriptRunner(ScriptCalls):
                 raise ScriptStopped("it adds data, and the disk of a server is nearly full")
             self._added_bytes += MEMBER_BYTES * (len(words) - 2)
         self._shortage = b""  # As in Redis, a script that has written is not refused halfway.
+        self._has_written = True
         reply = self._effects.write(database, command.handler, words)
         self._check_effects()
         return reply

@@ -6,7 +6,8 @@ from threading import RLock
 from types import ModuleType
 from typing import Final
 
-from tfraft.client import session_writes
+from tfraft.client import pipeline
+from tfraft.client import session as client_session
 from tfraft.core import raft
 from tfraft.node import batch, pacing, snapshot_watch, snapshots
 from tfraft.node.service import drafts, large_transactions, limits, scripts
@@ -33,10 +34,12 @@ SMALL_LIMITS: Final[tuple[tuple[ModuleType, str, float], ...]] = (
     (raft, "MAX_HELD_REPLIES", 3),
     (snapshot_watch, "HANGS_AFTER_S", 1.0),
     (leader_queue, "IDLE_S", 2.0),
-    (session_writes, "IDLE_S", 1.0),
+    (client_session, "IDLE_S", 1.0),
     (write_batcher, "BATCH_VALUES", 1),
     (large_transactions, "TRIED_FROM_VALUES", 1),
     (large_transactions, "TRIED_FROM_BYTES", 100),
+    (pipeline, "MAX_REQUEST_COMMANDS", 3),
+    (client_session, "MAX_UNANSWERED", 12),
 )
 _ONE_RUN: Final = RLock()
 """The limits are those of the whole process, and a worker of Dask may have several threads."""

@@ -1,0 +1,135 @@
+"""Write: one command on its way through the sessions, with all that is known about its attempts.
+
+A write is in one of three states:
+
+* *waiting*: it has no number, and no attempt so far has been executed, or ever will be. It may get a new number.
+* *open*: an attempt with its number may have been executed, or may still be. It is only sent with that number.
+* *settled*: it has its final result, and is never sent again.
+
+An open write retires its session, which from then on acknowledges nothing. So its response stays there for a retry. And
+if that session is full after its last acknowledgement, it stays full: no attempt that arrives late can be executed, and
+the write may get a new number.
+"""
+
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from copy import copy
+from dataclasses import replace
+from typing import TypeAlias
+
+from tfraft.client.retry import (
+    NO_ANSWER,
+    RequestOutcome,
+    Result,
+    Verdict,
+    is_session_full,
+    needs_new_number,
+    outcome_of_write,
+    result_of_write,
+    result_or_raise,
+    verdict_of,
+)
+from tfraft.client.session import ClientSession
+from tfraft.core.requests import AnswerStatus, ClientRequest
+from tfraft.errors import OutcomeUnknown, TfRaftError
+
+Guard: TypeAlias = Callable[[], None]
+"""Called just before a write gets a number. It raises an error if the write must not be sent."""
+Revise: TypeAlias = Callable[[], bytes]
+"""Returns the command for the next attempt of a write. The session executes at most one of its attempts."""
+Make: TypeAlias = Callable[[int, int], bytes]
+"""Returns the command for a client id and a sequence number. Like a `Guard`, it may raise an error instead."""
+
+
+class Write:
+    """A write of `command`.
+
+    With `make`, the command names its own number, so that other clients can ask the session for its response. The
+    session then holds the response until `hand_over` has stored it elsewhere. `command` only gives the size."""
+
+    __slots__ = ("_guard", "_make", "_result", "answer", "command", "is_open", "request", "revise", "session")
+
+    session: ClientSession
+
+    def __init__(
+        self, command: bytes, guard: Guard | None = None, revise: Revise | None = None, make: Make | None = None
+    ) -> None:
+        self.command = command
+        self.revise = revise
+        self._guard, self._make = guard, make
+        self.request: ClientRequest | None = None
+        """The latest attempt, which was made in `session`."""
+        self.answer = NO_ANSWER
+        self.is_open = False
+        self._result: Result | None = None
+
+    @property
+    def holds_response(self) -> bool:
+        """See `make`."""
+        return self._make is not None
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether `result` is final."""
+        return self._result is not None
+
+    @property
+    def result(self) -> Result:
+        """The response, or a new error. It is `OutcomeUnknown` as long as the write may be sent again."""
+        if self._result is None:
+            return OutcomeUnknown(outcome_of_write(self.answer, maybe_executed=True).reason)
+        return self._result if isinstance(self._result, bytes) else copy(self._result)
+
+    def first_request(self, session: ClientSession, *, in_order: bool) -> ClientRequest:
+        """Give a waiting write the next number of `session`. Raises the errors of `guard` and `make`."""
+        if self._guard is not None:
+            self._guard()
+        command = self.command if self._make is None else self._make(session.client_id, session.next_number)
+        self.session, self.request = session, session.begin(command, in_order)
+        return self.request
+
+    def next_request(self) -> ClientRequest:
+        """The request with which an open write is sent again."""
+        assert self.request is not None, "an open write has a number"
+        self.request = replace(self.request, lowest_unanswered=self.session.acknowledged_below)
+        return self.request
+
+    def take(self, outcome: RequestOutcome) -> None:
+        """Move on to the state that follows from the outcome of `request`."""
+        assert self.request is not None, "an outcome follows a request"
+        answer = self.answer = outcome.answer
+        if answer.status is AnswerStatus.OK:
+            self.settle(answer.response)
+            return
+        is_expired = answer.status is AnswerStatus.SESSION_EXPIRED
+        self.is_open = verdict_of(answer, self.is_open or outcome.maybe_executed) is Verdict.UNKNOWN
+        self.session.is_retired |= is_expired or self.is_open
+        if is_session_full(answer) and self.request.lowest_unanswered == self.session.acknowledged_below:
+            self.is_open = False
+        if not self.is_open and needs_new_number(answer):
+            self.release()
+        elif not self.is_open or is_expired:
+            self.settle(result_of_write(outcome_of_write(answer, self.is_open)))
+
+    def settle(self, result: Result) -> None:
+        """Give the write its final result."""
+        self._result, self.is_open = result, False
+        if not (self.holds_response and isinstance(result, bytes)):
+            self.release()
+
+    async def hand_over(self, keep: Callable[[bytes], Awaitable[None]]) -> bytes:
+        """The response, after `keep` has stored it; if that fails, the session keeps it. Raises the write's error."""
+        response = result_or_raise(self.result)
+        assert self.request is not None, "a response follows a request"
+        try:
+            with suppress(TfRaftError):
+                await keep(response)
+                self.release()
+        finally:
+            self.session.reserve(self.request)
+        return response
+
+    def release(self) -> None:
+        """Let the session forget the response."""
+        if self.request is not None:
+            self.session.end(self.request)
