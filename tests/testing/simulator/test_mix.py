@@ -18,6 +18,7 @@ from tfraft.testing.simulator.trace import Trace
 FEATURES = {
     *("upgrades", "long commands", "locks", "shortages", "overlapping round trips", "a watch", "queues", "drills"),
     *("scripts of Redis clients", "races at deadlines", "the Python client", "small limits", "scripts", "objects"),
+    *("random pipelines of Redis clients", "an outage"),
 }
 
 
@@ -69,12 +70,12 @@ def test_option_adds_its_feature_to_every_mix(plans_of, option, feature):
 
 def test_list_of_faults_leaves_out_all_other_faults(plans_of):
     plans = plans_of("--faults", "crash")
-    assert not features_in(plans) & {"upgrades", "long commands", "shortages", "drills"}
+    assert not features_in(plans) & {"upgrades", "long commands", "shortages", "drills", "an outage"}
     assert {kind for plan in plans for kind in plan.fault_every_s} == {FaultKind.CRASH}
 
 
 def test_list_of_workloads_leaves_out_all_other_operations(plans_of):
-    left = {"upgrades", "long commands", "shortages", "small limits"}
+    left = {"upgrades", "long commands", "shortages", "small limits", "an outage"}
     assert features_in(plans_of("--workload", "counters")) == left
 
 
@@ -96,6 +97,8 @@ def test_replay_from_before_the_mix_has_the_basic_plan(tmp_path: Path):
         "has_python_client",
         "has_small_limits",
         "has_drills",
+        "redis_programs",
+        "outage",
         "answer_wait_s",
         "disconnects_on_outage",
     ):

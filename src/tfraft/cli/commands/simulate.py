@@ -430,6 +430,8 @@ def features(plan: Plan) -> list[str]:
         "scripts of Redis clients": plan.script_clients,
         "races at deadlines": plan.has_races,
         "the Python client": plan.has_python_client,
+        "random pipelines of Redis clients": plan.redis_programs,
+        "an outage": plan.outage,
         "small limits": plan.has_small_limits,
         "drills": plan.has_drills,
     }

@@ -1,12 +1,17 @@
 """Bugs in the locks of clients: a holder can be paused at any moment, for any time."""
 
+from contextlib import suppress
+
+from tfraft.client.conversion import result_in
+from tfraft.client.encoded_command import encode, transaction, values_in
 from tfraft.core.requests import ClientRequest
+from tfraft.errors import LeaseLost
 from tfraft.store.commands import transactions
 from tfraft.store.database import Database
 from tfraft.testing.museum.exhibit import Chapter
 from tfraft.testing.museum.script import script
 from tfraft.testing.museum.scripted_cluster import ScriptedCluster
-from tfraft.testing.simulator.clients.lock_clients import TTL_S, LockContender
+from tfraft.testing.simulator.clients.lock_clients import TTL_S, check_fencing
 
 chapter = Chapter("Locks")
 exhibit = chapter.exhibit
@@ -15,25 +20,37 @@ exhibit = chapter.exhibit
 # --- Scenarios ---
 
 
-def response_to(cluster: ScriptedCluster, request: ClientRequest) -> bytes:
-    """Send a request to the leader, and wait for its response."""
-    sent = cluster.request("s1", request)
+def response_to(cluster: ScriptedCluster, words: list[bytes]) -> bytes:
+    """Send a command to the leader, and wait for its response."""
+    sent = cluster.request("s1", ClientRequest(encode(words)))
     cluster.run_until(lambda: sent.is_done, "a request is answered")
     assert sent.answer is not None, "it is done"
     return sent.answer.response
 
 
+def acquire(cluster: ScriptedCluster, holder: bytes) -> int:
+    """Take the free lock, and return the fencing token."""
+    return int(result_in(response_to(cluster, [b"TF.ACQUIRE", b"lock", holder, b"%d" % (1000 * TTL_S), b""]))[0])
+
+
+def write(cluster: ScriptedCluster, holder: bytes, token: int) -> None:
+    """Make a fenced write. Raises Violation if it follows that of a later holder."""
+    value = b"%d %b" % (token, holder)
+    words = transaction([], [encode([b"SET", b"fenced", value, b"GET"])], (b"lock", b"#%d" % token))
+    with suppress(LeaseLost):
+        (before,) = values_in(response_to(cluster, words)) or [None]
+        check_fencing(before, value)
+
+
 @script()
 def a_holder_pauses_before_its_write(cluster: ScriptedCluster) -> None:
     """The lock expires during the pause, and the next holder writes first."""
-    first, second = LockContender("first"), LockContender("second")
     cluster.elect("s1")
     cluster.settle()
-    first.queued(response_to(cluster, first.acquire()))
+    first_token = acquire(cluster, b"first")
     cluster.settle(2 * TTL_S)
-    second.queued(response_to(cluster, second.acquire()))
-    second.check(response_to(cluster, second.write()))
-    first.check(response_to(cluster, first.write()))
+    write(cluster, b"second", acquire(cluster, b"second"))
+    write(cluster, b"first", first_token)
 
 
 # --- Bugs ---

@@ -15,7 +15,7 @@ from tfraft.store.sessions import Sessions
 from tfraft.testing.museum.exhibit import CLASSIC, OURS, Chapter
 from tfraft.testing.museum.script import script
 from tfraft.testing.museum.scripted_cluster import ScriptedCluster
-from tfraft.testing.simulator.clients.python_clients import NAME
+from tfraft.testing.simulator.clients.python_programs import NAME
 from tfraft.testing.simulator.clients.redis_clients import COUNTER
 
 chapter = Chapter("Client sessions")

@@ -97,8 +97,6 @@ def recover(world: World) -> None:
     world.operator.stop()
     world.transfer_operator.stop()
     world.backups.stop()
-    for lock_client in world.lock_clients:
-        lock_client.stop()
     world.fault_injector.stop()
     world.upgrades.stop()
     world.shortages.stop()
@@ -172,8 +170,8 @@ def what_is_missing(world: World, prober: Prober) -> str:
         return "there is no leader"
     if waiting := waiting_at_members(world):
         return f"{len(waiting)} requests have no answer, such as {waiting[0].request} at {waiting[0].host.server_id}"
-    redis_clients = (client for client in world.clients if isinstance(client, RedisClient))
-    if unanswered := next(filter(None, (client.what_is_missing() for client in redis_clients)), ""):
+    clients = (client for client in world.clients if isinstance(client, RedisClient | PythonClient))
+    if unanswered := next(filter(None, (client.what_is_missing() for client in clients)), ""):
         return unanswered
     if leader.has_deadlines:  # The longest time limit is 2 s.
         return "a key has outlived its time limit"

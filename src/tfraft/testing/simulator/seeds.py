@@ -18,11 +18,12 @@ from tfraft.testing.simulator.checks.history_conversion import (
     count_rare_states,
     for_linearizability_check,
 )
+from tfraft.testing.simulator.clients.python_workers import QUEUE
 from tfraft.testing.simulator.clients.queue_clients import ALL_QUEUES
 from tfraft.testing.simulator.coverage import Coverage
 from tfraft.testing.simulator.drills import Drills
 from tfraft.testing.simulator.plan import Plan, Schedule, Workload, draw_plan
-from tfraft.testing.simulator.recovery import recover
+from tfraft.testing.simulator.recovery import quorum_is_lost, recover
 from tfraft.testing.simulator.small_limits import limits_of
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation
@@ -113,8 +114,7 @@ def run_and_check(world: World) -> None:
         world.end()
     world.state_machine_checker.writes.check()
     check_history(world)
-    if world.plan.queue_clients:
-        check_jobs(world)
+    check_jobs(world)
     if succeeded < FEWEST_SUCCESSES * int(world.plan.duration_s / 60):
         raise Violation("enough operations succeed", f"{succeeded} in {world.plan.duration_s:g} s")
 
@@ -122,7 +122,11 @@ def run_and_check(world: World) -> None:
 def check_jobs(world: World) -> None:
     """Raise Violation if jobs were lost or taken twice."""
     leader = world.leader()
-    if leader is not None:  # Otherwise the cluster has lost its quorum for good.
+    if leader is None or quorum_is_lost(world):
+        return
+    if world.python_workers is not None:
+        world.python_workers.check(strings_in(leader.query(codec.encode([b"LRANGE", QUEUE, b"0", b"-1"]))))
+    if world.plan.queue_clients:
         queries = (codec.encode([b"LRANGE", queue, b"0", b"-1"]) for queue in ALL_QUEUES)
         world.jobs.check([job for query in queries for job in strings_in(leader.query(query))])
 

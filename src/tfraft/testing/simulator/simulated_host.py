@@ -13,6 +13,7 @@ from typing import Any, Final, cast
 
 from tfraft.adapters.network.wire.identity import Versions
 from tfraft.adapters.state.segments_on_disk import PLENTY_BYTES
+from tfraft.client.once import REMEMBERED_MS
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save
 from tfraft.core.messages import Message
@@ -170,8 +171,9 @@ class SimulatedHost:
 
     @property
     def has_deadlines(self) -> bool:
-        """Whether a key has a deadline. Only while the node is running."""
-        return self._machine.next_deadline_ms() is not None
+        """Whether a key has a deadline, other than the distant one of a `once` key. Only while the node is running."""
+        deadline_ms = self._machine.next_deadline_ms()
+        return deadline_ms is not None and deadline_ms - self._machine.time_ms < REMEMBERED_MS / 2
 
     @property
     def about_to_trim(self) -> bool:

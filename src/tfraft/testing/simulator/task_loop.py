@@ -76,9 +76,15 @@ class TaskLoop(SimulatedNodeLoop):
         task.add_done_callback(self._tasks.remove)
         return task
 
+    @property
+    def task_count(self) -> int:
+        """The number of unfinished tasks."""
+        return len(self._tasks)
+
     def drop_tasks(self) -> None:
         """Cancel all tasks without running their code any further, because the node is gone."""
-        self.run_inside(self._drop_tasks)
+        while self._tasks:  # A task that ends may start another, to clean up.
+            self.run_inside(self._drop_tasks)
 
     def _drop_tasks(self) -> None:
         tasks, self._tasks = self._tasks, []

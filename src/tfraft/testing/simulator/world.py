@@ -19,9 +19,11 @@ from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.effects import Save
 from tfraft.core.messages import Message
+from tfraft.core.requests import ClientRequest
 from tfraft.core.state import Role
 from tfraft.node.status import EventKind
 from tfraft.ports import PeerFactory
+from tfraft.store import codec
 from tfraft.testing.judge.history import History
 from tfraft.testing.simulator.active_faults import ActiveFaults, active_faults_of
 from tfraft.testing.simulator.backups import BackupOperator
@@ -33,9 +35,11 @@ from tfraft.testing.simulator.checks.read_checker import ReadChecker
 from tfraft.testing.simulator.checks.request_checker import RequestChecker
 from tfraft.testing.simulator.checks.service_checker import ServiceChecker
 from tfraft.testing.simulator.clients.deadline_races import DeadlineRaces
-from tfraft.testing.simulator.clients.lock_clients import LockClient, LockContender
+from tfraft.testing.simulator.clients.lock_clients import LockClient
 from tfraft.testing.simulator.clients.plain_clients import SimulatedClient
-from tfraft.testing.simulator.clients.python_clients import PythonClient
+from tfraft.testing.simulator.clients.python_clients import PythonClient, Surroundings
+from tfraft.testing.simulator.clients.python_programs import NAME, PythonPrograms
+from tfraft.testing.simulator.clients.python_workers import PythonWorkers
 from tfraft.testing.simulator.clients.queue_clients import Jobs, QueueClient
 from tfraft.testing.simulator.clients.redis_clients import PATIENCE_S, RedisClient
 from tfraft.testing.simulator.clients.redis_programs import RedisProgram
@@ -53,7 +57,7 @@ from tfraft.testing.simulator.long_commands import LongCommands
 from tfraft.testing.simulator.network import SimulatedNetwork
 from tfraft.testing.simulator.operators import MembershipOperator, TransferOperator
 from tfraft.testing.simulator.peers import host_at
-from tfraft.testing.simulator.plan import Plan, PlannedFault, Trigger, Workload
+from tfraft.testing.simulator.plan import Plan, PlannedFault, Trigger
 from tfraft.testing.simulator.random_streams import RandomStreams, pick
 from tfraft.testing.simulator.shortages import ShortageInjector
 from tfraft.testing.simulator.simulated_host import SimulatedHost
@@ -64,6 +68,7 @@ from tfraft.testing.simulator.upgrades import UpgradeOperator
 from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 AnyRedisClient = TypeVar("AnyRedisClient", bound=RedisClient)
+AnyPythonClient = TypeVar("AnyPythonClient", bound=PythonClient)
 
 
 class World:
@@ -122,9 +127,9 @@ class World:
         self.shortages = ShortageInjector(self.loop, self.streams, plan, self.hosts, self.leader)
         self.long_commands = LongCommands(self.loop, self.streams, plan, self.hosts, self.network, self.leader)
         self.turn_observer = TurnObserver(self.hosts, self.coverage, self._on_trigger)
-        self.lock_clients: list[LockClient] = []
         self.clients: list[SimulatedClient | RedisClient | DeadlineRaces | PythonClient] = []
-        self.python_client: PythonClient | None = None
+        self.python_client: PythonPrograms | None = None
+        self.python_workers: PythonWorkers | None = None
         self.jobs = Jobs()
         self.watch_client: WatchClient | None = None
 
@@ -159,9 +164,7 @@ class World:
         for number in range(1, self.plan.clients + 1):
             self.clients.append(self._new_client(number))
         for number in range(1, self.plan.lock_clients + 1):
-            self.lock_clients.append(
-                LockClient(self.sender(f"l{number}", 0.5), self.loop, self.streams, self.known_servers)
-            )
+            self._add_python_client(f"l{number}", LockClient)
         for number in range(1, self.plan.redis_clients + 1):
             self.clients.append(self.new_redis_client(f"r{number}", RedisClient))
         for number in range(1, self.plan.redis_programs + 1):
@@ -178,25 +181,33 @@ class World:
             self.clients.append(script_client)
         if self.plan.has_python_client:
             self.start_python_client()
+            self.python_workers = self._add_python_client("workers", PythonWorkers)
         if self.plan.has_races:
             self.clients.append(
                 DeadlineRaces(partial(self.sender, patience_s=1.0), self.loop, self.streams, self.leader)
             )
 
-    def start_python_client(self) -> PythonClient:
-        """Add the Python client to the run."""
-        environment = self.loop, self.streams.stream("python"), self.known_servers, self.connection, self.history
-        calls_methods = Workload.OBJECTS in self.plan.workloads
-        self.python_client = PythonClient(*environment, self.service, calls_methods=calls_methods)
-        self.clients.append(self.python_client)
+    def start_python_client(self) -> PythonPrograms:
+        """Add the Python client with random programs to the run."""
+        self.python_client = self._add_python_client(NAME, PythonPrograms)
         return self.python_client
+
+    def _add_python_client(self, name: str, kind: type[AnyPythonClient]) -> AnyPythonClient:
+        environment = self.loop, self.streams, self.plan, self.known_servers, self.connection
+        checks = self.history, self.state_machine_checker.writes, self.service, self.excuses
+        self.clients.append(client := kind(name, Surroundings(*environment, *checks)))
+        return client
+
+    @property
+    def _python_clients(self) -> list[PythonClient]:
+        return [client for client in self.clients if isinstance(client, PythonClient)]
 
     def end(self) -> None:
         """Cancel everything that is still waiting."""
         for host in self.hosts.values():
             host.drop_tasks()
-        if self.python_client is not None:
-            self.python_client.tasks.drop_tasks()
+        for client in self._python_clients:
+            client.tasks.drop_tasks()
 
     def _new_client(self, number: int) -> SimulatedClient:
         """A client that knows all running servers."""
@@ -280,15 +291,15 @@ class World:
         if trigger is Trigger.BECAME_LEADER:
             self.service.elected()
             self.excuses.record_trouble()
-            if self.python_client is not None:
-                self.python_client.announce(host.server_id)
+            for client in self._python_clients:
+                client.announce(host.server_id)
             self.operator.leader_elected()
             self.transfer_operator.leader_elected()
 
     def _write_at_once(self, leader: SimulatedHost) -> None:
         """In half of the elections, send the leader a command of a recent cluster version before its first turn."""
         if self.plan.has_whole_servers and self.streams.stream("first write?")() < 0.5:
-            request = LockContender("nobody").renew()
+            request = ClientRequest(codec.encode([b"TF.RENEW", b"lock", b"nobody", b"800"]))
             self.loop.call_soon(self.request_checker.send, leader, request, lambda answer: None)
 
     def _active_faults(self) -> ActiveFaults:

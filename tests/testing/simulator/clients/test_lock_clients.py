@@ -2,8 +2,9 @@
 
 import pytest
 
+from tfraft import LeaseLost
 from tfraft.testing.museum.registry import EXHIBITS
-from tfraft.testing.simulator.clients.lock_clients import FENCING, LockContender
+from tfraft.testing.simulator.clients.lock_clients import FENCING, LockClient
 from tfraft.testing.simulator.plan import draw_plan, with_locks
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
@@ -16,10 +17,10 @@ def broken_rule(seed, duration_s=20.0):
 
 @pytest.mark.slow
 def test_some_fenced_writes_are_refused_and_no_rule_is_broken(monkeypatch):
-    outcomes, check = [], LockContender.check
-    monkeypatch.setattr(LockContender, "check", lambda *given: outcomes.append(check(*given)) or outcomes[-1])
+    outcomes, record = [], LockClient._record_write
+    monkeypatch.setattr(LockClient, "_record_write", lambda *given: outcomes.append(type(given[-1])) or record(*given))
     assert [broken_rule(seed) for seed in range(1, 7)] == [None] * 6
-    assert set(outcomes) == {True, False}
+    assert set(outcomes) >= {list, LeaseLost}
 
 
 @pytest.mark.campaign

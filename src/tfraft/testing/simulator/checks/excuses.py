@@ -3,7 +3,7 @@
 This applies to all runs with a mix. The stricter `service_checker.py` only works in drills.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from enum import Enum, auto
 from typing import Final, assert_never
 
@@ -58,13 +58,22 @@ class Excuses:
         self._is_on = True
         self._watch()
 
+    @property
+    def evicts_sessions(self) -> bool:
+        """Whether there are more clients than sessions, so that each may wait for any time."""
+        return self._plan.settings.max_sessions < NodeSettings().max_sessions
+
     def record_trouble(self) -> None:
         """Record a fault or an election, which may be over by the next check."""
         self._troubled_at = self._loop.now
 
     def check(self, setback: Setback, sent_at: float, facts: str) -> None:
         """Raise Violation with these `facts`, unless something explains the setback of a request that ends now."""
-        if self._is_on and not self._explains(setback, sent_at):
+        self.check_any([setback], sent_at, facts)
+
+    def check_any(self, setbacks: Sequence[Setback], sent_at: float, facts: str) -> None:
+        """Like `check`, for an error that may stand for any of these setbacks."""
+        if self._is_on and not any(self._explains(setback, sent_at) for setback in setbacks):
             raise Violation(RULE, f"{facts}; it was sent at {sent_at:.3f} s")
 
     def check_duration(self, sent_at: float, what: object, wait_s: float = 0.0) -> None:
@@ -85,7 +94,7 @@ class Excuses:
                 )
             case Setback.NO_SESSION:
                 return (
-                    plan.settings.max_sessions < NodeSettings().max_sessions
+                    self.evicts_sessions
                     or plan.settings.session_timeout_s < NodeSettings().session_timeout_s
                     or any(host.has_stepped_clock for host in self._hosts.values())
                 )

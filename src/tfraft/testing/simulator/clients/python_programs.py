@@ -1,0 +1,250 @@
+"""Random programs for the Python client: concurrent calls, pipelines, transactions, scripts and `once` keys.
+
+Any number of them share one client. Some are cancelled, and some have a short timeout and are retried. Now and then,
+the client is told to follow a recovered cluster.
+
+Commands on the keys of the Redis clients are in the history. All other writes have a token (see `write_ledger.py`).
+"""
+
+import asyncio
+from collections.abc import Sequence
+from typing import Any, Final
+
+from tfraft.client.asynchronous import AsyncClient
+from tfraft.client.once import PREFIX
+from tfraft.client.transaction import AsyncTransaction
+from tfraft.errors import CommandError, OutcomeUnknown, ResultUnknown, TfRaftError, WatchedKeyChanged
+from tfraft.record import record
+from tfraft.store.scripting.runtime import has_lua
+from tfraft.testing.judge.history import Words
+from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S, PythonClient
+from tfraft.testing.simulator.clients.redis_clients import COUNTER, KEYS, check_order
+from tfraft.testing.simulator.clients.workloads import AMOUNTS, MOVED
+from tfraft.testing.simulator.ledger import OWNERS, TOTAL_MOVED, result_of_method, transfer
+from tfraft.testing.simulator.plan import Workload
+from tfraft.testing.simulator.random_streams import pick
+from tfraft.testing.simulator.violation import Violation
+
+NAME: Final = "python"
+THINK_TIME_S: Final = 0.9
+CALL_COUNTS: Final = (1, 1, 3, 4, 6)
+"""The first of several concurrent calls is sent alone."""
+PIPELINE_LENGTHS: Final = (2, 4, 10)
+LONG_BYTES: Final = 110
+"""With small limits, two replies of this size fill a session."""
+SHORT_TIMEOUTS_S: Final = (0.002, 0.01, 0.03, 0.2)
+IMPATIENT_SHARE: Final = 0.3
+CANCELLED_SHARE: Final = 0.05
+REPLACED_SHARE: Final = 0.1
+"""The shares of the programs that have a short timeout, are cancelled, or during which the cluster is replaced."""
+INTERRUPTED_AFTER_S: Final = 0.01
+ROUND_TRIP_S: Final = 0.1
+"""In drills, a call may take this much longer for each further request that it needs."""
+
+_LONG_KEY, _WATCHED_KEY = b"long value", b"incremented"
+_SWAP: Final = b"return redis.call('SET', KEYS[1], ARGV[1], 'GET')"
+_WRITE_AND_FAIL: Final = b"redis.call('SET', KEYS[1], ARGV[1]) return redis.error_reply(ARGV[2])"
+_OWN: Final = "(own)"
+_ERRORS: Final = ("BUSY x", "OOM x", "ERR x", "NOSCRIPT No matching script.", "BUSY the script was not executed")
+"""Errors of scripts that have written, which look like refusals."""
+
+
+@record
+class _Step:
+    """A command with its token, if it has one, and its number in the history, if it is there."""
+
+    words: Words
+    token: bytes = b""
+    operation: int | None = None
+
+
+class PythonPrograms(PythonClient):
+    """Starts one random program after another, without waiting for their ends."""
+
+    async def main(self) -> None:
+        draw = self._draw
+        while await self._continues_after(THINK_TIME_S):
+            may_fail = not self._world.service.is_on  # Drills allow no errors, and no repeated reads.
+            for _ in range(pick(draw, (1, 1, 2))):
+                is_impatient = may_fail and draw() < IMPATIENT_SHARE
+                client = self._client.with_timeout(pick(draw, SHORT_TIMEOUTS_S) if is_impatient else TIMEOUT_S)
+                program = pick(draw, (*(self._calls, self._pipelines) * 2, self._transactions, self._once))
+                self._maybe_cancel(self._start(program(client)))
+            if may_fail and draw() < REPLACED_SHARE:
+                self._later(INTERRUPTED_AFTER_S, self._replace_cluster)
+
+    def call(self, words: Words, timeout_s: float = TIMEOUT_S) -> None:
+        """Make a call that is in the history."""
+        self._start(self._call(self._client.with_timeout(timeout_s), self._in_history(words)))
+
+    def read_slowly(self, words: Words) -> None:
+        """Make a call that takes long. It is not in the history, and must not fail."""
+        self._start(self._call(self._client, _Step(words)))
+
+    def _maybe_cancel(self, task: "asyncio.Task[Any]") -> None:
+        if self._draw() < CANCELLED_SHARE:
+            self._later(INTERRUPTED_AFTER_S, task.cancel)
+
+    # --- Commands ---
+
+    def _in_history(self, words: Words, token: bytes = b"") -> _Step:
+        return _Step(words, token, self._world.history.invoke(self._new_token().decode(), words))
+
+    def _short_step(self) -> _Step:
+        key, kind = pick(self._draw, KEYS), self._draw()
+        if kind < 0.35:
+            token = self._new_token()
+            return self._in_history((b"SET", key, token), token)
+        return self._in_history((b"INCR", COUNTER) if kind < 0.7 else (b"GET", pick(self._draw, (key, COUNTER))))
+
+    def _long_step(self) -> _Step:
+        """A write with a long reply, or a script that fails after its write."""
+        token, kind = self._new_token(LONG_BYTES), self._draw()
+        if kind < 0.6 or not has_lua():
+            return _Step((b"GETSET", _LONG_KEY, token), token)
+        if kind < 0.75:
+            return _Step((b"EVAL", _SWAP, b"1", _LONG_KEY, token), token)
+        error = f"{pick(self._draw, _ERRORS)} {_OWN}".encode()
+        return _Step((b"EVAL", _WRITE_AND_FAIL, b"1", _LONG_KEY, token, error), token)
+
+    def _any_step(self) -> _Step:
+        return self._short_step() if self._draw() < 0.6 else self._long_step()
+
+    def _method_step(self) -> _Step:
+        """A call of the ledger, which is in the history as a command on its total."""
+        draw, kind = self._draw, self._draw()
+        if kind < 0.1:
+            return _Step(transfer(*OWNERS[:2], 1, fails=True))
+        if kind < 0.3:
+            return _Step(TOTAL_MOVED, operation=self._in_history((b"GET", MOVED)).operation)
+        amount = pick(draw, AMOUNTS)
+        words = transfer(pick(draw, OWNERS), pick(draw, OWNERS), int(amount))
+        return _Step(words, operation=self._in_history((b"INCRBY", MOVED, amount)).operation)
+
+    def _record_sent(self, steps: Sequence[_Step]) -> None:
+        self._world.writes.record_sent([step.token for step in steps if step.token])
+
+    def _record(self, step: _Step, result: Any) -> None:
+        """Record the final result of a command."""
+        if step.token:
+            self._record_write(step.token, _as_reply(result))
+        if step.operation is None or isinstance(result, OutcomeUnknown):
+            return
+        if isinstance(result, TfRaftError):
+            self._world.history.discard(step.operation)
+            return
+        if step.words[0].startswith(b"EVALMETHOD"):
+            result = result_of_method(result)
+        self._world.history.complete(step.operation, result)
+        self.done[step.words[0].decode()] += 1
+
+    # --- Concurrent calls ---
+
+    async def _calls(self, client: AsyncClient) -> None:
+        methods = [self._method_step] * 3 if Workload.OBJECTS in self._world.plan.workloads else []
+        new_step = pick(self._draw, [self._short_step, self._any_step, self._long_step, *methods])
+        for _ in range(pick(self._draw, CALL_COUNTS)):
+            self._maybe_cancel(self._start(self._call(client, new_step())))
+
+    async def _call(self, client: AsyncClient, step: _Step) -> None:
+        self._record_sent([step])
+        self._record(step, await self._settle(step.words, client.execute(*step.words), client.settings.timeout_s))
+
+    # --- Pipelines ---
+
+    async def _pipelines(self, client: AsyncClient) -> None:
+        """Use one pipeline once or twice. After a failure, retry it as a whole, or each of its commands."""
+        draw, timeout_s = self._draw, client.settings.timeout_s
+        is_retried_whole = draw() < 0.6
+        pipeline = client.pipeline(raise_errors=is_retried_whole)
+
+        async def send_with_block() -> None:
+            async with pipeline:
+                pass
+
+        for _ in range(pick(draw, (1, 1, 2))):
+            new_step, sent_at = pick(draw, (self._short_step, self._any_step, self._long_step)), self._world.loop.now
+            steps = [new_step() for _ in range(pick(draw, PIPELINE_LENGTHS))]
+            self._record_sent(steps)
+            queued = [pipeline.execute(*step.words) for step in steps]
+            sending = send_with_block() if draw() < 0.5 else pipeline.execute()
+            await self._settle("a pipeline", sending, timeout_s, ROUND_TRIP_S * len(steps))
+            for step, one in zip(steps, queued, strict=True):
+                self._check_cause(f"{step.words} in a pipeline", one.outcome, sent_at, timeout_s)
+                if not is_retried_whole and isinstance(one.outcome, TfRaftError) and one.outcome.can_retry:
+                    await self._attempt(f"the retry of {step.words}", one.outcome.retry(TIMEOUT_S))
+            self._record_pipeline(steps, [one.outcome for one in queued])
+
+    def _record_pipeline(self, steps: list[_Step], results: list[Any]) -> None:
+        answered: list[tuple[Words, Any]] = []
+        for step, result in zip(steps, results, strict=True):
+            self._record(step, result)
+            if step.operation is not None and not isinstance(result, TfRaftError):
+                answered.append((step.words, result))
+        check_order([words for words, _ in answered], [result for _, result in answered])
+        self.done["pipeline"] += not any(isinstance(result, TfRaftError) for result in results)
+
+    # --- Transactions ---
+
+    async def _transactions(self, client: AsyncClient) -> None:
+        for _ in range(pick(self._draw, (1, 2, 3))):
+            self._maybe_cancel(self._start(self._increment(client)))
+
+    async def _increment(self, client: AsyncClient) -> None:
+        """Read a number, and write the next one. That is a token, too, so a lost update is a repeated write."""
+        token = self._new_token()
+
+        async def change(transaction: AsyncTransaction) -> None:
+            count = b"increment %d" % (int((await client.get(_WATCHED_KEY) or b"0").split()[-1]) + 1)
+            self._world.writes.record_sent([count])
+            transaction.set(_WATCHED_KEY, count)
+            transaction.set(b"last increment", token)
+
+        async def repeat_in_one_block() -> None:
+            async with client.transaction(watch=[_WATCHED_KEY]) as transaction:
+                await change(transaction)
+                try:
+                    await transaction.execute()
+                except WatchedKeyChanged:
+                    await change(transaction)
+
+        self._world.writes.record_sent([token])
+        call = client.transact(change, [_WATCHED_KEY]) if self._draw() < 0.5 else repeat_in_one_block()
+        result = await self._settle("a transaction", call, client.settings.timeout_s, wait_s=TIMEOUT_S)
+        self._record_write(token, result)
+        self.done["transaction"] += not isinstance(result, TfRaftError)
+
+    # --- Idempotency keys ---
+
+    async def _once(self, client: AsyncClient) -> None:
+        for _ in range(pick(self._draw, (1, 2, 3))):
+            self._start(self._repeat_with_key(client, self._long_step()))
+
+    async def _repeat_with_key(self, client: AsyncClient, step: _Step) -> None:
+        """Send a write with the same key once or twice at a time, and then again. All replies must be the same."""
+        key, in_transaction = self._new_token(), self._draw() < 0.3
+
+        async def send(client: AsyncClient) -> Any:
+            queue = client.transaction(once=key)
+            queue.execute(*step.words)
+            call = queue.execute() if in_transaction else client.execute(*step.words, once=key)
+            return _as_reply(await self._settle(f"once={key!r}", call, client.settings.timeout_s, 5 * ROUND_TRIP_S))
+
+        self._record_sent([step])
+        tasks = [self._start(send(client)) for _ in range(pick(self._draw, (1, 1, 2)))]
+        self._maybe_cancel(tasks[0])
+        await asyncio.wait(tasks)
+        results = [OutcomeUnknown() if task.cancelled() else task.result() for task in tasks]
+        results.append(await send(self._client))
+        answered = [result for result in results if not isinstance(result, TfRaftError)]
+        if any(result != answered[0] for result in answered):
+            raise Violation("a `once` key has one result", f"{step.words} has returned {answered}")
+        uncertain = [result for result in results if isinstance(result, OutcomeUnknown | ResultUnknown)]
+        self._record_write(step.token, (answered or uncertain or results)[0])
+        self.done["once"] += bool(answered)
+        await self._attempt("DEL", self._client.delete(PREFIX + key))  # That keeps the snapshots small.
+
+
+def _as_reply(result: Any) -> Any:
+    """`result`, with text in place of an error that a script has returned after its write."""
+    return str(result) if isinstance(result, CommandError) and _OWN in str(result) else result

@@ -1,0 +1,67 @@
+"""A Python client that adds jobs, and takes them with blocking pops.
+
+Its calls are cancelled, time out and meet outages, and it is sometimes cut off for longer than its timeout. But it
+stays alive, so each job that was added must be returned by exactly one call, or be in the queue at the end.
+"""
+
+import asyncio
+from collections import Counter
+from collections.abc import Sequence
+from typing import Final
+
+from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S, PythonClient, Surroundings
+from tfraft.testing.simulator.random_streams import pick
+from tfraft.testing.simulator.violation import Violation
+
+QUEUE: Final = b"python jobs"
+WORKERS: Final = 2
+ADDS_EVERY_S: Final = 2.0
+JOB_S: Final = 1.5
+WAITS_S: Final = (0.2, 1.0, 3.0)
+INTERRUPTED_AFTER_S: Final = (0.002, 0.01, 0.3)
+CUT_OFF_S: Final = TIMEOUT_S + 3.0
+
+
+class PythonWorkers(PythonClient):
+    """One task that adds jobs, and `WORKERS` that take them."""
+
+    def __init__(self, name: str, world: Surroundings) -> None:
+        self._sent: list[bytes] = []
+        self._taken: list[bytes] = []
+        super().__init__(name, world)
+
+    async def main(self) -> None:
+        for _ in range(WORKERS):
+            self._start(self._work())
+        while await self._continues_after(ADDS_EVERY_S):
+            jobs = [self._new_token() for _ in range(pick(self._draw, (1, 2, 4)))]
+            self._sent += jobs
+            self._world.writes.record_sent(jobs)
+            self._record_write(jobs[0], await self._settle("RPUSH", self._client.rpush(QUEUE, *jobs), TIMEOUT_S))
+
+    def check(self, left: Sequence[bytes]) -> None:
+        """Raise Violation if a job was lost or doubled. `left` contains those that are still in the queue."""
+        added, found = Counter(filter(self._world.writes.is_executed, self._sent)), Counter([*self._taken, *left])
+        if lost := list(added - found):
+            raise Violation("a living client loses no job", f"{lost} were neither returned nor put back")
+        if doubled := list(found - added):
+            raise Violation("a job is taken once", f"{doubled} were returned, and also put back")
+
+    async def _work(self) -> None:
+        while await self._continues_after(JOB_S):
+            after_s, kind = pick(self._draw, INTERRUPTED_AFTER_S), self._draw()
+            may_fail = not self._world.service.is_on  # Drills allow no errors.
+            task = self._start(self._take(after_s if may_fail and kind < 0.15 else TIMEOUT_S))
+            if kind > 0.85:
+                self._later(after_s, task.cancel)
+            elif may_fail and kind > 0.82:
+                self._later(after_s, self._cut_off, CUT_OFF_S)
+            await asyncio.wait([task])
+
+    async def _take(self, timeout_s: float) -> None:
+        client, wait_s = self._client.with_timeout(timeout_s), pick(self._draw, WAITS_S)
+        pop = client.blpop if self._draw() < 0.5 else client.brpop
+        result = await self._settle("a blocking pop", pop(QUEUE, wait_s), timeout_s, wait_s + 0.5)
+        if isinstance(result, tuple):
+            self._taken.append(result[1])
+            self.done["BLPOP"] += 1
