@@ -393,6 +393,23 @@ def test_open_connection_does_not_delay_the_stop_of_its_server(
     run(story(), loop_factory)
 
 
+def test_all_requests_that_were_read_are_handled_although_the_connection_ends_after_the_first():
+    """A server that was frozen finds a blocking pop, and behind it the request that gives the item back."""
+
+    def end_connection(request):
+        handler.on_answers[0].func.__self__._transport.abort()
+        return OK
+
+    async def story():
+        async with serving(handler) as server, raw_connection(server.address) as client:
+            await client.send_all(hello(), *[frame(FrameKind.REQUEST, write_request(1, ClientRequest(b"")))] * 2)
+            await handler.until(lambda: handler.requests)
+
+    handler = Recorder(end_connection)
+    run(story(), None)
+    assert len(handler.requests) == 2
+
+
 @pytest.mark.ci
 @on_each_loop
 def test_client_that_does_not_read_does_not_delay_the_stop_of_the_server(

@@ -171,7 +171,7 @@ class PeerSession(asyncio.Protocol):
         self._claim: Claim | None = None
         self._login_task: asyncio.Task[None] | None = None
         self._admission: Admission | None = None
-        self._is_node = False
+        self._is_node = self._is_refused = False
         self._open_requests = 0
         self._waiting_requests = 0
         self._postponed: list[tuple[int, NodeRequest]] = []
@@ -184,6 +184,8 @@ class PeerSession(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         identity = self._context.identity
+        if self._transport.is_closing():
+            return
         try:
             if frames := self._reader.feed(data):
                 self._report_at = None
@@ -192,7 +194,8 @@ class PeerSession(asyncio.Protocol):
             for kind, body in frames:
                 if self._checked != (identity.cluster_id, identity.versions) and self._admission is not None:
                     self._recheck_claim()
-                if self._transport.is_closing():
+                # Continue if the client has left meanwhile: its last request may give back what an earlier one takes.
+                if self._is_refused:
                     return
                 self._handle_frame(kind, body)
         except MalformedMessage as error:
@@ -350,6 +353,7 @@ class PeerSession(asyncio.Protocol):
 
     def _refuse(self, reason: str) -> None:
         """Send the reason and close the connection."""
+        self._is_refused = True
         if not self._transport.is_closing():
             logger.info("connection rejected: %s", reason)
             self._transport.write(frame(FrameKind.REFUSED, reason.encode(errors="backslashreplace")))
