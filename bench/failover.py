@@ -16,7 +16,7 @@ from time import perf_counter
 from bench.tables import show, summary
 from tfraft import Event, EventKind, MemoryCluster, TcpCluster
 from tfraft.adapters.network.grpc.server import connect
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 
 Write = Callable[[list[bytes]], Awaitable[bytes]]
 

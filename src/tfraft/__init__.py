@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     from tfraft.client.asynchronous import AsyncClient
     from tfraft.client.blocking import Client
     from tfraft.client.changes import ChangeKind, KeyChange
-    from tfraft.client.elections import AsyncElection, BlockingElection
-    from tfraft.client.leases import AsyncLease, Lease
-    from tfraft.client.locks import AsyncLock, BlockingLock, LockOwner
-    from tfraft.client.routing import ClusterClient
+    from tfraft.client.locking.elections import AsyncElection, BlockingElection
+    from tfraft.client.locking.leases import AsyncLease, Lease
+    from tfraft.client.locking.locks import AsyncLock, BlockingLock, LockOwner
+    from tfraft.client.sending.routing import ClusterClient
     from tfraft.client.watchers import AsyncWatcher, Watcher
     from tfraft.clusters.cluster import Cluster, ClusterInfo, Member, NodeState
     from tfraft.clusters.local.memory import MemoryCluster
@@ -173,10 +173,10 @@ _MODULES = {
     "tfraft.client.asynchronous": ["AsyncClient"],
     "tfraft.client.blocking": ["Client"],
     "tfraft.client.changes": ["ChangeKind", "KeyChange"],
-    "tfraft.client.elections": ["AsyncElection", "BlockingElection"],
-    "tfraft.client.leases": ["AsyncLease", "Lease"],
-    "tfraft.client.locks": ["AsyncLock", "BlockingLock", "LockOwner"],
-    "tfraft.client.routing": ["ClusterClient"],
+    "tfraft.client.locking.elections": ["AsyncElection", "BlockingElection"],
+    "tfraft.client.locking.leases": ["AsyncLease", "Lease"],
+    "tfraft.client.locking.locks": ["AsyncLock", "BlockingLock", "LockOwner"],
+    "tfraft.client.sending.routing": ["ClusterClient"],
     "tfraft.client.watchers": ["AsyncWatcher", "Watcher"],
     "tfraft.clusters.cluster": ["Cluster", "ClusterInfo", "Member", "NodeState"],
     "tfraft.clusters.remote.connect": ["aconnect", "connect"],

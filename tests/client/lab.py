@@ -9,7 +9,7 @@ from tests.support.recorder import run_virtually
 from tfraft import Client
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.client.fork_safe import ForkSafeConnection
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.core.messages import Message
 from tfraft.core.requests import (
     Answer,

@@ -9,8 +9,8 @@ import pytest
 from tests.client.lab import NOT_LEADER, OVERLOADED, Leader, with_client
 from tests.support.recorder import eventually
 from tfraft import AsyncClient
-from tfraft.client.combining import MAX_BATCH_CALLS
 from tfraft.client.conversion import value_of
+from tfraft.client.sending.combining import MAX_BATCH_CALLS
 from tfraft.client.settings import CallSettings
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import CommandError, OutcomeUnknown, Overloaded

@@ -7,9 +7,9 @@ import pytest
 
 from tfraft.client.conversion import result_in, value_of, words_of
 from tfraft.client.encoded_command import prepare, prepare_transaction
-from tfraft.client.options import expiry, flags, numbers, seconds
 from tfraft.client.request import QueuedResult, Request
 from tfraft.client.settings import CallSettings
+from tfraft.client.typed.options import expiry, flags, numbers, seconds
 from tfraft.core.requests import Consistency
 from tfraft.errors import CommandError, SettingError
 

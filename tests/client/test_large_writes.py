@@ -5,7 +5,7 @@ import asyncio
 from tests.client.lab import Leader, with_client
 from tests.support.recorder import eventually
 from tfraft import AsyncClient, Unavailable
-from tfraft.client.large_writes import MAX_OPEN_BYTES
+from tfraft.client.sending.large_writes import MAX_OPEN_BYTES
 from tfraft.client.settings import CallSettings
 
 VALUE = bytes(MAX_OPEN_BYTES // 4)

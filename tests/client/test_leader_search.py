@@ -3,7 +3,7 @@
 import pytest
 
 from tests.client.lab import ADD, GET, Leader, with_client
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.core.requests import (
     Answer,
     AnswerStatus,

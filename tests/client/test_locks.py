@@ -23,7 +23,7 @@ from tfraft import (
     aconnect,
     connect,
 )
-from tfraft.client import lock_queue
+from tfraft.client.locking import lock_queue
 from tfraft.node.service import lock_waits
 from tfraft.node.service.shortage import Shortage
 from tfraft.node.settings import NodeSettings
@@ -51,7 +51,7 @@ async def queue_length_is(client, count):
 @pytest.fixture
 def frequent_renewals(monkeypatch):
     """A short time to live would have the same effect, but the lease would then be lost in a pause."""
-    monkeypatch.setattr("tfraft.client.contender.RENEWED_AFTER", 0.05 / LONG_S)
+    monkeypatch.setattr("tfraft.client.locking.contender.RENEWED_AFTER", 0.05 / LONG_S)
 
 
 async def renewal(client):

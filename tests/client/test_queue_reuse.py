@@ -11,7 +11,7 @@ import redis.asyncio
 from tests.client.lab import ReadableLeader, blocking_client, with_client
 from tests.support.cluster_lab import run
 from tfraft import AsyncClient, CommandError, MemoryCluster, WatchedKeyChanged
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 
 SETTINGS = CallSettings(60.0)

@@ -8,7 +8,7 @@ import pytest
 from tests.resp.test_order_in_a_cluster import three_nodes
 from tests.support.recorder import run
 from tfraft.client.asynchronous import AsyncClient
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.core.requests import ClientQuery, ClientRequest
 from tfraft.node.service.shortage import Shortage

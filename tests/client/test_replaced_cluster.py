@@ -16,7 +16,7 @@ from tfraft import LeaseLost, OutcomeUnknown, WatchedKeyChanged
 from tfraft.adapters.network.tcp.server import connector
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.encoded_command import encode
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 
 

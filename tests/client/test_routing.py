@@ -11,8 +11,8 @@ import pytest
 
 from tests.support.recorder import eventually, run_virtually
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
-from tfraft.client import leader_search
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending import leader_search
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import (

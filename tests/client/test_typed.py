@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from tfraft.client.commands import Commands
 from tfraft.client.conversion import result_in, words_of
 from tfraft.client.request import Blocking, Request, T, command
+from tfraft.client.typed.commands import Commands
 from tfraft.errors import CommandError
 from tfraft.store import Store, codec
 

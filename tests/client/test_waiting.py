@@ -11,8 +11,8 @@ from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S, eventually
 from tfraft import CommandError, Unavailable, aconnect
 from tfraft.adapters.network.tcp import sessions
-from tfraft.client import routing
 from tfraft.client.encoded_command import encode
+from tfraft.client.sending import routing
 from tfraft.node.service import waits
 from tfraft.node.settings import NodeSettings
 

@@ -164,7 +164,9 @@ def test_the_end_of_a_block_with_a_client_of_the_node_does_not_close_it_for_othe
 
 
 def test_a_command_with_a_lease_is_refused_by_the_store_once_the_lock_has_passed_on(nodes, monkeypatch):
-    monkeypatch.setattr("tfraft.client.contender.next_owner", lambda *arguments: asyncio.Future())  # As if cut off.
+    monkeypatch.setattr(
+        "tfraft.client.locking.contender.next_owner", lambda *arguments: asyncio.Future()
+    )  # As if cut off.
     node = nodes.start()
     with node.connect().lock("scheduler", 3600) as lease:
         fenced = Bank.using(node).with_lease(lease)

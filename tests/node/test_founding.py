@@ -9,7 +9,7 @@ from tests.support.recorder import eventually
 from tfraft.adapters.network.grpc import server as grpc
 from tfraft.adapters.network.tcp import server as tcp
 from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration
 from tfraft.core.requests import AddServer, Answer, AnswerStatus, ClientRequest

@@ -8,7 +8,7 @@ from tests.support.node_lab import Lab
 from tests.support.recorder import eventually, run
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.memory import MemoryStateManager
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.core.config import IN_PROCESS
 from tfraft.core.configuration import Configuration
 from tfraft.core.messages import AppendEntriesReply

@@ -8,7 +8,7 @@ from tests.process.lab import kill_9
 from tests.support.cluster_lab import caught_up, leader_of, until
 from tests.support.recorder import DEADLINE_S, eventually
 from tfraft.adapters.network.grpc.server import connect
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.configuration import ServerId

@@ -16,7 +16,7 @@ from tests.support.cluster_lab import leader_after, run
 from tests.support.recorder import eventually
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.adapters.network.grpc.server import connect
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.config import RaftConfig
 from tfraft.core.requests import Consistency

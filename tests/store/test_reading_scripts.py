@@ -3,7 +3,7 @@
 import pytest
 
 from tests.support.script_lab import Leader, encoded
-from tfraft.client.reading_scripts import is_refused_write
+from tfraft.client.sending.reading_scripts import is_refused_write
 from tfraft.store.reading_scripts import cannot_write
 from tfraft.store.scripting.stored import MAX_UNLOADED, sha_of
 

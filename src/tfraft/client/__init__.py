@@ -1,1 +1,38 @@
-"""The Python client: finds the leader of a cluster and sends it typed commands (chapter 6)."""
+"""The Python client. What users call is here; `typed/`, `locking/` and `sending/` have the rest.
+
+Earlier releases had all modules in this folder. Programs and pickles can still import them from here.
+"""
+
+import sys
+from importlib import import_module
+from importlib.machinery import ModuleSpec
+from types import ModuleType
+from typing import Any, Final, cast
+
+_MOVED: Final = {
+    f"{__name__}.{module}": f"{__name__}.{folder}.{module}"
+    for folder, modules in (
+        ("typed", "bits blocking_pops commands hash_fields hashes keys lists options return_types scans sets"),
+        ("typed", "sorted_sets strings"),
+        ("locking", "contender elections holders leases lock_queue locks"),
+        ("sending", "combined_writes combining large_writes leader_search leavable_peer reading_scripts retry"),
+        ("sending", "retry_unknown routing session"),
+    )
+    for module in modules.split()
+}
+
+
+class _MovedModules:
+    """A finder and loader for `sys.meta_path`, with which a former name gives the same module as the current one."""
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+        return ModuleSpec(name, cast(Any, self)) if name in _MOVED else None
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        return None
+
+    def exec_module(self, module: ModuleType) -> None:
+        sys.modules[module.__name__] = import_module(_MOVED[module.__name__])
+
+
+sys.meta_path.append(_MovedModules())

@@ -12,20 +12,20 @@ from typing import Any, Literal, Self, overload
 
 from tfraft.client.conflicts import AsyncConflicts
 from tfraft.client.conversion import Text, Word, or_raise, result_in, words_of
-from tfraft.client.elections import AsyncElection
 from tfraft.client.encoded_command import prepare
-from tfraft.client.holders import Holders, observed
-from tfraft.client.leases import BaseLease
-from tfraft.client.locks import AsyncLock, LockOwner, LockRequest
+from tfraft.client.locking.elections import AsyncElection
+from tfraft.client.locking.holders import Holders, observed
+from tfraft.client.locking.leases import BaseLease
+from tfraft.client.locking.locks import AsyncLock, LockOwner, LockRequest
 from tfraft.client.once import Once
 from tfraft.client.pipeline import AsyncPipeline
 from tfraft.client.request import Request, T
-from tfraft.client.retry_unknown import convert_reply
-from tfraft.client.return_types import as_it_is
-from tfraft.client.routing import ClusterClient
-from tfraft.client.scans import AwaitedScans
+from tfraft.client.sending.retry_unknown import convert_reply
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.client.transaction import AsyncTransaction
+from tfraft.client.typed.return_types import as_it_is
+from tfraft.client.typed.scans import AwaitedScans
 from tfraft.client.waiting import MAY_WAIT, WaitingCall, timeout_of
 from tfraft.client.watch_position import WatchPosition, pattern_for
 from tfraft.client.watchers import AsyncWatcher

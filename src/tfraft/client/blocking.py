@@ -11,18 +11,18 @@ from typing import Any, Literal, Self, overload
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.conflicts import BlockingConflicts
 from tfraft.client.conversion import Text, Word
-from tfraft.client.elections import BlockingElection
 from tfraft.client.fork_safe import ForkSafeConnection
-from tfraft.client.holders import Holders, observed_blocking
-from tfraft.client.leases import BaseLease
-from tfraft.client.locks import BlockingLock, LockOwner, LockRequest
+from tfraft.client.locking.elections import BlockingElection
+from tfraft.client.locking.holders import Holders, observed_blocking
+from tfraft.client.locking.leases import BaseLease
+from tfraft.client.locking.locks import BlockingLock, LockOwner, LockRequest
 from tfraft.client.pipeline import BlockingPipeline
 from tfraft.client.request import Request, T
-from tfraft.client.retry_unknown import run_blocking
-from tfraft.client.return_types import as_it_is
-from tfraft.client.scans import BlockingScans
+from tfraft.client.sending.retry_unknown import run_blocking
 from tfraft.client.settings import CallSettings
 from tfraft.client.transaction import BlockingTransaction
+from tfraft.client.typed.return_types import as_it_is
+from tfraft.client.typed.scans import BlockingScans
 from tfraft.client.watchers import Watcher
 from tfraft.core.requests import Consistency
 from tfraft.errors import WatchedKeyChanged

@@ -6,15 +6,15 @@ from types import TracebackType
 from typing import Any, Self
 
 from tfraft.client.background import BackgroundLoop
-from tfraft.client.commands import Commands
 from tfraft.client.conversion import Word, words_of
 from tfraft.client.encoded_command import EncodedCommand, prepare
 from tfraft.client.fork_safe import ForkSafeConnection
 from tfraft.client.request import QueuedResult, Queueing, Request, T
-from tfraft.client.retry_unknown import block_retry, run_blocking
-from tfraft.client.return_types import as_it_is
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.retry_unknown import block_retry, run_blocking
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
+from tfraft.client.typed.commands import Commands
+from tfraft.client.typed.return_types import as_it_is
 from tfraft.errors import CommandError, TfRaftError
 
 

@@ -13,7 +13,7 @@ from contextlib import suppress
 from typing import Any, Final, Self
 
 from tfraft.client.conversion import Text, each_of, words_of
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 
 MAX_SHARE: Final = 0.2
 MAX_PAUSE_S: Final = 2.0

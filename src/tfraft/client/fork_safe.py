@@ -14,7 +14,7 @@ from typing import Any, Final, TypeAlias
 from weakref import WeakSet
 
 from tfraft.client.background import BackgroundLoop
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.errors import Unavailable
 
 Connection: TypeAlias = tuple[ClusterClient, Callable[[], Coroutine[Any, Any, None]]]

@@ -21,12 +21,12 @@ from typing import Any, Final
 from tfraft.client.command_queue import AsyncQueue, BlockingQueue, CommandQueue, Queued
 from tfraft.client.conversion import value_of
 from tfraft.client.encoded_command import EncodedCommand
-from tfraft.client.leader_search import Deadline, SlidingDeadline
-from tfraft.client.retry import Result, has_changed_nothing
-from tfraft.client.retry_unknown import Retries
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.leader_search import Deadline, SlidingDeadline
+from tfraft.client.sending.retry import Result, has_changed_nothing
+from tfraft.client.sending.retry_unknown import Retries
+from tfraft.client.sending.routing import ClusterClient
+from tfraft.client.sending.write import Write
 from tfraft.client.settings import CallSettings
-from tfraft.client.write import Write
 from tfraft.core.requests import Consistency
 from tfraft.errors import OutcomeUnknown, Refused, TfRaftError, Unavailable
 

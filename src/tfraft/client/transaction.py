@@ -18,12 +18,12 @@ from typing import Any
 from tfraft.client.command_queue import AsyncQueue, BlockingQueue, CommandQueue, Queued
 from tfraft.client.conversion import Text, each_of, result_in, words_of
 from tfraft.client.encoded_command import EncodedCommand, prepare_transaction, transaction, values_in
-from tfraft.client.leases import BaseLease
+from tfraft.client.locking.leases import BaseLease
 from tfraft.client.once import Once
-from tfraft.client.retry_unknown import convert_reply
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.retry_unknown import convert_reply
+from tfraft.client.sending.routing import ClusterClient
+from tfraft.client.sending.write import Guard
 from tfraft.client.settings import CallSettings
-from tfraft.client.write import Guard
 from tfraft.core.requests import Consistency
 from tfraft.errors import CommandError, LeaseLost, TfRaftError, WatchedKeyChanged
 from tfraft.record import record

@@ -17,11 +17,11 @@ from msgspec import msgpack
 
 from tfraft.client.conversion import result_in, value_of
 from tfraft.client.encoded_command import EncodedCommand, encode
-from tfraft.client.leader_search import Deadline
-from tfraft.client.retry import result_or_raise
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.leader_search import Deadline
+from tfraft.client.sending.retry import result_or_raise
+from tfraft.client.sending.routing import ClusterClient
+from tfraft.client.sending.write import Write
 from tfraft.client.settings import CallSettings
-from tfraft.client.write import Write
 from tfraft.errors import OutcomeUnknown, Refused, Unavailable
 
 HELD_S: Final = 10.0

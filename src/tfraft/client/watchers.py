@@ -10,7 +10,7 @@ from typing import Final, Self
 
 from tfraft.client.background import BackgroundLoop
 from tfraft.client.changes import KeyChange
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.client.watch_position import WatchPosition
 from tfraft.core.requests import Consistency

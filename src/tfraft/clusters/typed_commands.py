@@ -7,10 +7,10 @@ from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.conversion import result_in, words_of
 from tfraft.client.encoded_command import prepare
 from tfraft.client.request import Request, T
-from tfraft.client.retry_unknown import convert_reply
-from tfraft.client.routing import ClusterClient
-from tfraft.client.scans import AwaitedScans
+from tfraft.client.sending.retry_unknown import convert_reply
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
+from tfraft.client.typed.scans import AwaitedScans
 from tfraft.client.waiting import WaitingCall, timeout_of
 from tfraft.core.requests import Consistency
 

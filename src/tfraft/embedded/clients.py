@@ -12,8 +12,8 @@ from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.blocking import Client
 from tfraft.client.conversion import result_in
 from tfraft.client.encoded_command import prepare
-from tfraft.client.leases import BaseLease
-from tfraft.client.retry_unknown import convert_reply
+from tfraft.client.locking.leases import BaseLease
+from tfraft.client.sending.retry_unknown import convert_reply
 from tfraft.client.settings import CallSettings
 from tfraft.clusters.remote.connect import aconnect, connect
 from tfraft.errors import Unavailable

@@ -8,7 +8,7 @@ from uuid import UUID
 
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.blocking import Client
-from tfraft.client.leases import BaseLease
+from tfraft.client.locking.leases import BaseLease
 from tfraft.client.settings import CallSettings
 from tfraft.clusters.typed_commands import StoreCommands
 from tfraft.embedded.clients import FencedClient, GivenClient, LazyClients

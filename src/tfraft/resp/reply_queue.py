@@ -26,7 +26,7 @@ from itertools import dropwhile
 from time import perf_counter
 from typing import Final
 
-from tfraft.client.reading_scripts import is_refused_write
+from tfraft.client.sending.reading_scripts import is_refused_write
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.ports import OnAnswer
 from tfraft.resp.limits import MAX_OPEN_COMMANDS, OUTPUT_HIGH_WATER_BYTES

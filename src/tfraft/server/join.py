@@ -15,7 +15,7 @@ from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.grpc.server import identify
 from tfraft.adapters.network.tcp.server import TcpServer
 from tfraft.backoff import Backoff
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import AddServer, Answer, AnswerStatus, NodeRequest

@@ -4,8 +4,8 @@ A script cannot write if it has the flag `no-writes`, or if its text shows that 
 store answers a query with such calls, also in a transaction. If one of them may write, or an EVAL has to store its
 script, it refuses the query like any other with a write, and the sender repeats it as a write.
 
-So the sender chooses first (`resp/reading_scripts.py`, `client/reading_scripts.py`). A write that the leader answered
-without an entry would be unknown to its session, and a delayed copy of it could be executed again.
+So the sender chooses first (`resp/reading_scripts.py`, `client/sending/reading_scripts.py`). A write that the leader
+answered without an entry would be unknown to its session, and a delayed copy of it could be executed again.
 """
 
 import re

@@ -8,7 +8,7 @@ from tests.support.cluster_lab import run
 from tests.support.hosted import CLUSTER, Hosted
 from tfraft import Refused, aconnect
 from tfraft.adapters.network.grpc.server import connector
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.clusters import health
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.config import IN_PROCESS

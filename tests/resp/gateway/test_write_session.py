@@ -9,7 +9,7 @@ from tests.resp.counting import CountingClients
 from tests.resp.gateway_lab import follower, three_gateways
 from tests.support.recorder import eventually, run, run_virtually
 from tfraft import TcpCluster
-from tfraft.client.session import IDLE_S, MAX_UNANSWERED
+from tfraft.client.sending.session import IDLE_S, MAX_UNANSWERED
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, RegisterClient
 from tfraft.resp.gateway.leader_queue import BATCH_REQUESTS
 from tfraft.resp.gateway.write_session import NUMBER_STEP, STORED_BYTES, PendingRequest, WriteSession

@@ -23,8 +23,8 @@ from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.options import LOCAL_SERVER, Connect, Timeout, checked_timeout, command_option, with_credential_options
 from tfraft.cli.signals import Signals
 from tfraft.client.asynchronous import AsyncClient
-from tfraft.client.leases import AsyncLease
-from tfraft.client.locks import MAX_TTL_S
+from tfraft.client.locking.leases import AsyncLease
+from tfraft.client.locking.locks import MAX_TTL_S
 from tfraft.client.settings import CallSettings
 from tfraft.clusters.remote import connection
 from tfraft.clusters.remote.connect import open_connection

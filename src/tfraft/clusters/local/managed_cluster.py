@@ -8,7 +8,7 @@ from dataclasses import replace
 from types import TracebackType
 from typing import Final, Self
 
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.clusters.cluster import Cluster, ClusterInfo, Member, NodeState
 from tfraft.clusters.cluster_file import NodeRecord
 from tfraft.clusters.local.cluster_directory import ClusterDirectory, DirectorySettings

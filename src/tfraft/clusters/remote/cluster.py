@@ -14,7 +14,7 @@ from typing import Final, NoReturn, Self
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.grpc.server import connector, identify
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.clusters.cluster import Cluster, ClusterInfo, Member, NodeState
 from tfraft.clusters.leadership import Leadership
 from tfraft.clusters.remote.node_events import EventListener, EventSubscription, StepListener

@@ -10,7 +10,7 @@ from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.blocking import Client
 from tfraft.client.dropping import Usage
 from tfraft.client.fork_safe import Connection, ForkSafeConnection
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.clusters.remote.connection import ClusterConnection, NeedsGrpc
 from tfraft.errors import SettingError

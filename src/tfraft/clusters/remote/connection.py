@@ -19,8 +19,8 @@ from tfraft.adapters.network.tcp.link import OtherProtocol
 from tfraft.adapters.network.wire.identity import Claim, Identification, are_related
 from tfraft.adapters.network.wrong_port import identify_service
 from tfraft.backoff import Backoff
-from tfraft.client.leader_search import Deadline
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.leader_search import Deadline
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.clusters.remote.followed_server import FollowedServer
 from tfraft.clusters.remote.succession import (
     PATIENCE_S,

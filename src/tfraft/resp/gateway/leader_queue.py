@@ -25,7 +25,7 @@ from itertools import count, repeat
 from math import inf
 from typing import Final
 
-from tfraft.client.session import IDLE_S
+from tfraft.client.sending.session import IDLE_S
 from tfraft.core.busy import LIMIT_S, follower_is_busy, leader_is_busy
 from tfraft.core.configuration import ServerId
 from tfraft.core.overlap import Overlap

@@ -1,4 +1,4 @@
-"""The locks and elections of the Python client (`client/contender.py`).
+"""The locks and elections of the Python client (`client/locking/contender.py`).
 
 A lock is a hash with one expiring field for each *contender*, which holds it or waits for it. The name of the field is
 chosen by the client. Its value is a *token* in 20 digits, followed by a value of the client's. The contender with the

@@ -3,7 +3,7 @@
 from collections import OrderedDict
 from collections.abc import Generator, Iterable
 
-from tfraft.client.combined_writes import Retry
+from tfraft.client.sending.combined_writes import Retry
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import ClientRequest, RegisterClient
 from tfraft.node.clock import LogClock

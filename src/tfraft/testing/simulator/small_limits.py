@@ -7,7 +7,7 @@ from types import ModuleType
 from typing import Final
 
 from tfraft.client import pipeline
-from tfraft.client import session as client_session
+from tfraft.client.sending import session as client_session
 from tfraft.core import raft
 from tfraft.node import batch, pacing, snapshot_watch, snapshots
 from tfraft.node.service import drafts, large_transactions, limits, scripts

@@ -7,7 +7,7 @@ Each write stores its fencing token, and returns the one before, which must not 
 from contextlib import suppress
 from typing import Final
 
-from tfraft.client.leases import AsyncLease
+from tfraft.client.locking.leases import AsyncLease
 from tfraft.errors import LeaseLost, Refused, Unavailable
 from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S, PythonClient
 from tfraft.testing.simulator.random_streams import between, pick

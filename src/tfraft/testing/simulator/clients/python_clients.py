@@ -14,7 +14,7 @@ from random import Random
 from typing import Any, Final, TypeVar, cast
 
 from tfraft.client.asynchronous import AsyncClient
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest, NodeRequest, RegisterClient

@@ -4,9 +4,9 @@ from collections.abc import Callable, Collection, Mapping
 from typing import Any, TypeAlias
 
 from tfraft.client.conversion import Pairs, Several, Text, Word, each_of
-from tfraft.client.options import flags, numbers, search
 from tfraft.client.request import Request, command
-from tfraft.client.return_types import as_float_or_none, as_int, as_int_or_none, as_it_is, as_value, as_values
+from tfraft.client.typed.options import flags, numbers, search
+from tfraft.client.typed.return_types import as_float_or_none, as_int, as_int_or_none, as_it_is, as_value, as_values
 from tfraft.errors import CommandError
 
 Bound: TypeAlias = float | str

@@ -6,11 +6,11 @@ from dataclasses import replace
 from typing import Any, Final
 
 from tfraft.client.changes import ChangeKind
-from tfraft.client.contender import PAUSE_S
 from tfraft.client.conversion import Text, words_of
 from tfraft.client.fork_safe import ForkSafeConnection
-from tfraft.client.locks import PREFIX, LockOwner, owner_after
-from tfraft.client.routing import ClusterClient
+from tfraft.client.locking.contender import PAUSE_S
+from tfraft.client.locking.locks import PREFIX, LockOwner, owner_after
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.client.watch_position import WatchPosition, pattern_for
 from tfraft.client.watchers import AsyncWatcher

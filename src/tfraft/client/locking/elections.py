@@ -7,12 +7,12 @@ from functools import partial
 from math import inf
 from time import monotonic
 
-from tfraft.client.contender import PAUSE_S
 from tfraft.client.conversion import Word
 from tfraft.client.fork_safe import ForkSafeConnection
-from tfraft.client.leases import AsyncLease, Lease
-from tfraft.client.locks import PREFIX, Acquisition, LockOwner, LockRequest, acquire_blocking, owner_after
-from tfraft.client.routing import ClusterClient
+from tfraft.client.locking.contender import PAUSE_S
+from tfraft.client.locking.leases import AsyncLease, Lease
+from tfraft.client.locking.locks import PREFIX, Acquisition, LockOwner, LockRequest, acquire_blocking, owner_after
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.errors import Overloaded, Unavailable
 

@@ -4,9 +4,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from tfraft.client.conversion import Pairs, Several, Text, Word, each_of, pairs_of
-from tfraft.client.options import flags, search
 from tfraft.client.request import Request, command
-from tfraft.client.return_types import (
+from tfraft.client.typed.options import flags, search
+from tfraft.client.typed.return_types import (
     as_dict,
     as_dict_page,
     as_done,

@@ -4,9 +4,9 @@ from enum import Enum
 from typing import Any
 
 from tfraft.client.conversion import Pairs, Several, Text, Word, each_of, pairs_of
-from tfraft.client.options import Moment, Seconds, choice, expiry, flags, milliseconds, numbers, seconds
 from tfraft.client.request import Request, command
-from tfraft.client.return_types import (
+from tfraft.client.typed.options import Moment, Seconds, choice, expiry, flags, milliseconds, numbers, seconds
+from tfraft.client.typed.return_types import (
     as_bytes,
     as_done,
     as_flag,

@@ -3,9 +3,9 @@
 from collections.abc import AsyncIterator, Iterator
 from typing import Any
 
-from tfraft.client.commands import Commands
 from tfraft.client.conversion import Text
 from tfraft.client.request import Awaiting, Blocking
+from tfraft.client.typed.commands import Commands
 
 
 class BlockingScans(Commands, Blocking):

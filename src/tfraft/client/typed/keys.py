@@ -4,7 +4,8 @@ from functools import partial
 from typing import Any
 
 from tfraft.client.conversion import Several, Text, Word, each_of
-from tfraft.client.options import (
+from tfraft.client.request import Request, command
+from tfraft.client.typed.options import (
     Moment,
     Seconds,
     flags,
@@ -15,8 +16,7 @@ from tfraft.client.options import (
     unix_milliseconds,
     unix_seconds,
 )
-from tfraft.client.request import Request, command
-from tfraft.client.return_types import (
+from tfraft.client.typed.return_types import (
     as_done,
     as_flag,
     as_int,

@@ -4,9 +4,9 @@ from collections.abc import Collection
 from typing import Any
 
 from tfraft.client.conversion import Several, Text, each_of
-from tfraft.client.options import flags, numbers
 from tfraft.client.request import Request, command
-from tfraft.client.return_types import as_it_is, as_value
+from tfraft.client.typed.options import flags, numbers
+from tfraft.client.typed.return_types import as_it_is, as_value
 
 
 class BlockingPopCommands:

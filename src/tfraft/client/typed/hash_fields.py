@@ -3,11 +3,11 @@
 from collections.abc import Sequence
 from enum import Enum
 
-from tfraft.client import options
 from tfraft.client.conversion import Pairs, Text, Word, pairs_of
-from tfraft.client.options import Moment, Seconds, expiry, flags
 from tfraft.client.request import Request, command
-from tfraft.client.return_types import as_flag, as_ints, as_values_or_none
+from tfraft.client.typed import options
+from tfraft.client.typed.options import Moment, Seconds, expiry, flags
+from tfraft.client.typed.return_types import as_flag, as_ints, as_values_or_none
 from tfraft.errors import CommandError
 
 

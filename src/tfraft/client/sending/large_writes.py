@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator
 from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanager, nullcontext
 from typing import Final
 
-from tfraft.client.leader_search import Deadline
+from tfraft.client.sending.leader_search import Deadline
 from tfraft.errors import Unavailable
 
 LARGE_BYTES: Final = 64 * 1024

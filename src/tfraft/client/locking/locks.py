@@ -12,12 +12,12 @@ from contextlib import suppress
 from math import inf
 from typing import Any, Final, TypeVar
 
-from tfraft.client.contender import PAUSE_S, Contender, next_owner
 from tfraft.client.conversion import Text, Word, words_of
 from tfraft.client.encoded_command import prepare
 from tfraft.client.fork_safe import ForkSafeConnection
-from tfraft.client.leases import AsyncLease, Lease
-from tfraft.client.routing import ClusterClient
+from tfraft.client.locking.contender import PAUSE_S, Contender, next_owner
+from tfraft.client.locking.leases import AsyncLease, Lease
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.errors import LockNotAcquired, OutcomeUnknown, SettingError, Unavailable
 from tfraft.record import record

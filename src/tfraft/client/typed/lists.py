@@ -3,9 +3,9 @@
 from typing import Any
 
 from tfraft.client.conversion import Text, Word
-from tfraft.client.options import numbers
 from tfraft.client.request import Request, command
-from tfraft.client.return_types import as_done, as_int, as_int_or_none, as_ints, as_it_is, as_value, as_values
+from tfraft.client.typed.options import numbers
+from tfraft.client.typed.return_types import as_done, as_int, as_int_or_none, as_ints, as_it_is, as_value, as_values
 
 
 class ListCommands:

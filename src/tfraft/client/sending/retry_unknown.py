@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, TypeAlias, TypeVar
 
 from tfraft.client.background import BackgroundLoop
-from tfraft.client.leader_search import Deadline
+from tfraft.client.sending.leader_search import Deadline
 from tfraft.errors import OutcomeUnknown, TfRaftError, Unavailable
 
 A = TypeVar("A")

@@ -7,7 +7,7 @@ from functools import cached_property
 from typing import Any, Self
 
 from tfraft.client.background import BackgroundLoop
-from tfraft.client.contender import Contender
+from tfraft.client.locking.contender import Contender
 from tfraft.errors import Unavailable
 
 

@@ -17,7 +17,7 @@ from copy import copy
 from dataclasses import replace
 from typing import TypeAlias
 
-from tfraft.client.retry import (
+from tfraft.client.sending.retry import (
     NO_ANSWER,
     RequestOutcome,
     Result,
@@ -29,7 +29,7 @@ from tfraft.client.retry import (
     result_or_raise,
     verdict_of,
 )
-from tfraft.client.session import ClientSession
+from tfraft.client.sending.session import ClientSession
 from tfraft.core.requests import AnswerStatus, ClientRequest
 from tfraft.errors import OutcomeUnknown, TfRaftError
 

@@ -5,7 +5,7 @@ from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Hashable
 from typing import Final
 
-from tfraft.client.leader_search import Deadline
+from tfraft.client.sending.leader_search import Deadline
 from tfraft.core.requests import ClientRequest
 
 MAX_UNANSWERED: Final = 1000

@@ -4,9 +4,9 @@ from collections.abc import Collection
 from typing import Any
 
 from tfraft.client.conversion import Several, Text, Word, each_of
-from tfraft.client.options import flags, numbers, search
 from tfraft.client.request import Request, command
-from tfraft.client.return_types import as_flag, as_flags, as_int, as_page, as_set, as_value, as_values
+from tfraft.client.typed.options import flags, numbers, search
+from tfraft.client.typed.return_types import as_flag, as_flags, as_int, as_page, as_set, as_value, as_values
 
 
 class SetCommands:

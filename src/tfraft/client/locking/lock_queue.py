@@ -14,7 +14,7 @@ from typing import Any, Final, Protocol, Self
 
 from tfraft.client.conversion import result_in
 from tfraft.client.encoded_command import encode, transaction
-from tfraft.client.routing import ClusterClient
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.errors import TfRaftError
 
 ACTIVE: Final = 3

@@ -18,8 +18,8 @@ from typing import Any, Final
 
 from tfraft.client.conversion import result_in
 from tfraft.client.encoded_command import encode
-from tfraft.client.lock_queue import LockQueue
-from tfraft.client.routing import ClusterClient
+from tfraft.client.locking.lock_queue import LockQueue
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.client.waiting import held_query
 from tfraft.errors import CommandError, LeaseLost, Refused, TfRaftError

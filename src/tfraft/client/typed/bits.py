@@ -5,7 +5,7 @@ from typing import Any, Final, Self
 
 from tfraft.client.conversion import Text, Word
 from tfraft.client.request import Request, command
-from tfraft.client.return_types import as_int, as_it_is
+from tfraft.client.typed.return_types import as_int, as_it_is
 
 _WRAP: Final = "WRAP"
 

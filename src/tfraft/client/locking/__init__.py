@@ -1,0 +1,1 @@
+"""Locks, leases and elections. `contender.py` explains how they work."""

@@ -1,0 +1,25 @@
+"""All typed methods in one class."""
+
+from tfraft.client.typed.bits import BitCommands
+from tfraft.client.typed.blocking_pops import BlockingPopCommands
+from tfraft.client.typed.hash_fields import HashFieldCommands
+from tfraft.client.typed.hashes import HashCommands
+from tfraft.client.typed.keys import KeyCommands
+from tfraft.client.typed.lists import ListCommands
+from tfraft.client.typed.sets import SetCommands
+from tfraft.client.typed.sorted_sets import SortedSetCommands
+from tfraft.client.typed.strings import StringCommands
+
+
+class Commands(
+    StringCommands,
+    BitCommands,
+    HashCommands,
+    HashFieldCommands,
+    SetCommands,
+    ListCommands,
+    SortedSetCommands,
+    BlockingPopCommands,
+    KeyCommands,
+):
+    """The typed methods; subclasses define how they are sent."""
