@@ -174,7 +174,8 @@ def _answer(client: ClientState, command: ConnectionCommand, args: list[bytes]) 
 
 
 class _PendingChange:
-    """The `Blocker` of a request whose answer changes how later ones are executed, as that of WATCH does."""
+    """The `Blocker` of a request whose answer changes how later ones are executed, as that of WATCH does, or that
+    they could overtake (see `commands.sessions`)."""
 
     is_blocked = False
 
@@ -191,8 +192,9 @@ class _PendingChange:
 
 
 def _ask_cluster(client: ClientState, order: Order, ask: ClusterReply) -> None:
-    slot = client.slot(_PendingChange(client, ask.then) if ask.changes_connection else ask.then)
     request = ask.request
+    has_own_session = isinstance(request, ClientRequest) and request.client_id > 0
+    slot = client.slot(_PendingChange(client, ask.then) if ask.changes_connection or has_own_session else ask.then)
     if order is Order.FREE:
         client.server.gateway.request(request, slot.on_answer)
     elif isinstance(request, ClientRequest) and ask.seems_to_read and not client.replies.open_writes:

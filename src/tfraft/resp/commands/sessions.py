@@ -7,6 +7,9 @@
 
 A client numbers its commands, and sends one with an unknown outcome again with the same number. `lowest` confirms that
 it has the replies to all lower numbers, so that they can be deleted. RUN also accepts EXEC, for a transaction.
+
+A RUN is the only open request of its connection. Nothing else would keep it in order: any write may be refused and sent
+again, other writes are in the session of the node, and the numbers of a client need not rise.
 """
 
 import re
@@ -70,7 +73,7 @@ def use(client: ClientState, args: list[bytes]) -> bytes:
     arity=-4,
     flags="noscript loading stale fast not_queued",
     rank=Rank.WRITE,
-    order=Order.WRITE,
+    order=Order.LAST,
 )
 def run(client: ClientState, args: list[bytes]) -> Result:
     """Execute a command once. If the number was used before, return the stored reply."""

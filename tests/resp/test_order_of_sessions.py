@@ -1,0 +1,78 @@
+"""A connection keeps the order of its writes, although a session orders only its own."""
+
+import asyncio
+from contextlib import AsyncExitStack, asynccontextmanager
+from types import SimpleNamespace
+
+import pytest
+
+from tests.resp.resp_lab import Client, lab, on_both_loops, requests
+from tests.resp.test_order_in_a_cluster import three_nodes
+from tests.support.recorder import run
+from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.node.service.shortage import NO_MEMORY
+from tfraft.resp.gateway.gateway import NodeGateway
+from tfraft.resp.limits import RespLimits
+from tfraft.resp.server import RespServer
+
+
+@asynccontextmanager
+async def client_of(node, connect):
+    async with AsyncExitStack() as stack:
+        gateway = NodeGateway(node, connect, 20.0, asyncio.get_running_loop())
+        stack.push_async_callback(gateway.close)
+        server = RespServer("127.0.0.1", 0, gateway, RespLimits(), durable=False)
+        await server.start()
+        stack.push_async_callback(server.stop)
+        client = Client(*await asyncio.open_connection("127.0.0.1", server.port))
+        stack.push_async_callback(client.close)
+        yield client
+
+
+@pytest.mark.parametrize("server", ["a", "b"], ids=["leader", "follower"])
+def test_session_run_does_not_overtake_a_write_in_the_expired_session_of_the_node(server):
+    async def scenario():
+        async with three_nodes() as (network, nodes), client_of(nodes[server], network.connect) as client:
+            await client.replies_to(requests("SET k old"))
+            nodes["a"]._machine._sessions.clear()
+            await client.replies_to(requests("SESSION OPEN"))
+            await client.ask(requests("SET k a\nSESSION RUN 1 SET k b"), b"+OK\r\n+OK\r\n")
+            await client.ask(requests("GET k"), b"$1\r\nb\r\n")
+
+    run(scenario())
+
+
+@pytest.mark.parametrize("later", ["SESSION RUN 2 DEL k", "SESSION USE {other}\nSESSION RUN 1 DEL k"])
+def test_session_run_whose_refusal_is_lost_is_not_overtaken(later):
+    async def scenario():
+        async with three_nodes() as (network, nodes):
+            limits = nodes["a"].service.limits
+
+            def connect(server, address):
+                connection = network.connect(server, address)
+
+                async def request(request, timeout_s):
+                    answer = await connection.request(request, timeout_s)
+                    shortage, limits.shortage = limits.shortage, None
+                    return answer if shortage is None else Answer(AnswerStatus.TIMEOUT)
+
+                return SimpleNamespace(request=request, close=connection.close)
+
+            async with client_of(nodes["b"], connect) as client:
+                other = int((await client.replies_to(requests("SESSION OPEN")))[1:])
+                await client.replies_to(requests("SESSION OPEN\nSET k old"))
+                limits.shortage = NO_MEMORY
+                await client.replies_to(requests("SESSION RUN 1 SET k new\n" + later.format(other=other)))
+                await client.ask(requests("EXISTS k"), b":0\r\n")
+
+    run(scenario())
+
+
+@pytest.mark.parametrize("first", ["SESSION RUN 1 INCR n", "MULTI\nINCR n\nSESSION RUN 1 EXEC"])
+@pytest.mark.parametrize("later", ["INCR n", "GET n", "BLPOP q 0", "SESSION RUN 2 INCR n", "SESSION CLOSE"])
+@on_both_loops
+async def test_nothing_is_sent_while_a_session_run_is_open(first, later):
+    async with lab() as one:
+        one.gateway.holds = True
+        await (await one.client()).ask(requests(f"SESSION USE 1\n{first}\n{later}"), b"+OK\r\n")
+        assert len(one.gateway.asked) == 1
