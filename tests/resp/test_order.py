@@ -176,7 +176,7 @@ async def test_a_refused_stale_read_shows_the_age_of_the_state() -> None:
 async def test_each_outcome_has_its_own_error_and_the_connection_stays_open() -> None:
     """A dropped connection would make clients send the write again."""
     refused = {
-        AnswerStatus.NOT_LEADER: b"-CLUSTERDOWN No Raft leader\r\n",
+        AnswerStatus.NOT_LEADER: b"-CLUSTERDOWN why\r\n",
         AnswerStatus.TIMEOUT: b"-UNKNOWN outcome: the write may or may not have been executed\r\n",
         AnswerStatus.OVERLOADED: b"-BUSY why\r\n",
         AnswerStatus.SESSION_EXPIRED: b"-SESSIONEXPIRED why\r\n",

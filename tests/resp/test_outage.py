@@ -191,4 +191,4 @@ async def test_waiting_client_is_sent_away_by_a_server_that_is_behind_its_leader
         client.send(requests("BLPOP jobs 0"))
         await eventually(lambda: one.server.state.blocked_clients.count == 1)
         spend(0, replace(FOLLOWER, is_behind=True))
-        assert await client.read_until_closed() == NO_LEADER
+        assert (await client.read_until_closed()).startswith(b"-CLUSTERDOWN a does not keep up with the leader ")

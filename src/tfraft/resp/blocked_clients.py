@@ -78,12 +78,12 @@ class BlockedClients:
         blocking = client.blocking = self.commands[ticket] = BlockingCommand(self, client, command, args, ticket, once)
         blocking.send()
 
-    def end_all(self) -> None:
+    def end_all(self, cause: str = "") -> None:
         """End all waits with an error, without waiting for a leader. What was taken for them is put back.
 
         If a command is on its way, it ends with its answer."""
         for command in list(self.commands.values()):
-            command.abandon()
+            command.abandon(cause)
 
     def stop(self) -> None:
         """End all waits, as the server is shutting down. Only clients that were served by then get a reply."""

@@ -15,7 +15,7 @@ from typing import Final, Protocol
 
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp.gateway.gateway import Gateway
-from tfraft.resp.protocol.answers import NO_LEADER, UNKNOWN, reply_to_write
+from tfraft.resp.protocol.answers import UNKNOWN, cluster_down, reply_to_write
 from tfraft.resp.protocol.resp2 import NIL_ARRAY
 from tfraft.resp.reply_queue import ReplySlot
 from tfraft.resp.store_commands import args_for_store
@@ -140,12 +140,12 @@ class BlockingCommand:
             else:
                 self._unblock()
 
-    def abandon(self) -> None:
-        """Stop waiting with an error, as there is no leader. The other servers may have served the client meanwhile.
+    def abandon(self, cause: str) -> None:
+        """Stop waiting with an error that names `cause`. The other servers may have served the client meanwhile.
 
         An item that they have popped is put back. One that they have moved may have been seen at its new place."""
         may_have_effect = self._attempts and self._command.writes and not is_pop(self._command)
-        self.end(UNKNOWN if may_have_effect else NO_LEADER, at_once=True)
+        self.end(UNKNOWN if may_have_effect else cluster_down(cause), at_once=True)
 
     def _on_called(self) -> None:
         if self._is_finished or not self._is_called:
@@ -178,14 +178,14 @@ class BlockingCommand:
     def _on_failure(self, answer: Answer) -> None:
         # Only a TF.BLOCK can be repeated without taking a second item.
         if answer.status in _UNKNOWN and not (self.is_blocked and self._attempts):
-            self._last_reply = reply_to_write(answer) if self._command.writes else NO_LEADER
+            self._last_reply = reply_to_write(answer) if self._command.writes else cluster_down(answer.reason)
             self._leave(has_failed=True)
         elif not self.is_blocked:
             self._finish(reply_to_write(answer))
         elif self._is_ending:
             self._leave(has_failed=True)
         elif answer.status in _NO_LEADER:  # This server may hear the leader, but cannot reach it.
-            self.abandon()
+            self.abandon(answer.reason)
         else:
             self._retry_later()
 

@@ -39,7 +39,7 @@ class OutageWatch:
                 client = connection.client
                 if client is not None and _must_leave(client, has_just_begun=not self._was_cut_off):
                     connection.send_away()
-            self._server.blocked_clients.end_all()
+            self._server.blocked_clients.end_all(self._server.leader_contact.cause)
             if not self._was_cut_off:
                 self._server.blocked_clients.reports.give_back_held()
         elif self._was_cut_off:

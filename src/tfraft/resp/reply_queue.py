@@ -31,7 +31,7 @@ from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.ports import OnAnswer
 from tfraft.resp.limits import MAX_OPEN_COMMANDS, OUTPUT_HIGH_WATER_BYTES
 from tfraft.resp.lookups import LIKE_GET
-from tfraft.resp.protocol.answers import DISK_FULL, OutageError, reply_to_read, reply_to_stale_read, reply_to_write
+from tfraft.resp.protocol.answers import DISK_FULL, OutageError, reply_to_read, reply_to_write
 from tfraft.resp.protocol.resp2 import to_resp2
 from tfraft.resp.statistics import Statistics
 from tfraft.store.replies import NIL
@@ -166,7 +166,7 @@ class ReplyQueue:
             del self.held[reads[0]]
             self.unsent_bytes -= len(answer.response)
             self.read_index = max(self.read_index, answer.index)
-            reads.popleft().fill(answer.response or reply_to_read(answer))
+            reads.popleft().fill(reply_to_read(answer))
         if not reads:
             self.read_index = 0
         if self.slots and (not reads or self.unsent_bytes > OUTPUT_HIGH_WATER_BYTES):
@@ -288,10 +288,6 @@ class ReplySlot:
         """Like `on_read`, for a script that only seems to read. It is repeated as a write if the leader refuses it."""
         # No state is that old, so the command is repeated.
         self.on_read(replace(answer, index=-1) if is_refused_write(answer.response) else answer)
-
-    def on_stale_read(self, answer: Answer) -> None:
-        """Like `on_read`, for a read that may be stale."""
-        self.on_read(answer if answer.status is _OK else replace(answer, response=reply_to_stale_read(answer)))
 
     def on_write(self, answer: Answer) -> None:
         """Handle the answer to a write that was counted as open."""

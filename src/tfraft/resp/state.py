@@ -455,8 +455,7 @@ class ClientState:
         if mode.consistency is _LINEARIZABLE:
             self.server.gateway.read(command, slot.on_read)
             return
-        on_answer = slot.on_stale_read if mode.consistency is Consistency.STALE else slot.on_read
-        self.server.gateway.request(ClientQuery(command, mode.consistency, mode.max_staleness_s), on_answer)
+        self.server.gateway.request(ClientQuery(command, mode.consistency, mode.max_staleness_s), slot.on_read)
 
     def send_write(self, request: ClientCall, slot: ReplySlot, mark: bytes = b"") -> None:
         """Send a write whose reply goes to `slot`. No read may be open. `mark` is from `TrackedKeys.mark`."""

@@ -456,7 +456,7 @@ def test_a_request_is_repeated_only_a_few_times_after_unknown_outcomes():
             for number in range(1 + MAX_REPEATS):
                 await lab.batch("b", number)
                 lab.answer("b", UNKNOWN, number)
-            assert await lab.answered("read") == [UNKNOWN]
+            assert await lab.answered("read") == [Answer(AnswerStatus.TIMEOUT, reason="the leader b does not answer")]
 
     run_virtually(scenario())
 

@@ -14,7 +14,7 @@ from tfraft.node.status import NodeStatus
 from tfraft.record import record
 from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.declaration import Declarations, DelayedReply
-from tfraft.resp.protocol.answers import NO_LEADER
+from tfraft.resp.protocol.answers import cluster_down
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.rank import Rank
 from tfraft.store import replies
@@ -107,7 +107,7 @@ def shards(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
 
 def _topology(show: Format, client: ClientState) -> bytes | DelayedReply:
     if is_cut_off(client.server):
-        return NO_LEADER
+        return cluster_down(client.server.leader_contact.cause)
     return reply_about_servers(show, client)
 
 

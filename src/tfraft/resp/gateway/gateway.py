@@ -58,8 +58,8 @@ class Gateway(Protocol):
     def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
         """Execute `request` on this node or the leader. `on_answer` is called exactly once.
 
-        The status is OK, REFUSED, OVERLOADED, SESSION_EXPIRED, NOT_LEADER (certainly not executed: no leader was found
-        in time) or, for a write, TIMEOUT (it may have been executed, or may still be). Writes are executed in the order
+        The status is OK, REFUSED, OVERLOADED, SESSION_EXPIRED, NOT_LEADER (certainly not executed: see `causes` for the
+        reason) or, for a write, TIMEOUT (it may have been executed, or may still be). Writes are executed in the order
         of the calls. Reads may overtake them and each other, which `Answer.index` shows.
 
         If `on_answer` is a method of an object whose `has_left` is true, a read is not repeated."""

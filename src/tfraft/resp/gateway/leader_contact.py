@@ -1,5 +1,6 @@
 """Tells an outage from an ordinary election."""
 
+from tfraft.resp.gateway.causes import cut_off
 from tfraft.resp.gateway.gateway import Gateway, leader_wait_s
 
 
@@ -9,6 +10,12 @@ class LeaderContact:
     def __init__(self, gateway: Gateway) -> None:
         self._gateway = gateway
         self._lost_at_s: float | None = None
+
+    @property
+    def cause(self) -> str:
+        """What clients are told while the node is cut off (see `causes`)."""
+        status = self._gateway.status()
+        return cut_off(status.server_id, status.leader_id)
 
     def is_cut_off(self, now_s: float) -> bool:
         """Whether the node is behind its leader, or has had none for as long as a request waits for one.

@@ -45,6 +45,7 @@ from tfraft.node.postponing import POSTPONED
 from tfraft.node.service.store_service import StoreService
 from tfraft.ports import OnAnswer, PeerConnection, partial_reads_of
 from tfraft.record import record
+from tfraft.resp.gateway.causes import cause_at, shutting_down
 from tfraft.resp.gateway.peer_connections import PeerConnections
 from tfraft.resp.gateway.write_session import PendingRequest, RequestState, WriteSession
 from tfraft.version import CHAINS_SINCE
@@ -201,7 +202,7 @@ class LeaderQueue:
         unanswered += [pending for batch in self._in_flight.values() for pending in batch.take()]
         self._waiting, self._local = [], deque()
         for pending in unanswered:
-            pending.fail()
+            pending.fail(shutting_down(self._node.server_id))
         for task in self._in_flight:
             task.cancel()
         return list(self._in_flight)
@@ -255,7 +256,7 @@ class LeaderQueue:
             self._waiting = [item for item in self._waiting if item[0] not in late]
             heapify(self._waiting)
         for pending in late.values():
-            pending.fail()
+            pending.fail(self._cause_for(pending))
         self._send_waiting()
 
     # --- Requests to this node ---
@@ -311,7 +312,7 @@ class LeaderQueue:
         while self._has_local() and self._local[0].ends_at <= now:
             pending = self._local.popleft()
             if still_leads or self._local_only:
-                pending.fail()
+                pending.fail(self._cause_for(pending))
             else:  # The next leader may know the outcome.
                 self._handle_answer(pending, Answer(AnswerStatus.TIMEOUT))
         if self._local and self._timeout_timer is None:
@@ -446,7 +447,7 @@ class LeaderQueue:
             if repeats_reads or type(pending.request) is not ClientQuery:
                 self._handle_answer(pending, Answer(AnswerStatus.TIMEOUT))
             else:
-                pending.fail()
+                pending.fail(self._cause_for(pending))
 
     def _batch_done(self, task: "asyncio.Task[None]") -> None:
         del self._in_flight[task]
@@ -474,8 +475,20 @@ class LeaderQueue:
             case AnswerStatus.REFUSED | AnswerStatus.SESSION_EXPIRED if self._may_retry_in_session(pending, answer):
                 pending.deadline = self._loop.time() + self._timeouts.leader_wait_s
                 self._retry(pending, answer)
+            case AnswerStatus.TIMEOUT:
+                pending.reason = answer.reason
+                pending.finish(replace(answer, reason=self._cause_for(pending)))
             case _:
                 pending.finish(answer)
+
+    def _cause_for(self, pending: PendingRequest) -> str:
+        """Why a request is given up now."""
+        if self._local_only and pending.reason:  # A stale read needs no leader.
+            return pending.reason
+        is_unanswered = pending.state is not RequestState.WAITING or pending.maybe_executed or bool(self._in_flight)
+        if self._session is not None and not self._session.client_id:
+            return cause_at(self._node, self._session.refusal, is_unanswered=is_unanswered, lacks_session=True)
+        return cause_at(self._node, pending.reason, is_unanswered=is_unanswered, lacks_session=False)
 
     def _may_retry_in_session(self, pending: PendingRequest, answer: Answer) -> bool:
         """Whether a request may have been refused because of the session of this node, and is to be sent again."""

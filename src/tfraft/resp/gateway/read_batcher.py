@@ -18,6 +18,7 @@ from tfraft.core.state import Role
 from tfraft.node.applying import QueryWithCallback, ReadBatch
 from tfraft.node.node import RaftNode
 from tfraft.ports import OnAnswer
+from tfraft.resp.gateway.causes import shutting_down
 from tfraft.resp.gateway.leader_queue import LeaderQueue
 from tfraft.resp.gateway.write_batcher import GATHER_S
 
@@ -65,7 +66,7 @@ class ReadBatcher:
         """Answer all open reads now. No read may follow."""
         for batch in self._batches:
             for _, on_answer in batch.take():
-                on_answer(Answer(AnswerStatus.NOT_LEADER))
+                on_answer(Answer(AnswerStatus.NOT_LEADER, reason=shutting_down(self._node.server_id)))
 
     def _send_when_complete(self, batch: ReadBatch, count: int, latest: float) -> None:
         """Send the batch, unless the last iteration of the event loop has added to its `count` reads. Then check again

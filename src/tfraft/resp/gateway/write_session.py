@@ -125,13 +125,13 @@ class PendingRequest:
         self.state = RequestState.ANSWERED
         self.on_answer(outcome_of_write(answer, self.maybe_executed) if self.is_write else answer)
 
-    def fail(self) -> None:
-        """Answer that the request has failed, and whether it may have been executed."""
+    def fail(self, cause: str) -> None:
+        """Answer that the request has failed for this `cause`, and whether it may have been executed."""
         self._leave_session()
         unknown = self.is_write and (self.maybe_executed or self.state in (RequestState.LOCAL, RequestState.REMOTE))
         self.state = RequestState.ANSWERED
         status = AnswerStatus.TIMEOUT if unknown else AnswerStatus.NOT_LEADER
-        self.on_answer(Answer(status, reason=self.reason))
+        self.on_answer(Answer(status, reason=cause))
 
     def _leave_session(self, response: bytes = b"") -> None:
         """Note that the request will not be sent again."""
@@ -159,6 +159,7 @@ class WriteSession:
         "_unanswered",
         "_window",
         "must_pause",
+        "refusal",
     )
 
     def __init__(self, register: Callable[[RegisterClient, OnAnswer], object], on_resume: Callable[[], None]) -> None:
@@ -175,6 +176,8 @@ class WriteSession:
         # The first number is the lowest. See `ClientSession` for why this is not a plain dict.
         self._unanswered: OrderedDict[int, None] = OrderedDict()
         self.must_pause = True
+        self.refusal = ""
+        """Why the last attempt to open a session has failed."""
 
     @property
     def client_id(self) -> int:
@@ -261,6 +264,7 @@ class WriteSession:
 
     def _opened(self, answer: Answer) -> None:
         self._is_opening = False
+        self.refusal = answer.reason
         if answer.status is AnswerStatus.OK:
             self._client_id = int(answer.response)
             self._next = self._lowest = 1

@@ -40,11 +40,9 @@ def reply_to_read(answer: Answer) -> bytes:
     return answer.response if answer.status is AnswerStatus.OK else _refusal(answer)
 
 
-def reply_to_stale_read(answer: Answer) -> bytes:
-    """The reply to a read that may be stale. If this node is too far behind, the error says how far."""
-    if answer.status is AnswerStatus.NOT_LEADER and answer.reason:
-        return OutageError(replies.error(b"CLUSTERDOWN " + answer.reason.encode()))
-    return reply_to_read(answer)
+def cluster_down(cause: str) -> bytes:
+    """The error for a request that was given up, and has had no effect. `cause` is empty if there is no leader."""
+    return OutageError(replies.error(b"CLUSTERDOWN " + cause.encode())) if cause else NO_LEADER
 
 
 def _refusal(answer: Answer) -> bytes:
@@ -62,4 +60,4 @@ def _refusal(answer: Answer) -> bytes:
             text = b"UNKNOWN outcome: the command may have been partly executed, as " + reason
             return OutageError(replies.error(text))
         case _:
-            return NO_LEADER
+            return cluster_down(answer.reason)
