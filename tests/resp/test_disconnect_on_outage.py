@@ -108,6 +108,14 @@ async def test_full_disk_ends_the_connection():
         assert await client.read_until_closed() == b""
 
 
+@pytest.mark.lua
+@on_both_loops
+async def test_error_of_a_script_that_has_written_is_not_taken_for_a_full_disk():
+    async with lab(LIMITS) as one:
+        script = request("EVAL", "redis.call('INCR', 'n') return redis.error_reply('BUSY the disk of a user')", "0")
+        await (await one.client()).ask(script, b"-BUSY the disk of a user\r\n")
+
+
 @on_both_loops
 async def test_full_disk_is_reported_if_a_later_request_is_on_its_way():
     async with lab(LIMITS) as one:
@@ -245,3 +253,18 @@ async def test_item_of_a_client_that_disconnects_is_put_back_only_after_a_refusa
         for client in list(tickets._held):
             tickets._end_hold(client)
         await eventually(lambda: reports(one) == [report])
+
+
+@pytest.mark.lua
+@pytest.mark.parametrize("code", ["BUSY", "OOM", "UNKNOWN", "CLUSTERDOWN", "EXECABORT"])
+@pytest.mark.parametrize("is_refused", [False, True])
+@on_both_loops
+async def test_error_of_a_script_puts_an_item_back_only_if_the_script_was_refused(long_hold, code, is_refused):
+    async with lab(LIMITS) as one:
+        worker = await one.client()
+        await worker.ask(requests("RPUSH q a\nBRPOP q 0"), POPPED)
+        one.gateway.refusals += [Answer(AnswerStatus.OVERLOADED, reason="x")] * is_refused
+        await worker.replies_to(request("EVAL", f"return redis.error_reply('{code} x')", "0"))
+        await worker.close()
+        await eventually(lambda: not one.server.connections)
+        assert bool(one.server.state.blocked_clients.reports._held) != is_refused

@@ -231,7 +231,7 @@ class ReplySlot:
         """Whether the end of the connection is to replace `reply`. If so, its error is counted as usual."""
         queue = self._queue
         is_last = self.count == 1 and bool(queue.slots) and queue.slots[-1] is self
-        if type(reply) is not OutageError and not (is_last and reply.startswith(DISK_FULL)):
+        if type(reply) is not OutageError and not (is_last and DISK_FULL.match(reply)):
             return False
         queue.statistics.count_error(reply, self.command)
         return True

@@ -32,7 +32,6 @@ from tfraft.store.waiters import SERVER_BYTES
 
 logger = logging.getLogger(__name__)
 
-_REFUSALS: Final = ("CLUSTERDOWN", "UNKNOWN", "OOM", "BUSY", "EXECABORT")
 _TWO_REPLIES: Final = b"\x92"
 """The first byte of the reply to a TF.EACH of two commands, and of no reply in RESP."""
 
@@ -113,7 +112,7 @@ class ServerState:
         token = self.run_id[:SERVER_BYTES].encode()
         self.blocked_clients = BlockedClients(gateway, loop, token, limits.at_most_once_keys)
         self.blocked_clients.holds_confirmations = limits.disconnect_on_outage
-        self.blocked_clients.reports.count_refusals = lambda: sum(self.statistics.errors[code] for code in _REFUSALS)
+        self.blocked_clients.reports.count_refusals = lambda: self.statistics.refusals
         self.tracked = TrackedKeys(gateway, token, self.clients)
         self.notifier = KeyspaceNotifier(gateway, self.subscribers, limits.notify_keyspace_events)
         self.started_at_s, self.started_at_wall_s = loop.time(), time.time()

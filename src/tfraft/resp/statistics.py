@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 from tfraft.node.counters import Histogram, Sample
 from tfraft.resp.lookups import Lookups
+from tfraft.resp.protocol.answers import is_refusal
 
 _SHOWN_ERRORS = 128
 """Maximum number of error codes that are counted separately, as in Redis, so that clients cannot fill the memory with
@@ -27,6 +28,7 @@ class Statistics:
         "operations_per_s",
         "output_bytes",
         "output_limit_disconnections",
+        "refusals",
         "rejected",
         "rejected_connections",
         "timed",
@@ -35,6 +37,8 @@ class Statistics:
     )
 
     def __init__(self) -> None:
+        self.refusals = 0
+        """Number of commands that have failed for lack of a leader or of room. It is never reset."""
         self.reset()
 
     def reset(self) -> None:
@@ -69,6 +73,7 @@ class Statistics:
     def count_error(self, reply: bytes, name: str) -> None:
         """Count an error reply to the command `name`, by its error code."""
         self.failed[name] += 1
+        self.refusals += is_refusal(reply, name)
         code = reply[1:40].split(None, 1)[0].decode(errors="replace")
         self.errors[code if code in self.errors or len(self.errors) < _SHOWN_ERRORS else "OTHER"] += 1
 

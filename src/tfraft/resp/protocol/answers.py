@@ -5,9 +5,11 @@ error, and the connection stays open. Client libraries do not retry any of the o
 With `disconnect_on_outage`, the connection is closed instead (see `reply_queue`).
 """
 
+import re
 from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.node.service.script_stops import TOO_LATE
 from tfraft.store import replies
 from tfraft.store.growth import OUT_OF_MEMORY
 
@@ -18,10 +20,28 @@ class OutageError(bytes):
     __slots__ = ()
 
 
+class _BusyError(bytes):
+    """The same for a BUSY."""
+
+    __slots__ = ()
+
+
 NO_LEADER: Final = OutageError(b"-CLUSTERDOWN No Raft leader\r\n")
 UNKNOWN: Final = OutageError(b"-UNKNOWN outcome: the write may or may not have been executed\r\n")
-DISK_FULL: Final = b"-BUSY the disk of "
-"""The start of the error for a write that has no room on a disk, also if a script has tried it."""
+DISK_FULL: Final = re.compile(rb"-BUSY the disk of \S+ has no room for more data and the next snapshot")
+"""The start of the error for a write that has no room on a disk. If a script has tried the write, the error is the
+script's reply, so only the whole sentence tells it from the script's own errors."""
+
+_REFUSALS: Final = (b"-CLUSTERDOWN ", b"-UNKNOWN ", b"-OOM ", b"-BUSY ", b"-EXECABORT ")
+_REFUSALS_OF_SCRIPTS: Final = (b"-OOM " + OUT_OF_MEMORY.encode(), TOO_LATE, b"-EXECABORT Transaction discarded because")
+_MAY_RUN_SCRIPTS: Final = ("EVAL", "FCALL", "SESSION|RUN")
+
+
+def is_refusal(error: bytes, command: str) -> bool:
+    """Whether `command` has failed for lack of a leader or of room. A script may use the same codes for its errors."""
+    if type(error) in (OutageError, _BusyError) or not command.startswith(_MAY_RUN_SCRIPTS):
+        return error.startswith(_REFUSALS)
+    return error.startswith(_REFUSALS_OF_SCRIPTS) or DISK_FULL.match(error) is not None
 
 
 def reply_to_write(answer: Answer) -> bytes:
@@ -53,7 +73,7 @@ def _refusal(answer: Answer) -> bytes:
         case AnswerStatus.OVERLOADED if answer.reason == OUT_OF_MEMORY:
             return replies.error(b"OOM " + reason)
         case AnswerStatus.OVERLOADED:
-            return replies.error(b"BUSY " + reason)
+            return _BusyError(replies.error(b"BUSY " + reason))
         case AnswerStatus.REFUSED:
             return replies.error(b"ERR " + reason)
         case AnswerStatus.FAILED:
