@@ -95,6 +95,8 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
 
 def _must_wait_for_replies(client: ClientState, command: Command, args: list[bytes]) -> bool:
     values = COUNTERS[command.name](args) if command.name in COUNTERS else 0
+    if (values or "runs_lua" in command.flags) and not client.replies.admits_large_write():
+        return True
     return values > 0 and values * client.replies.pending > open_values_like(client, args)
 
 
@@ -130,7 +132,7 @@ def _track(client: ClientState, tracking: Tracking, command: Command, args: list
     if not mark:
         tracked.add(client, keys_read_by(command, args) if tracking.wants_reads else ())
         return None
-    if client.replies.open_reads:
+    if client.replies.open_reads or (client.replies.open_writes and _must_wait_for_replies(client, command, args)):
         return False
     client.record_command(command.name, args)
     encoded = codec.encode(args_for_store(command, args, client.in_resp2, client.database))
@@ -147,6 +149,8 @@ def _dispatch_connection_command(client: ClientState, command: ConnectionCommand
     if queue.open_reads and command.order in (Order.WRITE, Order.LAST):
         return False
     if queue.open_writes and command.order is Order.LAST:
+        return False
+    if command.order is Order.WRITE and not queue.admits_large_write():
         return False
     if command.is_due is not None and not command.is_due(client, args):
         return False

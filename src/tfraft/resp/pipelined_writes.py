@@ -76,6 +76,7 @@ def execute_run(client: ClientState, first: list[bytes]) -> bool:
     client.record_commands(names)
     run = PipelineSlot(client.replies, names, client.in_resp2)
     client.replies.open_writes += 1
+    client.replies.more_in_runs += run.count - 1
     first = in_database(client.database, first) if client.database else first
     client.server.gateway.write([codec.encode(first), *commands], run.on_write, values)
     return True
@@ -98,6 +99,8 @@ def _following_writes(client: ClientState, values: int) -> tuple[list[str], list
             break
         if counter and (own := counter(args)):
             if max_values is None:
+                if not client.replies.admits_large_write():
+                    break
                 max_values = min(BATCH_VALUES, open_values_like(client, args) + own * (1 - client.replies.pending))
             if values + own > max_values:
                 break
@@ -143,6 +146,8 @@ class PipelineSlot(ReplySlot):
     def on_write(self, answer: Answer) -> None:
         """Handle the answer to the whole run. An answer other than OK applies to each command."""
         self._queue.open_writes -= 1
+        self._queue.more_in_runs -= self.count - 1
+        self._queue.adjust_write_window(len(answer.response), self.count)
         self._queue.has_failed_write = answer.status is not AnswerStatus.OK
         if not self._queue.has_failed_write:
             self.fill(answer.response)

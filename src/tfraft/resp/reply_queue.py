@@ -45,9 +45,11 @@ _SCRIPT_CALLS: Final = ("EVAL", "EVALSHA", "FCALL", "EXEC")
 """These are sent as reads if their scripts cannot write (see `reading_scripts`), but repeated as writes."""
 
 OPEN_BYTES: Final = 4 * 1024 * 1024
-"""A read waits if the replies to the open ones are expected to be larger than this."""
+"""A request waits if the replies to the open ones are expected to be larger than this."""
 FIRST_READ_WINDOW: Final = 32
+FIRST_WRITE_WINDOW: Final = 32
 WINDOW_GROWTH: Final = 32
+_SMALL_REPLY_BYTES: Final = OPEN_BYTES // MAX_OPEN_COMMANDS
 
 NO_REPLY: Final = b"-ERR this request has ended without a reply\r\n"
 """Filling a slot with this very object drops it. The text is never sent."""
@@ -66,12 +68,15 @@ class ReplyQueue:
 
     __slots__ = (
         "_write",
+        "_write_window",
         "disconnects_on_outage",
         "dropped",
         "has_failed_write",
         "has_left",
         "held",
+        "is_window_used",
         "largest_bytes",
+        "more_in_runs",
         "on_change",
         "on_drop",
         "open_reads",
@@ -112,6 +117,11 @@ class ReplyQueue:
         self.read_window = FIRST_READ_WINDOW
         """Reads whose replies may have any size wait while this many requests are open."""
         self.open_writes = 0
+        self.more_in_runs = 0
+        """A run counts as one open write. This is the number of their other commands."""
+        self._write_window = FIRST_WRITE_WINDOW
+        self.is_window_used = False
+        """Whether a write has waited for that window since no write was open."""
         self.unsent_bytes = 0
         self.published_bytes = 0
         """The size of the messages of this client that are on their way to other nodes."""
@@ -132,6 +142,20 @@ class ReplyQueue:
         """Adapt `read_window` to a reply. As in TCP, the window starts small, and grows quickly while it is used."""
         window = self.read_window + WINDOW_GROWTH * is_too_small
         self.read_window = max(2, min(window, MAX_OPEN_COMMANDS, OPEN_BYTES // reply_bytes))
+
+    def admits_large_write(self) -> bool:
+        """Whether a write whose reply may have any size can be sent now. The writes of a node's other clients queue
+        behind those that are sent, and its session passes only about 1 MiB of replies per round trip."""
+        if self.open_writes + self.more_in_runs < self._write_window:
+            return True
+        self.is_window_used = True
+        return False
+
+    def adjust_write_window(self, reply_bytes: int, count: int) -> None:
+        """Like `adjust_read_window`, for the replies to `count` writes."""
+        window = self._write_window + WINDOW_GROWTH * count * self.is_window_used
+        self._write_window = max(2, min(window, MAX_OPEN_COMMANDS, OPEN_BYTES * count // (reply_bytes or 1)))
+        self.is_window_used = self.is_window_used and self.open_writes > 0
 
     def clear(self) -> None:
         """Remove all slots. Answers that arrive later are discarded."""
@@ -291,8 +315,11 @@ class ReplySlot:
 
     def on_write(self, answer: Answer) -> None:
         """Handle the answer to a write that was counted as open."""
-        self._queue.open_writes -= 1
-        has_failed = self._queue.has_failed_write = answer.status is not _OK
+        queue = self._queue
+        queue.open_writes -= 1
+        if queue.is_window_used or len(answer.response) > _SMALL_REPLY_BYTES:
+            queue.adjust_write_window(len(answer.response), 1)
+        has_failed = queue.has_failed_write = answer.status is not _OK
         self.fill(reply_to_write(answer) if has_failed else answer.response)
 
     def on_logged_read(self, answer: Answer) -> None:
