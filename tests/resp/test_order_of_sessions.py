@@ -2,14 +2,15 @@
 
 import asyncio
 from contextlib import AsyncExitStack, asynccontextmanager
-from types import SimpleNamespace
+from types import MethodType, SimpleNamespace
 
 import pytest
 
+from tests.resp.gateway_lab import follower
 from tests.resp.resp_lab import Client, lab, on_both_loops, requests
 from tests.resp.test_order_in_a_cluster import three_nodes
 from tests.support.recorder import run
-from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.node.service.shortage import NO_MEMORY
 from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.resp.limits import RespLimits
@@ -69,10 +70,45 @@ def test_session_run_whose_refusal_is_lost_is_not_overtaken(later):
 
 
 @pytest.mark.parametrize("first", ["SESSION RUN 1 INCR n", "MULTI\nINCR n\nSESSION RUN 1 EXEC"])
-@pytest.mark.parametrize("later", ["INCR n", "GET n", "BLPOP q 0", "SESSION RUN 2 INCR n", "SESSION CLOSE"])
+@pytest.mark.parametrize(
+    ("later", "is_sent"),
+    [
+        *((later, False) for later in ("INCR n", "GET n", "BLPOP q 0", "MULTI\nINCR n\nEXEC", "SESSION CLOSE")),
+        ("SESSION RUN 0 INCR n", False),
+        ("SESSION USE 2\nSESSION RUN 2 INCR n", False),
+        ("SESSION RUN 2 INCR n", True),
+        ("MULTI\nINCR n\nSESSION RUN 2 EXEC", True),
+    ],
+)
 @on_both_loops
-async def test_nothing_is_sent_while_a_session_run_is_open(first, later):
+async def test_only_a_higher_number_of_its_session_follows_an_open_session_run(first, later, is_sent):
     async with lab() as one:
         one.gateway.holds = True
         await (await one.client()).ask(requests(f"SESSION USE 1\n{first}\n{later}"), b"+OK\r\n")
-        assert len(one.gateway.asked) == 1
+        assert len(one.gateway.asked) == 1 + is_sent
+
+
+@on_both_loops
+async def test_session_run_waits_for_a_lone_write_behind_an_answered_session_run():
+    async with lab() as one:
+        client = await one.client()
+        await client.ask(requests("SESSION OPEN\nSESSION RUN 1 INCR n"), b":1\r\n:1\r\n")
+        one.gateway.holds = True
+        (connection,) = one.server.connections
+        connection.data_received(requests("INCR n"))
+        connection.data_received(requests("SESSION RUN 2 INCR n"))
+        assert len(one.gateway.held) == 1
+
+
+def test_followed_session_run_is_repeated_in_order_and_only_once():
+    async def scenario():
+        async with follower() as one:
+            one.is_followed = True
+            one.gateway.request(ClientRequest(b"write", 7, 1), MethodType(lambda _, got: one.note("run", got), one))
+            for attempt in range(2):
+                assert (await one.sent("b", attempt))[0].in_order == bool(attempt)
+                one.answer("b", Answer(AnswerStatus.TIMEOUT), attempt)
+            (answer,) = await one.answered("run")
+            assert (answer.status, len(one.leaders["b"].requests)) == (AnswerStatus.TIMEOUT, 2)
+
+    run(scenario())

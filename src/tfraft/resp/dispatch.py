@@ -43,6 +43,8 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     if admitted is None:
         return False
     command, args = admitted
+    if client.last_run is not None and not _may_follow_run(client, command):
+        return False
     if isinstance(command, ConnectionCommand):
         return _dispatch_connection_command(client, command, args)
     if client.transaction is not None:
@@ -51,13 +53,7 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     if client.tracking is not None and (is_sent := _track(client, client.tracking, command, args)) is not None:
         return is_sent
     if command.wait is not None and (command.writes or command.wait(args) is not None):
-        if client.replies.open_reads:
-            return False
-        client.record_command(command.name, args)
-        has_noloop = client.tracking is not None and client.tracking.has_noloop
-        name = client.server.tracked.name_of(client) if has_noloop else b""
-        client.server.blocked_clients.start(client, command, args, name)
-        return True
+        return _dispatch_blocking(client, command, args)
     queue = client.replies
     writes = command.writes and (command.is_read is None or command.is_write(args))
     if writes:
@@ -91,6 +87,25 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     else:
         client.send_read(encoded, slot)
     return True
+
+
+def _dispatch_blocking(client: ClientState, command: Command, args: list[bytes]) -> bool:
+    if client.replies.open_reads:
+        return False
+    client.record_command(command.name, args)
+    has_noloop = client.tracking is not None and client.tracking.has_noloop
+    name = client.server.tracked.name_of(client) if has_noloop else b""
+    client.server.blocked_clients.start(client, command, args, name)
+    return True
+
+
+def _may_follow_run(client: ClientState, command: AnyCommand) -> bool:
+    """While a SESSION RUN is open, only the next one may follow, with its transaction (see `session_order`)."""
+    if not client.replies.open_writes:
+        client.last_run = None
+        return True
+    is_queued = client.transaction is not None and isinstance(command, Command)
+    return is_queued or command.name in ("SESSION|RUN", "MULTI")
 
 
 def _must_wait_for_replies(client: ClientState, command: Command, args: list[bytes]) -> bool:
@@ -178,8 +193,7 @@ def _answer(client: ClientState, command: ConnectionCommand, args: list[bytes]) 
 
 
 class _PendingChange:
-    """The `Blocker` of a request whose answer changes how later ones are executed, as that of WATCH does, or that
-    they could overtake (see `commands.sessions`)."""
+    """The `Blocker` of a request whose answer changes how later ones are executed, as that of WATCH does."""
 
     is_blocked = False
 
@@ -196,9 +210,8 @@ class _PendingChange:
 
 
 def _ask_cluster(client: ClientState, order: Order, ask: ClusterReply) -> None:
+    slot = client.slot(_PendingChange(client, ask.then) if ask.changes_connection else ask.then)
     request = ask.request
-    has_own_session = isinstance(request, ClientRequest) and request.client_id > 0
-    slot = client.slot(_PendingChange(client, ask.then) if ask.changes_connection or has_own_session else ask.then)
     if order is Order.FREE:
         client.server.gateway.request(request, slot.on_answer)
     elif isinstance(request, ClientRequest) and ask.seems_to_read and not client.replies.open_writes:

@@ -27,6 +27,7 @@ def dispatch_alone(client: ClientState, args: list[bytes]) -> bool:
         name is None
         or client.transaction is not None
         or client.tracking is not None
+        or client.last_run is not None
         or client.database
         or client.reply_mode is not _ON
         or client.subscriptions.are_any

@@ -11,7 +11,7 @@ from enum import Enum
 from typing import Final
 
 from tfraft.adapters.network.access.log_limit import LogLimit
-from tfraft.core.requests import Answer, ClientCall, ClientQuery, ClientRequest, Consistency
+from tfraft.core.requests import ClientCall, ClientQuery, ClientRequest, Consistency
 from tfraft.record import record
 from tfraft.resp.authentication import DEFAULT_USER, Authentication
 from tfraft.resp.blocked_clients import BlockedClients
@@ -23,17 +23,15 @@ from tfraft.resp.notifications import KeyspaceNotifier
 from tfraft.resp.pubsub import ALL_COMMANDS, Subscribers, SubscriptionKind, Subscriptions, monitor_line
 from tfraft.resp.redis_addresses import Advertised, RedisAddresses
 from tfraft.resp.reply_queue import ConvertingSlot, ReplyQueue, ReplySlot, Then
+from tfraft.resp.session_order import SessionRun
 from tfraft.resp.statistics import Statistics
 from tfraft.resp.tracking import TrackedKeys, Tracking
 from tfraft.security.users import Users
 from tfraft.store.reply_sizes import values_in_reply_to
-from tfraft.store.transactions import replies_in, together
+from tfraft.store.transactions import together
 from tfraft.store.waiters import SERVER_BYTES
 
 logger = logging.getLogger(__name__)
-
-_TWO_REPLIES: Final = b"\x92"
-"""The first byte of the reply to a TF.EACH of two commands, and of no reply in RESP."""
 
 
 @record
@@ -279,6 +277,7 @@ class ClientState:
         "is_closing",
         "last_command",
         "last_received_s",
+        "last_run",
         "name",
         "read_mode",
         "replies",
@@ -316,6 +315,8 @@ class ClientState:
         """A command in progress that may wait; later requests are dispatched after it."""
         self.follows_writes = False
         """Whether the `unprocessed` requests arrived behind unanswered writes, which their reads must see."""
+        self.last_run: SessionRun | None = None
+        """The latest SESSION RUN, until another request finds that no write is open."""
         self.delay: Delay | None = None
         self.subscriptions = Subscriptions(server.subscribers, self)
         self.tracking: Tracking | None = None
@@ -464,13 +465,10 @@ class ClientState:
             gateway.request(request, slot.on_write)
         elif request.client_id:
             marked = replace(request, command=together([mark, request.command])) if mark else request
-            gateway.request(marked, lambda answer: slot.on_write(_without_mark(answer)))
+            if self.last_run is not None:
+                self.last_run.is_followed = True
+            self.last_run = SessionRun(request.sequence_num, slot)
+            gateway.request(marked, self.last_run.on_answer)
         else:
             commands = [mark, request.command] if mark else [request.command]
             gateway.write(commands, slot.on_write, values_in_reply_to(request.command))
-
-
-def _without_mark(answer: Answer) -> Answer:
-    """The answer to a command in a session. Its first attempt may have had a mark, even if this one has none."""
-    has_mark = answer.response.startswith(_TWO_REPLIES)
-    return replace(answer, response=replies_in(answer.response)[1]) if has_mark else answer

@@ -7,9 +7,6 @@
 
 A client numbers its commands, and sends one with an unknown outcome again with the same number. `lowest` confirms that
 it has the replies to all lower numbers, so that they can be deleted. RUN also accepts EXEC, for a transaction.
-
-A RUN is the only open request of its connection. Nothing else would keep it in order: any write may be refused and sent
-again, other writes are in the session of the node, and the numbers of a client need not rise.
 """
 
 import re
@@ -68,12 +65,19 @@ def use(client: ClientState, args: list[bytes]) -> bytes:
     return replies.OK
 
 
+def _keeps_order(client: ClientState, args: list[bytes]) -> bool:
+    """Whether all open writes are RUNs with lower numbers (see `session_order`)."""
+    last = client.last_run
+    return not client.replies.open_writes or (last is not None and last.number < (_number(args[2]) or 0))
+
+
 @command(
     "SESSION RUN seq [lowest] command [arg …]",
     arity=-4,
     flags="noscript loading stale fast not_queued",
     rank=Rank.WRITE,
-    order=Order.LAST,
+    order=Order.WRITE,
+    is_due=_keeps_order,
 )
 def run(client: ClientState, args: list[bytes]) -> Result:
     """Execute a command once. If the number was used before, return the stored reply."""

@@ -62,7 +62,8 @@ class Gateway(Protocol):
         reason) or, for a write, TIMEOUT (it may have been executed, or may still be). Writes are executed in the order
         of the calls. Reads may overtake them and each other, which `Answer.index` shows.
 
-        If `on_answer` is a method of an object whose `has_left` is true, a read is not repeated."""
+        If `on_answer` is a method of an object whose `has_left` is true, a read is not repeated. If its `is_followed`
+        is true, a write in a session is not repeated after one with a higher number was executed."""
 
     def write(self, commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
         """Like `request`, for commands without a session, which are most of the load. They are executed one after

@@ -466,7 +466,7 @@ class LeaderQueue:
                 self._postponed.request(pending.request, pending.on_answer)
             case AnswerStatus.NOT_LEADER:
                 self._retry(pending, answer)
-            case AnswerStatus.TIMEOUT if pending.may_retry and pending.repeats < MAX_REPEATS:
+            case AnswerStatus.TIMEOUT if pending.repeats < MAX_REPEATS and pending.prepare_repetition():
                 pending.repeats += 1
                 if not pending.maybe_executed:  # The time to find a leader starts again, but only once.
                     pending.maybe_executed = True

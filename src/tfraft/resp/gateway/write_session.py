@@ -106,6 +106,17 @@ class PendingRequest:
         of its pipeline may be executed, and its session prevents a second execution."""
         return not self.is_write and getattr(getattr(self.on_answer, "__self__", None), "has_left", False)
 
+    def prepare_repetition(self) -> bool:
+        """Prepare another attempt after an unknown outcome. Returns False if there must be none.
+
+        A followed SESSION RUN (see `Gateway.request`) may have been refused, and the next one executed. So it is
+        repeated `in_order`, and only once: after that, a delayed first attempt could have taken the wrong place."""
+        is_followed = getattr(getattr(self.on_answer, "__self__", None), "is_followed", False)
+        if is_followed and isinstance(self.request, ClientRequest):
+            self.request = replace(self.request, in_order=True)
+            return not self.repeats
+        return self.may_retry
+
     def without_session(self) -> ClientCall:
         """The request to send if this node has no session. After an attempt in an expired one that may have been
         executed, it is only sent in that session again."""
