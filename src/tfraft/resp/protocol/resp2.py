@@ -108,6 +108,6 @@ def end_of_reply(reply: bytes, start: int) -> int:
         left -= 1
         if kind in _AGGREGATES:
             left += max(int(length), 0) * (2 if kind == _MAP else 1)  # A null array has the length -1.
-        elif kind in (_BULK, _VERBATIM):
+        elif kind in (_BULK, _VERBATIM) and length != b"-1":
             at += int(length) + 2
     return at

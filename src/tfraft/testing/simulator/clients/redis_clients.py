@@ -13,11 +13,10 @@ from itertools import accumulate
 from typing import Final
 
 from tfraft.resp.gateway.leader_queue import MAX_REPEATS
-from tfraft.resp.protocol.answers import NO_LEADER
 from tfraft.resp.protocol.resp2 import end_of_reply
 from tfraft.store import replies
 from tfraft.testing.judge.history import History, Words
-from tfraft.testing.simulator.checks.excuses import Excuses
+from tfraft.testing.simulator.checks.excuses import Excuses, Setback
 from tfraft.testing.simulator.checks.service_checker import Awaited, ServiceChecker
 from tfraft.testing.simulator.clients.operations import ClientOperation, as_recorded
 from tfraft.testing.simulator.clients.plain_clients import RETRY_PAUSE_S
@@ -45,6 +44,15 @@ PATIENCE_S: Final = 15.0
 """Each request must be answered within this time if its server is running, even if the leader changes."""
 NOTICE_S: Final = 0.3
 EXPECTED_ERRORS: Final = ("UNKNOWN", "CLUSTERDOWN", "BUSY", "OOM", "SESSIONEXPIRED", "EXECABORT")
+SETBACKS: Final = {
+    b"-UNKNOWN ": Setback.NO_ANSWER,
+    b"-CLUSTERDOWN ": Setback.NO_ANSWER,
+    b"-BUSY ": Setback.NO_ROOM,
+    b"-OOM ": Setback.NO_ROOM,
+    b"-EXECABORT Transaction discarded because of: OOM ": Setback.NO_ROOM,
+    b"-SESSIONEXPIRED ": Setback.NO_SESSION,
+}
+"""The errors that need an excuse, by their start."""
 
 FINAL_READS: Final = tuple(ClientOperation(((b"GET", key),)) for key in (*KEYS, COUNTER))
 """Reads of all keys that these clients use."""
@@ -112,6 +120,7 @@ class RedisClient:
         self._host: SimulatedHost | None = None
         self._life = 0
         self._protocol: asyncio.Protocol | None = None
+        self._transport: SimulatedTransport | None = None
         self._step: SentRequests | None = None
         self._last_sent_at = self._last_received_at = 0.0
         """Data on a connection never overtake earlier data."""
@@ -164,7 +173,7 @@ class RedisClient:
     def _open_connection(self, host: SimulatedHost) -> None:
         server = self._redis_server_of(host)
         if server is not None:
-            transport = SimulatedTransport(server.loop, partial(self._answer, self._connection))
+            self._transport = transport = SimulatedTransport(server.loop, partial(self._answer, self._connection))
             self._protocol = transport.protocol = server.admit(transport)
 
     def _disconnect(self) -> None:
@@ -179,14 +188,17 @@ class RedisClient:
         awaited = self._service.sent(requests, self._host, wait_s)
         step = self._step = SentRequests(len(requests), on_replies, set(operations), awaited)
         self._last_sent_at = max(self._last_sent_at, self._loop.now + between(self._delay, *NETWORK_DELAY_S))
-        pieces = [request_of(*words) for words in requests]
-        for place, data in enumerate(pieces if self.gap_s else [b"".join(pieces)]):
-            self._last_sent_at += about(self._delay, self.gap_s) if place else 0.0
+        for place, data in enumerate(self._packets([request_of(*words) for words in requests])):
+            self._last_sent_at += about(self._delay, self.gap_s or IN_BURST_S) if place else 0.0
             self._loop.call_at(self._last_sent_at, self._deliver_requests, self._connection, data)
         if self.is_patient:
             self._loop.call_later(NOTICE_S, self._give_up_if_ended, step)
         else:
             self._loop.call_later(PATIENCE_S, self._give_up, step)
+
+    def _packets(self, requests: list[bytes]) -> list[bytes]:
+        """The pieces in which these requests arrive."""
+        return requests if self.gap_s else [b"".join(requests)]
 
     def _give_up_if_ended(self, step: SentRequests) -> None:
         if self._host is None or not self._host.running or self._host.life != self._life:
@@ -204,9 +216,13 @@ class RedisClient:
         )
 
     def _deliver_requests(self, connection: int, data: bytes) -> None:
+        self._at_server(connection, lambda transport: transport.receive(data))
+
+    def _at_server(self, connection: int, action: Callable[[SimulatedTransport], None]) -> None:
+        """Do something with the server's end of a connection, unless that has ended."""
         host, protocol = self._host, self._protocol
         if connection == self._connection and host is not None and protocol is not None and host.life == self._life:
-            host.call("redis", protocol.data_received, data)
+            host.call("redis", action, self._transport)
 
     def _answer(self, connection: int, data: bytes) -> None:
         self._last_received_at = max(self._last_received_at, self._loop.now + between(self._delay, *NETWORK_DELAY_S))
@@ -221,6 +237,7 @@ class RedisClient:
             self._protocol = None
             if step is not None:
                 self._service.ended(step.awaited, "a closed connection")
+                self._check_closing(step.awaited)
                 self._give_up(step)
         while at < len(data):
             if step is None or len(step.replies) == step.count:
@@ -230,8 +247,35 @@ class RedisClient:
             at = end
         if step is not None and len(step.replies) == step.count:
             self._step = None
-            self._service.ended(step.awaited, next((one for one in step.replies if _is_failure(one)), None))
+            self._check_service(step.awaited, list(filter(self._is_failure, step.replies)))
             step.on_replies(step.replies)
+
+    def _is_failure(self, reply: bytes) -> bool:
+        """Whether this is an error, other than that of a script that a client lets exceed a limit."""
+        return reply.startswith(b"-") and not reply.startswith(
+            (b"-ERR the script was stopped", b"-BUSY the script was not")
+        )
+
+    def _check_service(self, awaited: Awaited, errors: list[bytes]) -> None:
+        """Raise Violation unless a fault or a limit explains these errors, and the time that the requests took."""
+        self._service.ended(awaited, errors[0] if errors else None)
+        self.excuses.check_duration(awaited.begins_at, awaited.what, awaited.wait_s)
+        for error in errors:
+            for start, setback in SETBACKS.items():
+                if error.startswith(start):
+                    self._check_excuse(setback, awaited, f"{self._name} is told {error!r}")
+
+    def _check_closing(self, awaited: Awaited) -> None:
+        """Raise Violation if the server had no reason to close the connection."""
+        may_lack_room = self.plan.disconnects_on_outage and self.plan.shortage_every_s is not None
+        setback = Setback.NO_ROOM if may_lack_room else Setback.NO_ANSWER
+        self._check_excuse(setback, awaited, f"{self._name} is disconnected during {awaited.what}")
+
+    def _check_excuse(self, setback: Setback, awaited: Awaited, facts: str) -> None:
+        """A reset of the server's connection to the leader is a fault, too: the session may end before the repeat."""
+        was_reset = awaited.host is not None and any(at >= awaited.sent_at for at in awaited.host.resets_at)
+        if not (was_reset and setback is Setback.NO_ANSWER):
+            self.excuses.check(setback, awaited.sent_at, facts)
 
     def _give_up(self, step: SentRequests) -> None:
         """Close the connection. Requests without a reply may have been executed, or may still be."""
@@ -256,12 +300,10 @@ class RedisClient:
             own = [received[end - 1] for end in accumulate(map(len, groups))]
             parsed = [self._record_reply(*one) for one in zip(operations, requests, own, strict=True)]
             check_order(requests, parsed)
+            sets = [(words, reply) for words, reply in zip(requests, own, strict=True) if words[0] == b"SET"]
             # A read after a write may go through the log, and then also gets this error for an unknown outcome.
-            if received[0] == NO_LEADER or (b"SET", NO_LEADER) in zip(
-                (words[0] for words in requests), own, strict=True
-            ):
+            if any(reply.startswith(b"-CLUSTERDOWN ") for _, reply in [(requests[0], received[0]), *sets]):
                 self._check_has_waited(sent_at)
-            sets = ((words, reply) for words, reply in zip(requests, own, strict=True) if words[0] == b"SET")
             self.writes.check_acknowledged([words[2] for words, reply in sets if reply == replies.OK])
             self._think()
 
@@ -354,13 +396,6 @@ class SingleRequest(RedisClient):
         """Close the connection without waiting for the reply."""
         if self._step is not None:
             self._give_up(self._step)
-
-
-def _is_failure(reply: bytes) -> bool:
-    """Whether this is an error, other than that of a script that a client lets exceed a limit."""
-    return reply.startswith(b"-") and not reply.startswith(
-        (b"-ERR the script was stopped", b"-BUSY the script was not")
-    )
 
 
 def check_order(requests: list[Words], received: list[replies.Reply]) -> None:

@@ -1,7 +1,195 @@
-"""Redis clients that send random pipelines."""
+"""Redis clients that send random pipelines: writes, reads, transactions, scripts, sessions, SELECT, HELLO and QUIT.
 
-from tfraft.testing.simulator.clients.redis_clients import RedisClient
+Their packets end at any byte, and they may be slow to read. After an unknown outcome in a session, they send the write
+again, as the manual says. `redis_outcomes.py` checks the replies.
+"""
+
+from functools import cached_property
+from itertools import groupby, pairwise
+from typing import Final
+
+from tfraft.store.scripting.runtime import has_lua
+from tfraft.testing.judge.history import Words
+from tfraft.testing.simulator.clients.redis_clients import DISCONNECT_PROBABILITY, RedisClient, SentRequests
+from tfraft.testing.simulator.clients.redis_outcomes import OWN_ERROR, Action, Outcomes
+from tfraft.testing.simulator.clients.redis_server import SimulatedTransport
+from tfraft.testing.simulator.random_streams import about, pick
+
+MAX_PARTS: Final = 6
+WEIGHTS: Final = {"write": 9, "mix": 2, "read": 3, "transaction": 2, "watch": 1, "session": 2, "select": 2, "hello": 1}
+"""How often each kind of part occurs in a pipeline."""
+SHARES: Final = {"script": 0.15, "quit": 0.06, "split": 0.3, "slow": 0.15, "impatient": 0.06}
+"""The share of the writes, or of the pipelines, that have each feature."""
+SESSION_SHARES: Final = (0.0, 0.3, 0.5, 0.9)
+"""Each pipeline sends one of these shares of its writes with SESSION RUN."""
+DATABASES: Final = (0, 0, 1, 9)
+TOKEN_BYTES: Final = (0, 0, 100, 260)
+"""With small limits, a reply of the last size fills a session."""
+READ_PAUSES_S: Final = (0.02, 0.2, 2.5)
+"""After the longest, the server continues with the requests of a client that does not read."""
+IMPATIENT_S: Final = 0.01
+"""The average time after which an impatient client closes its connection."""
+
+_KINDS: Final = tuple(kind for kind, weight in WEIGHTS.items() for _ in range(weight))
+_SCRIPTS: Final = (
+    b"return redis.call('SET', KEYS[1], ARGV[1], 'GET')",
+    b"redis.call('SET', KEYS[1], ARGV[1]) return redis.error_reply('%b')" % OWN_ERROR[1:-2],
+)
 
 
 class RedisProgram(RedisClient):
     """A Redis client of a run with a mix."""
+
+    _session_share = 0.0
+    _database = 0
+    _has_session = False
+    """The state of the connection after the actions so far, if they succeed."""
+    _last_number = _lowest = 0
+    """The number of the last write, and the lowest that may still be sent."""
+    _open: tuple[Action, ...] = ()
+    """The actions whose replies are awaited."""
+
+    @cached_property
+    def _outcomes(self) -> Outcomes:
+        return Outcomes(self.writes, has_small_sessions=self.plan.has_small_limits)
+
+    @property
+    def _key(self) -> bytes:
+        return f"key of {self._name}".encode()
+
+    def _has(self, feature: str) -> bool:
+        return self._draw() < SHARES[feature]
+
+    def _next(self) -> None:
+        if self._stopped:
+            return
+        outcomes = self._outcomes
+        if self._protocol is None or self._draw() < DISCONNECT_PROBABILITY:
+            self._database = 0
+            outcomes.reset_connection()
+            self._connect()
+            return
+        self._has_session = outcomes.session in outcomes.sessions
+        self._lowest = min((action.number for action in outcomes.to_repeat), default=self._last_number + 1)
+        self._session_share = pick(self._draw, SESSION_SHARES)
+        actions = self._repetitions()
+        for _ in range(1 + int(self._draw() * MAX_PARTS)):
+            actions += self._part()
+        self._run(actions)
+
+    # --- The parts of a pipeline ---
+
+    def _repetitions(self) -> list[Action]:
+        actions = []
+        for action in self._outcomes.to_repeat:
+            actions += [self._use(action.session), self._select(action.database), action]
+        self._outcomes.to_repeat.clear()
+        return actions
+
+    def _part(self) -> list[Action]:
+        match pick(self._draw, _KINDS):
+            case "write":
+                return self._write()
+            case "mix":  # If the cluster keeps only two sessions, these displace that of the node.
+                opened = [self._open_session(), self._open_session()]
+                return [*opened, *self._write(session_share=0.0), *self._write(session_share=1.0)]
+            case "read":
+                return [Action([(b"GET", self._key)], self._database)]
+            case "transaction":
+                return self._write(in_transaction=True)
+            case "watch":
+                conflict = self._write() if self._draw() < 0.5 else []
+                return [Action([(b"WATCH", self._key)]), *conflict, *self._write(in_transaction=True)]
+            case "session" if self._has_session and self._draw() < 0.3:
+                self._has_session = False
+                return [Action([(b"SESSION", b"CLOSE")])]
+            case "session":
+                return [self._change_session()]
+            case "select":
+                return [self._select(pick(self._draw, DATABASES))]
+            case _:
+                return [Action([(b"HELLO", pick(self._draw, (b"2", b"2", b"3")))])]
+
+    def _select(self, database: int) -> Action:
+        self._database = database
+        return Action([(b"SELECT", b"%d" % database)])
+
+    def _use(self, session: int) -> Action:
+        self._has_session = True
+        return Action([(b"SESSION", b"USE", b"%d" % session)])
+
+    def _change_session(self) -> Action:
+        if self._outcomes.sessions and self._draw() < 0.6:
+            return self._use(pick(self._draw, self._outcomes.sessions[-2:]))
+        return self._open_session()
+
+    def _open_session(self) -> Action:
+        self._has_session = True
+        return Action([(b"SESSION", b"OPEN")])
+
+    def _write(self, *, in_transaction: bool = False, session_share: float | None = None) -> list[Action]:
+        """A write, after the choice of a session if it needs one."""
+        self._last_number += 1
+        token = self._value(self._last_number).ljust(pick(self._draw, TOKEN_BYTES), b"_")
+        words: Words = (b"SET", self._key, token, *pick(self._draw, ((), (b"GET",), (b"GET",))))
+        if self._has("script") and self.plan.script_clients and has_lua():
+            words = (b"EVAL", pick(self._draw, _SCRIPTS), b"1", self._key, token)
+        write = Action([(b"MULTI",), words, (b"EXEC",)] if in_transaction else [words], self._database, token)
+        if self._draw() >= (self._session_share if session_share is None else session_share):
+            return [write]
+        write.number = self._last_number
+        lowest = (b"%d" % self._lowest,) if self._draw() < 0.8 else ()
+        write.requests[-1] = (b"SESSION", b"RUN", b"%d" % write.number, *lowest, *write.requests[-1])
+        return [write] if self._has_session else [self._change_session(), write]
+
+    # --- Sending ---
+
+    def _run(self, actions: list[Action]) -> None:
+        behind_quit = []
+        if self._has("quit"):
+            actions.append(Action([(b"QUIT",)]))
+            behind_quit = self._write()
+            self.writes.record_refused(behind_quit[-1].token)
+        # A write with an unknown outcome keeps its place only among those in the session of the node.
+        writes = (action for action in actions + behind_quit if action.token)
+        for _, group in groupby(writes, lambda action: action.number):
+            self.writes.record_sent([action.token for action in group])
+
+        def on_replies(received: list[bytes]) -> None:
+            self._check(received)
+            if behind_quit:
+                self._disconnect()
+            self._think()
+
+        self._open = tuple(actions)
+        requests = [words for action in actions + behind_quit for words in action.requests]
+        self._send(requests, on_replies, wait_s=self._read_late() if self._has("slow") else 0.0)
+        assert self._step is not None, "no reply comes at once"
+        self._step.count = sum(len(action.requests) for action in actions)
+        if self._has("impatient"):
+            self._loop.call_later(about(self._draw, IMPATIENT_S), self._give_up, self._step)
+
+    def _read_late(self) -> float:
+        """Stop reading for a while, and return for how long."""
+        pause_s = pick(self._draw, READ_PAUSES_S)
+        self._at_server(self._connection, SimulatedTransport.hold_output)
+        self._loop.call_later(pause_s, self._at_server, self._connection, SimulatedTransport.release_output)
+        return pause_s
+
+    def _packets(self, requests: list[bytes]) -> list[bytes]:
+        data = b"".join(requests)
+        cuts = [int(self._draw() * len(data)) for _ in range(3 * self._has("split"))]
+        return [data[start:end] for start, end in pairwise(sorted({0, *cuts, len(data)}))]
+
+    def _give_up(self, step: SentRequests) -> None:
+        if step is self._step:
+            self._check(step.replies)
+        super()._give_up(step)
+
+    def _check(self, received: list[bytes]) -> None:
+        actions, self._open = list(self._open), ()
+        self.done["SET"] = self.done.get("SET", 0) + self._outcomes.check(actions, received)
+
+    def _is_failure(self, reply: bytes) -> bool:
+        """`Outcomes` decides whether the state of a session explains an ERR."""
+        return super()._is_failure(reply) and reply != OWN_ERROR and not reply.startswith(b"-ERR ")

@@ -5,6 +5,7 @@ The real code therefore handles WATCH, the combination of writes, and forwarding
 
 import asyncio
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from typing import Any, Final, cast
 
@@ -28,6 +29,10 @@ from tfraft.testing.simulator.task_loop import TaskLoop
 FLUSH_S: Final = 0.1
 ADDRESS: Final = ("simulated", 1)
 AT_MOST_ONCE_KEY: Final = "at most once"
+FEW_WAITING_COMMANDS: Final = 6
+"""With small limits, the server stops reading from a client that has more requests waiting."""
+HIGH_WATER_BYTES: Final = 40
+"""A transport asks its protocol to pause when a slow reader leaves more than this unread."""
 
 Ask = Callable[[NodeRequest, OnAnswer], None]
 """Sends a request to a node, and checks the answer."""
@@ -154,6 +159,8 @@ class SimulatedRedisServer(RespServer):
         self.gateway = NodeGateway(judged, connect, wait_s, as_asyncio, answer_wait_s=plan.answer_wait_s)
         super().__init__(*ADDRESS, self.gateway)
         limits = RespLimits(at_most_once_keys=(AT_MOST_ONCE_KEY,), disconnect_on_outage=plan.disconnects_on_outage)
+        if plan.has_small_limits:
+            limits = replace(limits, max_waiting_commands=FEW_WAITING_COMMANDS)
         self._state = ServerState(self.gateway, limits, as_asyncio, durable=True, subscribers=self.subscribers)
         # Usually random, but it is in the log.
         self._state.blocked_clients.server_token = life.rjust(SERVER_BYTES).encode()
@@ -187,7 +194,34 @@ class SimulatedTransport:
         self.protocol: asyncio.Protocol | None = None
         self._loop = loop
         self._on_data = on_data
-        self._is_closing = False
+        self._is_closing = self._is_paused = False
+        self._input = b""
+        """What has arrived while the server does not read."""
+        self._output: bytes | None = None
+        """What was written while the client does not read; None while it does."""
+
+    def receive(self, data: bytes) -> None:
+        """Pass data from the client to the server, as soon as that reads."""
+        self._input += data
+        if self._input and not self._is_paused and self.protocol is not None:
+            data, self._input = self._input, b""
+            self.protocol.data_received(data)
+
+    def hold_output(self) -> None:
+        """The client stops reading."""
+        if self._output is None and not self._is_closing:
+            self._output = b""
+
+    def release_output(self) -> None:
+        """The client reads again."""
+        output, self._output = self._output, None
+        if not output:
+            return
+        self._on_data(output)
+        if self._is_closing:
+            self._end()
+        elif len(output) > HIGH_WATER_BYTES and self.protocol is not None:
+            self.protocol.resume_writing()
 
     def get_extra_info(self, name: str) -> Any:
         """The address, or a replacement for the socket."""
@@ -202,21 +236,36 @@ class SimulatedTransport:
 
     def write(self, data: bytes) -> None:
         """Send `data` to the client."""
-        if not self._is_closing:
+        if self._is_closing:
+            return
+        if self._output is None:
             self._on_data(data)
+            return
+        had_room = len(self._output) <= HIGH_WATER_BYTES
+        self._output += data
+        if had_room and len(self._output) > HIGH_WATER_BYTES and self.protocol is not None:
+            self.protocol.pause_writing()
 
     def close(self) -> None:
         """Close the connection after all data are sent."""
         if not self._is_closing:
             self._is_closing = True
-            self._on_data(b"")
-            self._loop.call_in_order(self._lose)
+            if not self._output:
+                self._end()
+
+    def abort(self) -> None:
+        """Close the connection, and discard what the client has not read."""
+        if self._output or not self._is_closing:
+            self._is_closing, self._output = True, None
+            self._end()
+
+    def _end(self) -> None:
+        self._on_data(b"")
+        self._loop.call_in_order(self._lose)
 
     def _lose(self) -> None:
         if self.protocol is not None:
             self.protocol.connection_lost(None)
-
-    abort = close
 
     def is_closing(self) -> bool:
         """Whether the connection is closed."""
@@ -227,14 +276,17 @@ class SimulatedTransport:
         return False
 
     def get_write_buffer_size(self) -> int:
-        """Always 0, as the client reads immediately."""
-        return 0
+        """The number of bytes that the client has not read."""
+        return len(self._output or b"")
 
     def set_write_buffer_limits(self, high: int) -> None:
-        """No effect, as there is no buffer."""
+        """No effect: replies are too short for the real limit."""
 
     def pause_reading(self) -> None:
-        """No effect, as there is little data."""
+        """Keep further data from the client."""
+        self._is_paused = True
 
     def resume_reading(self) -> None:
-        """No effect."""
+        """Pass on the data from the client again."""
+        self._is_paused = False
+        self._loop.call_soon(self.receive, b"")
