@@ -10,7 +10,7 @@ import pytest
 
 from tests.client.lab import ADD, NEW, OLD, OVERLOADED, REFUSED, Leader, with_client
 from tests.support.recorder import eventually
-from tfraft.client.sending.retry import result_of_read, result_of_write, result_or_raise
+from tfraft.client.retry import result_of_read, result_of_write, result_or_raise
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.sending.session import IDLE_S, MAX_UNANSWERED, ClientSession
 from tfraft.core.requests import (

@@ -11,7 +11,7 @@ from tfraft import AsyncClient
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.client.encoded_command import EncodedCommand
 from tfraft.client.pipeline import MAX_REQUEST_BYTES, MAX_REQUEST_COMMANDS, split_requests
-from tfraft.client.sending.retry import combined_answer, own_answers
+from tfraft.client.retry import combined_answer, own_answers
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientQuery, ClientRequest, Consistency

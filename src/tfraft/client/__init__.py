@@ -15,7 +15,7 @@ _MOVED: Final = {
         ("typed", "bits blocking_pops commands hash_fields hashes keys lists options return_types scans sets"),
         ("typed", "sorted_sets strings"),
         ("locking", "contender elections holders leases lock_queue locks"),
-        ("sending", "combined_writes combining large_writes leader_search leavable_peer reading_scripts retry"),
+        ("sending", "combined_writes combining large_writes leader_search leavable_peer reading_scripts"),
         ("sending", "retry_unknown routing session"),
     )
     for module in modules.split()

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, TypeAlias
 
-from tfraft.client.sending.retry import Verdict, verdict_of_error
+from tfraft.client.retry import Verdict, verdict_of_error
 from tfraft.errors import CommandError, ResultUnknown
 
 Text: TypeAlias = str | bytes

@@ -19,8 +19,8 @@ from typing import Any, Final
 
 from tfraft.client.conversion import Text, of_transaction, result_in, value_of, words_of
 from tfraft.client.encoded_command import encode, prepare_transaction, transaction, values_in
+from tfraft.client.retry import has_changed_nothing
 from tfraft.client.sending.leader_search import Deadline
-from tfraft.client.sending.retry import has_changed_nothing
 from tfraft.client.sending.retry_unknown import Retries
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.sending.write import Guard, Write

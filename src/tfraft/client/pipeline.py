@@ -21,8 +21,8 @@ from typing import Any, Final
 from tfraft.client.command_queue import AsyncQueue, BlockingQueue, CommandQueue, Queued
 from tfraft.client.conversion import value_of
 from tfraft.client.encoded_command import EncodedCommand
+from tfraft.client.retry import Result, has_changed_nothing
 from tfraft.client.sending.leader_search import Deadline, SlidingDeadline
-from tfraft.client.sending.retry import Result, has_changed_nothing
 from tfraft.client.sending.retry_unknown import Retries
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.sending.write import Write

@@ -17,8 +17,8 @@ from msgspec import msgpack
 
 from tfraft.client.conversion import result_in, value_of
 from tfraft.client.encoded_command import EncodedCommand, encode
+from tfraft.client.retry import result_or_raise
 from tfraft.client.sending.leader_search import Deadline
-from tfraft.client.sending.retry import result_or_raise
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.sending.write import Write
 from tfraft.client.settings import CallSettings

@@ -31,7 +31,7 @@ from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.ports import OnAnswer
 from tfraft.resp.limits import MAX_OPEN_COMMANDS, OUTPUT_HIGH_WATER_BYTES
 from tfraft.resp.lookups import LIKE_GET
-from tfraft.resp.protocol.answers import DISK_FULL, OutageError, reply_to_read, reply_to_write
+from tfraft.resp.protocol.answers import OutageError, is_disk_full, reply_to_read, reply_to_write
 from tfraft.resp.protocol.resp2 import to_resp2
 from tfraft.resp.statistics import Statistics
 from tfraft.store.replies import NIL
@@ -255,7 +255,7 @@ class ReplySlot:
         """Whether the end of the connection is to replace `reply`. If so, its error is counted as usual."""
         queue = self._queue
         is_last = self.count == 1 and bool(queue.slots) and queue.slots[-1] is self
-        if type(reply) is not OutageError and not (is_last and DISK_FULL.match(reply)):
+        if type(reply) is not OutageError and not (is_last and is_disk_full(reply)):
             return False
         queue.statistics.count_error(reply, self.command)
         return True

@@ -38,6 +38,8 @@ class _CountingRunner(ScriptRunner):
     """Runs one script. Its clock shows the number of steps; when the time is over, that jumps ahead."""
 
     _RUNTIME = _RepeatableRuntime
+    _RESERVED_REPLIES = ()
+    """These scripts may come from a log, and must have the same replies in every release."""
 
     def __init__(self, seconds: Callable[[], float]) -> None:
         super().__init__(ScriptLimits(MAX_STEPS, MEMORY_BYTES, EFFECT_BYTES), self._step)

@@ -53,7 +53,7 @@ def test_refused_write_must_not_be_read_but_one_with_unknown_outcome_may_be() ->
     ],
 )
 def test_error_reply_determines_the_outcome_of_a_request(error: str, execution: Execution) -> None:
-    """docs/redis.md, "Errors"."""
+    """docs/outcomes.md."""
     assert outcome_of(hiredis.ReplyError(error)).execution is execution
 
 

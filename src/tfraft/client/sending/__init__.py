@@ -1,4 +1,4 @@
-"""How requests reach the leader, and how each write is executed once.
+"""How requests reach the leader (`routing.py`), and how each write is executed once (`session_writes.py`).
 
-`routing.py` finds the leader, `session_writes.py` has the write loop, and `retry.py` says whether a write was executed.
+Whether a write was executed is decided in `client/retry.py`, which the port for Redis clients uses, too.
 """

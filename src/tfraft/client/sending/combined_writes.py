@@ -13,9 +13,9 @@ from typing import Final, Protocol
 import msgspec
 
 from tfraft.client.encoded_command import encode
+from tfraft.client.retry import Result, Verdict, result_or_raise, verdict_of
 from tfraft.client.sending.combining import Batch, Outcomes
 from tfraft.client.sending.leader_search import Deadline
-from tfraft.client.sending.retry import Result, Verdict, result_or_raise, verdict_of
 from tfraft.client.sending.retry_unknown import Retries
 from tfraft.client.sending.write import Write
 from tfraft.core.requests import Answer, AnswerStatus

@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import Final, TypeAlias
 
-from tfraft.client.sending.retry import Result, result_or_raise
+from tfraft.client.retry import Result, result_or_raise
 from tfraft.errors import TfRaftError
 
 MAX_BATCH_CALLS: Final = 64

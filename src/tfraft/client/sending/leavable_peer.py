@@ -3,7 +3,7 @@
 import asyncio
 from typing import Protocol, runtime_checkable
 
-from tfraft.client.sending.retry import may_retry
+from tfraft.client.retry import may_retry
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
 from tfraft.ports import PeerConnection

@@ -5,8 +5,8 @@ from itertools import takewhile
 from typing import Final
 
 from tfraft.client.encoded_command import EncodedCommand
+from tfraft.client.retry import Result
 from tfraft.client.sending.leader_search import Deadline
-from tfraft.client.sending.retry import Result
 
 MAX_REMEMBERED: Final = 4096
 """Maximum number of calls that are remembered as writes."""

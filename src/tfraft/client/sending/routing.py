@@ -25,12 +25,7 @@ from typing import Any, Final
 from weakref import WeakValueDictionary
 
 from tfraft.client.encoded_command import EncodedCommand, prepare
-from tfraft.client.sending.combined_writes import send_batch
-from tfraft.client.sending.combining import Batch, Combiner, Outcomes
-from tfraft.client.sending.leader_search import MIN_ATTEMPT_S, Deadline, LeaderSearch, ReadRotation, is_foreign
-from tfraft.client.sending.leavable_peer import LeavablePeer, leavable
-from tfraft.client.sending.reading_scripts import ReadingScripts
-from tfraft.client.sending.retry import (
+from tfraft.client.retry import (
     DEFINITE,
     NO_ANSWER,
     REPLACED,
@@ -44,6 +39,11 @@ from tfraft.client.sending.retry import (
     result_of_read,
     result_or_raise,
 )
+from tfraft.client.sending.combined_writes import send_batch
+from tfraft.client.sending.combining import Batch, Combiner, Outcomes
+from tfraft.client.sending.leader_search import MIN_ATTEMPT_S, Deadline, LeaderSearch, ReadRotation, is_foreign
+from tfraft.client.sending.leavable_peer import LeavablePeer, leavable
+from tfraft.client.sending.reading_scripts import ReadingScripts
 from tfraft.client.sending.session import ClientSession, SessionLanes
 from tfraft.client.sending.session_writes import SessionWrites
 from tfraft.client.sending.write import Guard, Make, Revise, Write

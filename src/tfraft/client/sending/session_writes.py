@@ -14,9 +14,9 @@ from functools import partial
 from itertools import takewhile
 from typing import Final, TypeAlias
 
+from tfraft.client.retry import RequestOutcome, Result, is_session_full, result_of_write, result_or_raise
 from tfraft.client.sending.large_writes import LARGE_BYTES, LargeWrites
 from tfraft.client.sending.leader_search import Deadline
-from tfraft.client.sending.retry import RequestOutcome, Result, is_session_full, result_of_write, result_or_raise
 from tfraft.client.sending.retry_unknown import Retries
 from tfraft.client.sending.session import SessionLanes
 from tfraft.client.sending.write import Guard, Revise, Write

@@ -17,7 +17,7 @@ from copy import copy
 from dataclasses import replace
 from typing import TypeAlias
 
-from tfraft.client.sending.retry import (
+from tfraft.client.retry import (
     NO_ANSWER,
     RequestOutcome,
     Result,
@@ -102,7 +102,8 @@ class Write:
             self.settle(answer.response)
             return
         is_expired = answer.status is AnswerStatus.SESSION_EXPIRED
-        self.is_open = verdict_of(answer, self.is_open or outcome.maybe_executed) is Verdict.UNKNOWN
+        maybe_executed = self.is_open or outcome.maybe_executed
+        self.is_open = verdict_of(answer, maybe_executed, in_order=self.request.in_order) is Verdict.UNKNOWN
         self.session.is_retired |= is_expired or self.is_open
         if is_session_full(answer) and self.request.lowest_unanswered == self.session.acknowledged_below:
             self.is_open = False

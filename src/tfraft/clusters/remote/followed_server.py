@@ -7,7 +7,7 @@ from typing import Any, Final
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.tcp.requester import TcpRequester
 from tfraft.adapters.network.wire.identity import Claim, Identification, are_related, refusing_cluster
-from tfraft.client.sending.retry import NO_ANSWER, may_retry
+from tfraft.client.retry import NO_ANSWER, may_retry
 from tfraft.core.requests import Answer, NodeRequest
 from tfraft.errors import Unavailable
 

@@ -24,7 +24,7 @@ from dataclasses import dataclass, replace
 from enum import Enum, auto
 from typing import Final
 
-from tfraft.client.sending.retry import may_retry, outcome_of_write
+from tfraft.client.retry import may_retry, outcome_of_write
 from tfraft.client.sending.session import MAX_UNANSWERED
 from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientRequest, RegisterClient
 from tfraft.ports import OnAnswer

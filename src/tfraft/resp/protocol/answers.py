@@ -8,8 +8,8 @@ With `disconnect_on_outage`, the connection is closed instead (see `reply_queue`
 import re
 from typing import Final
 
+from tfraft.client.retry import Verdict, verdict_of
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.node.service.script_stops import TOO_LATE
 from tfraft.store import replies
 from tfraft.store.growth import OUT_OF_MEMORY
 
@@ -28,12 +28,9 @@ class _BusyError(bytes):
 
 NO_LEADER: Final = OutageError(b"-CLUSTERDOWN No Raft leader\r\n")
 UNKNOWN: Final = OutageError(b"-UNKNOWN outcome: the write may or may not have been executed\r\n")
-DISK_FULL: Final = re.compile(rb"-BUSY the disk of \S+ has no room for more data and the next snapshot")
-"""The start of the error for a write that has no room on a disk. If a script has tried the write, the error is the
-script's reply, so only the whole sentence tells it from the script's own errors."""
-
+_DISK_FULL: Final = re.compile(rb"-BUSY the disk of \S+ has no room for more data")
 _REFUSALS: Final = (b"-CLUSTERDOWN ", b"-UNKNOWN ", b"-OOM ", b"-BUSY ", b"-EXECABORT ")
-_REFUSALS_OF_SCRIPTS: Final = (b"-OOM " + OUT_OF_MEMORY.encode(), TOO_LATE, b"-EXECABORT Transaction discarded because")
+_DISCARDED: Final = b"-EXECABORT Transaction discarded because"
 _MAY_RUN_SCRIPTS: Final = ("EVAL", "FCALL", "SESSION|RUN")
 
 
@@ -41,7 +38,16 @@ def is_refusal(error: bytes, command: str) -> bool:
     """Whether `command` has failed for lack of a leader or of room. A script may use the same codes for its errors."""
     if type(error) in (OutageError, _BusyError) or not command.startswith(_MAY_RUN_SCRIPTS):
         return error.startswith(_REFUSALS)
-    return error.startswith(_REFUSALS_OF_SCRIPTS) or DISK_FULL.match(error) is not None
+    return error.startswith(_DISCARDED) or (error.startswith(_REFUSALS) and _is_not_executed(error))
+
+
+def is_disk_full(reply: bytes) -> bool:
+    """Whether a write, or the first one of a script, was refused because it has no room on a disk."""
+    return _DISK_FULL.match(reply) is not None and _is_not_executed(reply)
+
+
+def _is_not_executed(reply: bytes) -> bool:
+    return verdict_of(Answer(AnswerStatus.OK, reply)) is Verdict.NOT_EXECUTED
 
 
 def reply_to_write(answer: Answer) -> bytes:

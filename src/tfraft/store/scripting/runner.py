@@ -52,6 +52,7 @@ class ScriptRunner(ScriptCalls):
 
     noun = "script"
     _RUNTIME = Runtime
+    _RESERVED_REPLIES: tuple[bytes, ...] = REFUSAL_REPLIES
 
     def __init__(self, limits: ScriptLimits, clock: Callable[[], float]) -> None:
         super().__init__()
@@ -89,7 +90,7 @@ class ScriptRunner(ScriptCalls):
             reply = self._reply_to(args)
             if self.failure is not None:
                 raise self.failure
-            if (self._has_written or self._effects.messages) and reply.startswith(REFUSAL_REPLIES):
+            if (self._has_written or self._effects.messages) and reply.startswith(self._RESERVED_REPLIES):
                 reply = reply.removesuffix(b"\r\n") + AFTER_WRITES
             return ScriptResult(self.sha, reply, self._effects)
         finally:

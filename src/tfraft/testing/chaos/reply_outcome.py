@@ -1,4 +1,4 @@
-"""Derives from a reply whether a request was executed, was not executed, or may have been (docs/redis.md)."""
+"""Derives from a reply whether a request was executed, was not executed, or may have been (docs/outcomes.md)."""
 
 from enum import Enum
 from typing import Any, Final

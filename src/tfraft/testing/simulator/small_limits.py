@@ -11,6 +11,7 @@ from tfraft.client.sending import session as client_session
 from tfraft.core import raft
 from tfraft.node import batch, pacing, snapshot_watch, snapshots
 from tfraft.node.service import drafts, large_transactions, limits, scripts
+from tfraft.resp import pipelined_writes, reply_queue
 from tfraft.resp.gateway import leader_queue, write_batcher, write_session
 from tfraft.store import session
 from tfraft.testing.simulator.plan import Plan
@@ -40,7 +41,12 @@ SMALL_LIMITS: Final[tuple[tuple[ModuleType, str, float], ...]] = (
     (large_transactions, "TRIED_FROM_BYTES", 100),
     (pipeline, "MAX_REQUEST_COMMANDS", 3),
     (client_session, "MAX_UNANSWERED", 12),
+    (pipelined_writes, "OPEN_BYTES", 300),
+    (reply_queue, "OPEN_BYTES", 300),
+    (reply_queue, "FIRST_WRITE_WINDOW", 2),
 )
+_SHARES: Final = {session: 0.8, client_session: 0.25}
+"""Full sessions hide the most bugs, and a client that changes its sessions often would escape from them."""
 _ONE_RUN: Final = RLock()
 """The limits are those of the whole process, and a worker of Dask may have several threads."""
 
@@ -49,7 +55,7 @@ _ONE_RUN: Final = RLock()
 def limits_of(plan: Plan) -> Iterator[None]:
     """Shrink about half of the limits within the block, if the plan has small ones."""
     draw = RandomStreams(plan.seed).stream("small limits")
-    chosen = [limit for limit in SMALL_LIMITS if plan.has_small_limits and draw() < 0.5]
+    chosen = [limit for limit in SMALL_LIMITS if plan.has_small_limits and draw() < _SHARES.get(limit[0], 0.5)]
     if plan.has_small_limits:
         chosen.append((snapshots, "MIN_ROOM_BYTES", 1))  # The setting snapshot_log_bytes then decides about pacing.
     if any(module is session for module, _, _ in chosen):  # A batch that is cut short is padded to that limit.

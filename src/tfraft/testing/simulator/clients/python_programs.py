@@ -33,9 +33,9 @@ PIPELINE_LENGTHS: Final = (2, 4, 10)
 LONG_BYTES: Final = 110
 """With small limits, two replies of this size fill a session."""
 SHORT_TIMEOUTS_S: Final = (0.002, 0.01, 0.03, 0.2)
-IMPATIENT_SHARE: Final = 0.3
-CANCELLED_SHARE: Final = 0.05
-REPLACED_SHARE: Final = 0.1
+IMPATIENT_SHARE: Final = 0.4
+CANCELLED_SHARE: Final = 0.1
+REPLACED_SHARE: Final = 0.2
 """The shares of the programs that have a short timeout, are cancelled, or during which the cluster is replaced."""
 INTERRUPTED_AFTER_S: Final = 0.01
 ROUND_TRIP_S: Final = 0.1
@@ -61,10 +61,14 @@ class _Step:
 class PythonPrograms(PythonClient):
     """Starts one random program after another, without waiting for their ends."""
 
+    _cancels = False
+
     async def main(self) -> None:
         draw = self._draw
+        # An interrupted call makes the client change its session, which would end a stall. Drills allow no errors.
+        self._cancels = draw() < 0.5
+        may_fail = self._cancels and not self._world.plan.has_drills
         while await self._continues_after(THINK_TIME_S):
-            may_fail = not self._world.service.is_on  # Drills allow no errors, and no repeated reads.
             for _ in range(pick(draw, (1, 1, 2))):
                 is_impatient = may_fail and draw() < IMPATIENT_SHARE
                 client = self._client.with_timeout(pick(draw, SHORT_TIMEOUTS_S) if is_impatient else TIMEOUT_S)
@@ -82,7 +86,7 @@ class PythonPrograms(PythonClient):
         self._start(self._call(self._client, _Step(words)))
 
     def _maybe_cancel(self, task: "asyncio.Task[Any]") -> None:
-        if self._draw() < CANCELLED_SHARE:
+        if self._cancels and self._draw() < CANCELLED_SHARE:
             self._later(INTERRUPTED_AFTER_S, task.cancel)
 
     # --- Commands ---

@@ -8,13 +8,15 @@ from collections import defaultdict
 from dataclasses import dataclass
 from typing import Final, NoReturn
 
+from tfraft.errors import AFTER_WRITES
 from tfraft.store import replies
 from tfraft.testing.judge.history import Words
 from tfraft.testing.simulator.clients.redis_clients import SETBACKS
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.write_ledger import WriteLedger
 
-OWN_ERROR: Final = b"-BUSY the disk of this script\r\n"
+OWN_TEXT: Final = b"BUSY the disk of this script"
+OWN_ERROR: Final = b"-" + OWN_TEXT + AFTER_WRITES
 """Some scripts return this after their write. It only looks like a refusal."""
 MAX_ATTEMPTS: Final = 3
 _REFUSALS: Final = (*SETBACKS, b"-EXECABORT ", b"-ERR the script was stopped")

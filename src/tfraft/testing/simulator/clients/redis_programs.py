@@ -11,7 +11,7 @@ from typing import Final
 from tfraft.store.scripting.runtime import has_lua
 from tfraft.testing.judge.history import Words
 from tfraft.testing.simulator.clients.redis_clients import DISCONNECT_PROBABILITY, RedisClient, SentRequests
-from tfraft.testing.simulator.clients.redis_outcomes import OWN_ERROR, Action, Outcomes
+from tfraft.testing.simulator.clients.redis_outcomes import OWN_ERROR, OWN_TEXT, Action, Outcomes
 from tfraft.testing.simulator.clients.redis_server import SimulatedTransport
 from tfraft.testing.simulator.random_streams import about, pick
 
@@ -33,7 +33,7 @@ IMPATIENT_S: Final = 0.01
 _KINDS: Final = tuple(kind for kind, weight in WEIGHTS.items() for _ in range(weight))
 _SCRIPTS: Final = (
     b"return redis.call('SET', KEYS[1], ARGV[1], 'GET')",
-    b"redis.call('SET', KEYS[1], ARGV[1]) return redis.error_reply('%b')" % OWN_ERROR[1:-2],
+    b"redis.call('SET', KEYS[1], ARGV[1]) return redis.error_reply('%b')" % OWN_TEXT,
 )
 
 

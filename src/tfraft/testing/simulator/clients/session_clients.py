@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from tfraft.client.sending.retry import outcome_of_write
+from tfraft.client.retry import outcome_of_write
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest, RegisterClient
 from tfraft.testing.simulator.clients.operations import ClientOperation

@@ -66,10 +66,13 @@ class Verdict(Enum):
     UNKNOWN = auto()
 
 
-def verdict_of(answer: Answer, maybe_executed: bool = False, *, is_atomic: bool = False) -> Verdict:
+def verdict_of(
+    answer: Answer, maybe_executed: bool = False, *, in_order: bool = False, is_atomic: bool = False
+) -> Verdict:
     """What the last answer says about all attempts of a write. With `maybe_executed`, an earlier one had no answer.
 
-    A command `is_atomic` if it changes nothing when it fails. All commands of the store are, except Lua scripts."""
+    `in_order` says that all attempts had that mark. A command `is_atomic` if it changes nothing when it fails. All
+    commands of the store are, except Lua scripts."""
     match answer.status:
         case AnswerStatus.OK:
             reply = answer.response
@@ -81,7 +84,9 @@ def verdict_of(answer: Answer, maybe_executed: bool = False, *, is_atomic: bool 
         case AnswerStatus.TIMEOUT:
             return Verdict.UNKNOWN
         case _:
-            return Verdict.UNKNOWN if maybe_executed and not is_overtaken(answer) else Verdict.NOT_EXECUTED
+            return (
+                Verdict.UNKNOWN if maybe_executed and not (in_order and is_overtaken(answer)) else Verdict.NOT_EXECUTED
+            )
 
 
 def verdict_of_error(error: CommandError, *, is_atomic: bool) -> Verdict:
@@ -159,7 +164,7 @@ def is_session_full(answer: Answer) -> bool:
 
 
 def is_overtaken(answer: Answer) -> bool:
-    """Whether a write `in_order` came after a later one. No attempt of it has been executed, or ever will be."""
+    """Whether a write `in_order` came after a later one. No such attempt has been executed, or ever will be."""
     return answer.status is AnswerStatus.REFUSED and answer.reason == OVERTAKEN
 
 
