@@ -33,6 +33,7 @@ TREE: Final = {
             "docs/move",
             "docs/queues",
             "docs/client",
+            "docs/outcomes",
             "docs/watch",
             "docs/locks",
             "docs/objects",

@@ -20,6 +20,7 @@ PRINTED = {
         "NODE.json NODE0.json NODE1.json",
     ],
     "client_async.py": ["apples: b'1'", "pears: b'4'", "colours: [b'green', b'red']"],
+    "safe_retries.py": ["jobs: 1000", "orders: 1", "orders: 1"],
     "client_sync.py": [
         "b'hello world' {b'name': b'Ada', b'born': b'1815'}",
         "visits: 100",
@@ -51,7 +52,16 @@ PRINTED = {
         "[('flags:search', 'off'), ('flags:chat', 'on')]",
     ],
 }
-PROCESSES = ("backup.py", "client_async.py", "client_sync.py", "locks.py", "tcp_cluster.py", "redis_py.py", "watch.py")
+PROCESSES = (
+    "backup.py",
+    "client_async.py",
+    "client_sync.py",
+    "locks.py",
+    "tcp_cluster.py",
+    "redis_py.py",
+    "safe_retries.py",
+    "watch.py",
+)
 
 
 def test_the_state_machine_of_the_example_comes_back_from_its_snapshot() -> None:
