@@ -10,8 +10,17 @@ from tests.client.lab import OVERLOADED, ReadableLeader, with_client
 from tests.support.recorder import run_virtually
 from tfraft import AsyncClient, MemoryCluster
 from tfraft.client.once import PREFIX, REMEMBERED_MS
+from tfraft.client.sending.leader_search import Deadline
 from tfraft.client.settings import CallSettings
-from tfraft.errors import REFUSAL_REPLIES, CommandError, OutcomeUnknown, ResultUnknown, TfRaftError, WatchedKeyChanged
+from tfraft.errors import (
+    REFUSAL_REPLIES,
+    CommandError,
+    LeaseLost,
+    OutcomeUnknown,
+    ResultUnknown,
+    TfRaftError,
+    WatchedKeyChanged,
+)
 from tfraft.store import codec
 
 SETTINGS = CallSettings(0.3)
@@ -291,3 +300,47 @@ def test_retry_uses_the_key_after_its_session_has_ended():
         assert await raised.value.retry() == 1
 
     with_programs(test, leader)
+
+
+@pytest.mark.parametrize("balance", [10, 20], ids=["no commands", "other commands"])
+def test_repeated_transaction_that_depends_on_its_reads_says_that_it_was_executed(balance):
+    async def test(program):
+        async def pay(transaction):
+            if left := int(await client.get("balance")):
+                transaction.set("balance", left - 10)
+
+        await (client := program()).set("balance", balance)
+        await client.transact(pay, watch=["balance"], once="payment")
+        with pytest.raises(ResultUnknown, match="was executed before"):
+            await client.transact(pay, watch=["balance"], once="payment")
+
+    with_programs(test, ReadableLeader())
+
+
+def test_lease_that_has_ended_gets_an_earlier_result_but_makes_no_new_write():
+    async def count(transaction):
+        transaction.incr("n")
+
+    async def main():
+        async with MemoryCluster(1) as cluster:
+            client = cluster.as_client()
+            async with client.lock("lock", ttl_s=600) as lease:
+                await client.transact(count, once="job", lease=lease)
+            assert await client.transact(count, once="job", lease=lease) == [1]
+            with pytest.raises(LeaseLost):
+                await client.transact(count, once="next job", lease=lease)
+
+    run_virtually(main())
+
+
+def test_response_to_a_numbered_write_is_available_while_it_is_kept():
+    numbers, found, command = [], [], codec.encode([b"INCR", b"n"])
+
+    async def test(cluster):
+        async def keep(response):
+            await cluster.apply(command)
+            found.append(await cluster.response_to(*numbers, command, Deadline(60)))
+
+        assert [await cluster.apply_numbered(lambda *own: numbers.extend(own) or command, keep, Deadline(60))] == found
+
+    with_client(test, ReadableLeader())

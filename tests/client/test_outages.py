@@ -5,13 +5,16 @@ import socket
 
 import pytest
 
-from tests.client.lab import NOT_LEADER, ReadableLeader, with_client
+from tests.client.lab import NOT_LEADER, ReadableLeader, blocking_client, with_client
 from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S
-from tfraft import AsyncClient, OutcomeUnknown, aconnect
+from tfraft import AsyncClient, OutcomeUnknown, Unavailable, aconnect
+from tfraft.client import background
+from tfraft.client.sending import routing
 from tfraft.client.settings import CallSettings
 from tfraft.node.settings import NodeSettings
+from tfraft.store import codec
 
 
 class Failing(ReadableLeader):
@@ -69,3 +72,43 @@ def test_write_is_executed_once_if_its_connection_and_session_have_ended_while_t
                 assert await client.incr("n") == 3
 
     run(main())
+
+
+def test_pop_whose_thread_is_interrupted_before_it_takes_the_reply_loses_no_job(monkeypatch):
+    monkeypatch.setattr(routing, "LAST_WRITES_S", DEADLINE_S)
+    leader, result = Failing(), background._Handover.result
+
+    def interrupted(handover):
+        result(handover)
+        raise InterruptedError
+
+    with blocking_client(leader, CallSettings(DEADLINE_S)) as client, monkeypatch.context() as patch:
+        client.rpush("jobs", "first", "second")
+        client._awaiting.cluster.has_waiters = True
+        client.blpop("jobs")
+        patch.setattr(background._Handover, "result", interrupted)
+        with pytest.raises(InterruptedError):
+            client.blpop("jobs")
+    assert leader.sessions.query(codec.encode([b"LRANGE", b"jobs", b"0", b"-1"])) == b"*1\r\n$6\r\nsecond\r\n"
+
+
+def test_pop_at_a_frozen_server_ends_soon_after_its_deadline():
+    class Freezing(Failing):
+        def _write(self, request, on_answer):
+            super()._write(request, on_answer)
+            self.failure = "frozen"
+
+    async def test(cluster):
+        client, cluster.has_waiters = AsyncClient(cluster, CallSettings(50)), True
+        with pytest.raises(Unavailable):
+            await asyncio.wait_for(client.with_deadline(10).blpop("jobs"), 30)
+
+    with_client(test, Freezing())
+
+
+def test_call_after_its_deadline_blames_no_server():
+    async def test(cluster):
+        with pytest.raises(Unavailable, match="the deadline has passed"):
+            await AsyncClient(cluster, CallSettings()).with_deadline(0).incr("n")
+
+    with_client(test, Failing())

@@ -10,7 +10,7 @@ import redis.asyncio
 
 from tests.client.lab import ReadableLeader, blocking_client, with_client
 from tests.support.cluster_lab import run
-from tfraft import AsyncClient, CommandError, MemoryCluster, WatchedKeyChanged
+from tfraft import AsyncClient, CommandError, MemoryCluster, OutcomeUnknown, WatchedKeyChanged
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 
@@ -194,3 +194,41 @@ def test_200_callers_of_transact_on_one_key_need_few_attempts_each(clients, most
 
     with_client(test, leader)
     assert len(leader.writes) <= 200 * most_attempts
+
+
+def test_nested_transact_does_not_wait_for_the_turn_of_its_caller():
+    async def test(cluster):
+        async def change(transaction):
+            transaction.incr("n")
+            if not await client.setnx("n", 1):
+                await client.transact(lambda inner: asyncio.sleep(0), watch=["n"])
+
+        client = AsyncClient(cluster, SETTINGS)
+        assert await asyncio.wait_for(client.transact(change, watch=["n"]), 10) == [2]
+
+    with_client(test, ReadableLeader())
+
+
+def test_error_of_a_write_within_transact_offers_no_retry_that_would_skip_the_transaction():
+    async def test(cluster):
+        client = AsyncClient(cluster, CallSettings(0.19))
+        with pytest.raises(OutcomeUnknown) as raised:
+            await client.transact(lambda transaction: client.incr("id"))
+        assert not raised.value.can_retry
+
+    with_client(test, ReadableLeader("lost"))
+
+
+def test_blocking_transact_refuses_an_async_function(client):
+    async def change(transaction):
+        transaction.incr("n")
+
+    with pytest.raises(TypeError, match="aconnect"):
+        client.transact(change)
+
+
+def test_commands_of_a_transaction_that_has_failed_have_its_error(client):
+    with suppress(WatchedKeyChanged), client.transaction(watch=["n"]) as transaction:
+        count = transaction.incr("n")
+        client.incr("n")
+    assert type(count.outcome) is WatchedKeyChanged

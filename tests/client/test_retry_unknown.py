@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.client.lab import ADD, OLD, OVERLOADED, Leader, blocking_client, with_client
+from tests.client.lab import ADD, OLD, OVERLOADED, Leader, ReadableLeader, blocking_client, with_client
 from tfraft import AsyncClient
 from tfraft.client.settings import CallSettings
 from tfraft.errors import CommandError, OutcomeUnknown
@@ -126,3 +126,13 @@ def test_error_can_be_pickled_but_the_copy_cannot_be_retried():
         assert (str(copy), copy.can_retry) == (str(error), False)
 
     with_client(test, Leader("lost", "lost"))
+
+
+@pytest.mark.parametrize("once", [None, "job"])
+def test_retries_end_with_the_client(once):
+    async def test(cluster):
+        error = await unknown(AsyncClient(cluster, SETTINGS).incr("n", once=once))
+        await cluster.close()
+        assert ((await unknown(error.retry())).can_retry, error.can_retry) == (False, False)
+
+    with_client(test, ReadableLeader("lost", "lost"))

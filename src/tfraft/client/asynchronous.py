@@ -20,7 +20,7 @@ from tfraft.client.locking.locks import AsyncLock, LockOwner, LockRequest
 from tfraft.client.once import Once
 from tfraft.client.pipeline import AsyncPipeline
 from tfraft.client.request import Request, T
-from tfraft.client.sending.retry_unknown import convert_reply
+from tfraft.client.sending.retry_unknown import convert_reply, without_retry
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.client.transaction import AsyncTransaction
@@ -58,7 +58,7 @@ class AsyncClient(AwaitedScans):
             values = Once(self.cluster, request.once, [command.encoded], ttl_s=call.once_ttl_s).execute(call.left_s)
             return await convert_reply(values, lambda values: read(or_raise(values[0])), call.timeout_s)
         if words[0].upper() in MAY_WAIT and (timeout_s := timeout_of(words)) is not None:
-            reply = WaitingCall(self.cluster, call, words, command, timeout_s).reply()
+            reply = WaitingCall(self.cluster, call, words, command, timeout_s).reply(lambda: request.is_received)
             return await convert_reply(reply, lambda reply: read(result_in(reply)), call.timeout_s)
         if command.writes:
             reply = self.cluster.write(command, call.left_s)
@@ -152,7 +152,8 @@ class AsyncClient(AwaitedScans):
                 await conflicts.wait()
                 try:
                     async with self.transaction(watch, once=once, lease=lease) as transaction:
-                        await change(transaction)
+                        with without_retry():
+                            await change(transaction)
                     return transaction.results
                 except WatchedKeyChanged:
                     if not conflicts.left_s:

@@ -5,6 +5,7 @@ client = tfraft.connect("10.0.0.1:7001,10.0.0.2:7001")
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from inspect import iscoroutinefunction
 from types import TracebackType
 from typing import Any, Literal, Self, overload
 
@@ -18,7 +19,7 @@ from tfraft.client.locking.leases import BaseLease
 from tfraft.client.locking.locks import BlockingLock, LockOwner, LockRequest
 from tfraft.client.pipeline import BlockingPipeline
 from tfraft.client.request import Request, T
-from tfraft.client.sending.retry_unknown import run_blocking
+from tfraft.client.sending.retry_unknown import run_blocking, without_retry
 from tfraft.client.settings import CallSettings
 from tfraft.client.transaction import BlockingTransaction
 from tfraft.client.typed.return_types import as_it_is
@@ -42,7 +43,15 @@ class Client(BlockingScans):
         cluster, background = self._connection.current()
         if self._awaiting is None or self._awaiting.cluster is not cluster:  # It changes with a fork.
             self._awaiting = AsyncClient(cluster, self.settings)
-        return run_blocking(background, partial(self._awaiting.send, request))
+        try:
+            request.is_received = None
+            result = run_blocking(background, partial(self._awaiting.send, request))
+            request.is_received = True
+        except BaseException as error:
+            # The bytes are in that error. If they were put back, each further pop would raise it, too.
+            request.is_received = isinstance(error, UnicodeDecodeError)
+            raise
+        return result
 
     def execute(self, *words: Word, once: Text | None = None) -> Any:
         """Run any command of the store. Returns None, bytes, int, float, bool, list, dict or set."""
@@ -142,11 +151,13 @@ class Client(BlockingScans):
         """Run `change`, which queues commands, and execute them atomically; repeat this if a watched key has changed.
 
         Returns the results. Pauses between the attempts, and raises `WatchedKeyChanged` at the timeout."""
+        if iscoroutinefunction(change):
+            raise TypeError("an async function needs the client of tfraft.aconnect, not that of connect")
         with BlockingConflicts(self._connection.current()[0], watch, self.settings.left_s) as conflicts:
             while True:
                 conflicts.wait()
                 try:
-                    with self.transaction(watch, once=once, lease=lease) as transaction:
+                    with self.transaction(watch, once=once, lease=lease) as transaction, without_retry():
                         change(transaction)
                     return transaction.results
                 except WatchedKeyChanged:

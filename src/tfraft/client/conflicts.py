@@ -10,6 +10,7 @@ import threading
 import time
 from collections.abc import Sequence
 from contextlib import suppress
+from contextvars import ContextVar
 from typing import Any, Final, Self
 
 from tfraft.client.conversion import Text, each_of, words_of
@@ -18,6 +19,7 @@ from tfraft.client.sending.routing import ClusterClient
 MAX_SHARE: Final = 0.2
 MAX_PAUSE_S: Final = 2.0
 """A pause takes at most this share of the timeout, and this time."""
+_is_inside: Final = ContextVar("is inside transact", default=False)
 
 
 class _Conflicts:
@@ -39,7 +41,9 @@ class _Conflicts:
         return max(0.0, self._ends_at - self._clock())
 
     def _joins_queue(self) -> bool:
-        """A queue begins with a conflict, and exists as long as it has callers."""
+        """A queue begins with a conflict, and exists as long as it has callers. A nested call would wait for itself."""
+        if self._has_turn or self._is_nested:
+            return False
         if joins := self._has_tried or self._keys in self._turns:
             self._turn = self._turns.setdefault(self._keys, self._turn)
         return joins
@@ -49,12 +53,15 @@ class _Conflicts:
         return min(self._random.random() * self._range_s, self.left_s)
 
     def __enter__(self) -> Self:
+        self._is_nested = _is_inside.get()
+        _is_inside.set(True)
         return self
 
     def __exit__(self, *error: object) -> None:
         if self._has_turn:
             self._turn.release()
         del self._turn
+        _is_inside.set(self._is_nested)
 
 
 class AsyncConflicts(_Conflicts):
@@ -65,12 +72,12 @@ class AsyncConflicts(_Conflicts):
 
     async def wait(self) -> None:
         """Call this before each attempt."""
-        if self._has_turn:
-            await asyncio.sleep(self._pause_s())
-        elif self._joins_queue():
+        if self._joins_queue():
             with suppress(TimeoutError):
                 async with asyncio.timeout(self.left_s):
                     self._has_turn = await self._turn.acquire()
+        elif self._has_tried:
+            await asyncio.sleep(self._pause_s())
         self._has_tried, self._attempted_at = True, self._clock()
 
 
@@ -82,8 +89,8 @@ class BlockingConflicts(_Conflicts):
 
     def wait(self) -> None:
         """Call this before each attempt."""
-        if self._has_turn:
-            time.sleep(self._pause_s())
-        elif self._joins_queue():
+        if self._joins_queue():
             self._has_turn = self._turn.acquire(timeout=min(self.left_s, threading.TIMEOUT_MAX))
+        elif self._has_tried:
+            time.sleep(self._pause_s())
         self._has_tried, self._attempted_at = True, self._clock()

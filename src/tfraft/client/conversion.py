@@ -20,7 +20,7 @@ _FORMAT_BYTES: Final = len(b"txt:")
 
 
 class LostReply(ResultUnknown, CommandError):
-    """Replaces a result that was too large. It is a `CommandError` like all errors among a transaction's results."""
+    """Replaces a result that cannot be returned. It is a `CommandError`, like all errors of a transaction."""
 
 
 def words_of(words: Iterable[Word]) -> list[bytes]:

@@ -17,7 +17,7 @@ from functools import partial
 from math import ceil
 from typing import Any, Final
 
-from tfraft.client.conversion import Text, of_transaction, result_in, value_of, words_of
+from tfraft.client.conversion import LostReply, Text, of_transaction, result_in, value_of, words_of
 from tfraft.client.encoded_command import encode, prepare_transaction, transaction, values_in
 from tfraft.client.retry import has_changed_nothing
 from tfraft.client.sending.leader_search import Deadline
@@ -85,7 +85,7 @@ class Once:
 
         Raises `ResultUnknown` if they are no longer available, and `CommandError` if the key was used for other
         commands."""
-        return await self._execute(Retries(timeout_s), timeout_s)
+        return await self._execute(self._cluster.new_retries(timeout_s), timeout_s)
 
     async def _execute(self, retries: Retries, timeout_s: float) -> list[Any]:
         deadline, resume = Deadline(timeout_s), partial(self._execute, retries)
@@ -118,6 +118,8 @@ class Once:
             versions, marker = await self._read_marker(deadline)
             if marker is not None:
                 return await self._earlier_result(marker, deadline)
+            if not self._commands:
+                return []
             if versions[1:] != [version for _, version in self._watched]:
                 self._is_in_doubt = False  # No earlier attempt was executed, and now none can be.
                 raise WatchedKeyChanged("nothing was executed: a watched key has changed")
@@ -176,6 +178,8 @@ class Once:
     async def _earlier_result(self, marker: bytes, deadline: Deadline) -> list[Any] | None:
         """The response of the first execution; None if the marker has changed since it was read."""
         digest, state, rest = marker[:_DIGEST_BYTES], marker[_DIGEST_BYTES:][:1], marker[_DIGEST_BYTES + 1 :]
+        if digest != self._digest and self._watched:  # The first execution has changed what its commands depend on.
+            raise LostReply(f"{self._name} was executed before, with other commands: do not repeat it with a new key")
         if digest != self._digest:
             raise CommandError(f"nothing was executed: {self._name} was already used for another write")
         if state == _DONE:

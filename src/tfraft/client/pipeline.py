@@ -23,7 +23,6 @@ from tfraft.client.conversion import value_of
 from tfraft.client.encoded_command import EncodedCommand
 from tfraft.client.retry import Result, has_changed_nothing
 from tfraft.client.sending.leader_search import Deadline, SlidingDeadline
-from tfraft.client.sending.retry_unknown import Retries
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.sending.write import Write
 from tfraft.client.settings import CallSettings
@@ -70,7 +69,7 @@ class _PipelineRun:
         self._commands = with_logged_reads(queued.commands)
         self._values: list[Any] = [_NOT_SENT] * len(self._commands)
         self._consistency = call.consistency
-        self._retries = Retries(call.timeout_s)
+        self._retries = cluster.new_retries(call.timeout_s)
         self._next = 0
         """The position from which a retry continues."""
         self._unsettled: list[Write] = []
@@ -186,8 +185,9 @@ class _PipelineRun:
         is_harmless = all(not command.writes or has_changed_nothing(command.encoded, value) for command, value in pairs)
         if is_harmless or (len(failures) == 1 and isinstance(first, OutcomeUnknown)):
             return copy(first)
+        limit = "" if self._next < len(self._commands) else ", and no retry can finish it"
         return OutcomeUnknown(
-            f"the pipeline may be executed in part, see the result of each command: {len(failures)} of "
+            f"the pipeline may be executed in part{limit}; see the result of each command: {len(failures)} of "
             f"{len(self._values)} have failed, the first with {type(first).__name__}: {first}"
         )
 

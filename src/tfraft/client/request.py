@@ -57,12 +57,14 @@ class Request(Generic[T]):
 
     With `once`, a key chosen by the caller, it is executed only if no earlier write had this key (see `once.py`)."""
 
-    __slots__ = ("once", "read", "words")
+    __slots__ = ("is_received", "once", "read", "words")
 
     def __init__(self, words: Sequence[Word], read: Callable[[Any], T], once: Text | None = None) -> None:
         self.words = words
         self.read = read
         self.once = once
+        self.is_received: bool | None = True
+        """Whether the caller has got the result; None while that is a thread which a signal may still interrupt."""
 
 
 class QueuedResult(Generic[T]):
@@ -102,6 +104,11 @@ class QueuedResult(Generic[T]):
 
     def __float__(self) -> float:
         return float(cast(Any, self.result))
+
+    def fail_if_pending(self, error: TfRaftError) -> None:
+        """Set the error of the whole transaction, unless the command has a result of its own."""
+        if self._outcome is _PENDING:
+            self._outcome = error
 
     def take(self, value: Any) -> None:
         """Set the result for the answer `value`, which may be an error."""

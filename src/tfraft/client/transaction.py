@@ -10,7 +10,7 @@ watched again from that moment on, so a loop can read them and try again.
 
 import asyncio
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import partial
 from itertools import chain
 from typing import Any
@@ -55,6 +55,7 @@ class Transaction(CommandQueue):
         self._lease = lease
         self._watch = words_of(each_of(watch))
         self._watched = _Watched((), "")
+        self._is_new = True
 
     async def begin(self) -> None:
         """Read the versions of the watched keys."""
@@ -94,8 +95,14 @@ class Transaction(CommandQueue):
 
         A command that fails does not prevent the others from being executed. All results are then available, and the
         first error is raised."""
-        fence = () if self._lease is None else self._lease.contender.fence()
-        if not queued.commands:
+        # With `once`, an earlier execution may be the reason why nothing is queued, or why the lease has ended.
+        asks_for_key = self._once is not None and bool(queued.commands or (self._watched.versions and self._is_new))
+        self._is_new = False
+        fence: Sequence[bytes] = ()
+        if self._lease is not None:
+            with suppress(LeaseLost) if asks_for_key and queued.commands else nullcontext():  # See `_guard`.
+                fence = self._lease.contender.fence()
+        if not (queued.commands or asks_for_key):
             return []
         if self._watch and not self._watched.versions:
             raise CommandError("nothing was executed: a transaction that watches keys needs a `with` block")
@@ -113,9 +120,11 @@ class Transaction(CommandQueue):
 
         try:
             return await convert_reply(self._values(queued.commands, fence), read, self._call.timeout_s)
-        except LeaseLost:
-            assert self._lease is not None, "only a lease adds a fence"
-            self._lease.contender.lapse()
+        except TfRaftError as error:
+            if self._lease is not None and isinstance(error, LeaseLost):
+                self._lease.contender.lapse()
+            for result in queued.results:
+                result.fail_if_pending(error)
             raise
 
     async def _values(self, commands: list[EncodedCommand], fence: Sequence[bytes]) -> list[Any] | None:
@@ -141,6 +150,8 @@ class Transaction(CommandQueue):
         """A restored cluster may still have the lock, and may use the same versions for other values."""
         if self._lease is not None and self._lease.contender.cluster_id in self._cluster.former_ids:
             raise LeaseLost("nothing was executed: the lease has ended with its cluster")
+        if self._lease is not None and self._once is not None:
+            self._lease.contender.fence()
         if watched.versions and watched.cluster_id != self._cluster.cluster_id:
             raise WatchedKeyChanged("nothing was executed: the cluster of the watched keys was replaced")
 

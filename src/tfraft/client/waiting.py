@@ -9,7 +9,9 @@ Before cluster version 4, and for users who may only read, the command is repeat
 """
 
 import asyncio
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from math import ceil, inf
 from typing import Final
 
@@ -29,6 +31,8 @@ HELD_S: Final = 10.0
 POLL_INTERVAL_S: Final = 0.1
 
 _LATE_S: Final = 0.5
+_AFTER_DEADLINE_S: Final = 1.0
+_RECEIPT_S: Final = 0.002
 _NIL: Final = b"_\r\n"
 _LATER: Final = b">"
 _TIMEOUT_AT: Final = {
@@ -61,7 +65,21 @@ async def held_query(cluster: ClusterClient, call: CallSettings, words: list[byt
     with suppress(TimeoutError):
         async with asyncio.timeout(wait_s + _LATE_S):  # Another server would hold it for the whole time again.
             return await cluster.query(encode([*words, b"%d" % ceil(1000 * wait_s)]), 4 * (wait_s + _LATE_S))
-    return await cluster.query(encode([*words, b"0"]), call.timeout_s)
+    return await cluster.query(encode([*words, b"0"]), _answer_timeout_s(call))
+
+
+def _answer_timeout_s(call: CallSettings) -> float:
+    """The timeout of a request after a wait. A wait that ends at the deadline still needs its last answer."""
+    return min(call.timeout_s, call.until_deadline_s + _AFTER_DEADLINE_S)
+
+
+async def _receipt(ticket: bytes, is_received: Callable[[], bool | None]) -> bytes:
+    """The command that confirms a reply, or gives it back.
+
+    This polls, because a thread that woke the event loop would be likely to be interrupted just then."""
+    while is_received() is None:  # noqa: ASYNC110
+        await asyncio.sleep(_RECEIPT_S)
+    return encode([b"TF.DELIVERED" if is_received() else b"TF.RETURN", ticket])
 
 
 class WaitingCall:
@@ -80,11 +98,11 @@ class WaitingCall:
         self._last_write: Write | None = None
         """The latest write that may have been executed, or may still be."""
 
-    async def reply(self) -> bytes:
-        """The reply of the command; nil after the timeout."""
+    async def reply(self, is_received: Callable[[], bool | None] = lambda: True) -> bytes:
+        """The reply of the command; nil after the timeout. See `Request.is_received`."""
         if await self._has_waiters():
             try:
-                return await self._wait_among_waiters()
+                return await self._wait_among_waiters(is_received)
             except Refused:
                 if self._writes:
                     raise
@@ -97,7 +115,7 @@ class WaitingCall:
                 self._cluster.has_waiters = value_of(await self._cluster.query(question, self._call.left_s)) == 0
         return self._cluster.has_waiters
 
-    async def _wait_among_waiters(self) -> bytes:
+    async def _wait_among_waiters(self, is_received: Callable[[], bool | None]) -> bytes:
         self._cluster.on_close.add(self._give_back)
         try:
             reply = await self._take_turn()
@@ -110,21 +128,21 @@ class WaitingCall:
         finally:
             self._cluster.on_close.discard(self._give_back)
         if reply != _NIL:
-            self._cluster.clean_up(encode([b"TF.DELIVERED", self._ticket]))
+            self._cluster.clean_up(partial(_receipt, self._ticket, is_received))
         return reply
 
     async def _take_turn(self) -> bytes:
         timeout_s = self._call.left_s
         while True:
             reply = await self._apply([b"TF.BLOCK", *self._words, self._ticket, b"1", b"<=1"], timeout_s)
-            timeout_s = self._call.timeout_s
             if reply.startswith(_LATER):  # The command refers to the current moment, as XREAD does with `$`.
                 self._words = msgpack.decode(reply.removeprefix(_LATER))
             elif reply != _NIL:
                 return reply
             while result_in(await held_query(self._cluster, self._call, [b"TF.AWAIT", self._ticket], self._left_s)):
                 if self._left_s <= 0:
-                    return await self._apply([b"TF.UNBLOCK", self._ticket], timeout_s)
+                    return await self._apply([b"TF.UNBLOCK", self._ticket], _answer_timeout_s(self._call))
+            timeout_s = _answer_timeout_s(self._call)
 
     async def _apply(self, words: list[bytes], timeout_s: float) -> bytes:
         """The reply to a write. Its error has no `retry`, which could return an item that has been given back."""

@@ -6,9 +6,8 @@ batch was executed, the call finds its reply in the stored response. Otherwise t
 sent again as a new write.
 """
 
-from collections.abc import Awaitable, Sequence
 from functools import partial
-from typing import Final, Protocol
+from typing import Final
 
 import msgspec
 
@@ -17,6 +16,7 @@ from tfraft.client.retry import Result, Verdict, result_or_raise, verdict_of
 from tfraft.client.sending.combining import Batch, Outcomes
 from tfraft.client.sending.leader_search import Deadline
 from tfraft.client.sending.retry_unknown import Retries
+from tfraft.client.sending.session_writes import SessionWrites
 from tfraft.client.sending.write import Write
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import OutcomeUnknown, Refused
@@ -27,22 +27,16 @@ _NO_BATCH: Final = (b":", b"-")
 _replies_in: Final = msgspec.msgpack.Decoder(list[bytes]).decode
 
 
-class Send(Protocol):
-    """`SessionWrites.send`."""
-
-    def __call__(self, writes: Sequence[Write], deadline: Deadline, *, is_retry: bool = False) -> Awaitable[None]: ...
-
-
-async def send_batch(send: Send, batch: Batch) -> Outcomes:
+async def send_batch(sender: SessionWrites, batch: Batch) -> Outcomes:
     """Execute the writes of `batch` once."""
     whole = Write(NO_EFFECT, revise=partial(_together, batch))
-    await send([whole], Deadline(batch.timeout_s))
+    await sender.send([whole], Deadline(batch.timeout_s))
     if isinstance(result := whole.result, bytes):
         return _outcomes(result, len(batch.commands))
     if isinstance(result, Refused):
         return [None] * len(batch.commands)
-    whole.revise, retries = None, Retries(batch.timeout_s)
-    return [Retry(send, retries, whole, *call).result_of(whole) for call in enumerate(batch.commands)]
+    whole.revise, retries = None, sender.new_retries(batch.timeout_s)
+    return [Retry(sender, retries, whole, *call).result_of(whole) for call in enumerate(batch.commands)]
 
 
 def _together(batch: Batch) -> bytes:
@@ -63,8 +57,8 @@ def _outcomes(response: bytes, count: int) -> list[bytes | None]:
 class Retry:
     """Implements `retry` for the `command` at `position` in the batch `whole`."""
 
-    def __init__(self, send: Send, retries: Retries, whole: Write, position: int, command: bytes) -> None:
-        self._send, self._retries = send, retries
+    def __init__(self, sender: SessionWrites, retries: Retries, whole: Write, position: int, command: bytes) -> None:
+        self._send, self._retries = sender.send, retries
         self._whole, self._position = whole, position
         self._alone = Write(command)
 

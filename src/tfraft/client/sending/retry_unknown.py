@@ -6,7 +6,8 @@ the first attempt: in the conversion of the answer, and without asyncio in the w
 
 import asyncio
 import os
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from contextlib import contextmanager
 from functools import partial
 from typing import Any, TypeAlias, TypeVar
 
@@ -25,14 +26,15 @@ Resume: TypeAlias = Callable[[float], Awaitable[Any]]
 class Retries:
     """The retries of one call, whose timeout was `timeout_s`. They take turns, since they share its writes."""
 
-    def __init__(self, timeout_s: float) -> None:
-        self._timeout_s = timeout_s
+    def __init__(self, timeout_s: float, is_closed: Callable[[], bool]) -> None:
+        self._timeout_s, self._is_closed = timeout_s, is_closed
         self._process_id = os.getpid()
         self._lock = asyncio.Lock()
 
     def offer(self, error: E, resume: Resume) -> E:
-        """Let the `retry` of `error` call `resume`. Returns `error`."""
-        error.again = partial(self._retry, error, resume)
+        """Let the `retry` of `error` call `resume`, unless the client is closed. Returns `error`."""
+        if not self._is_closed():
+            error.again = partial(self._retry, error, resume)
         return error
 
     async def _retry(self, error: TfRaftError, resume: Resume, timeout_s: float | None) -> Any:
@@ -46,8 +48,8 @@ class Retries:
             raise self.offer(OutcomeUnknown("another retry of this call has no answer yet"), resume) from None
         try:
             return await resume(max(0.0, deadline.left_s) if has_to_wait else deadline.timeout_s)
-        except OutcomeUnknown as later:
-            if not later.can_retry:
+        except TfRaftError as later:
+            if self._is_closed() or (isinstance(later, OutcomeUnknown) and not later.can_retry):
                 error.again = None
             raise
         finally:
@@ -61,6 +63,16 @@ async def convert_reply(reply: Awaitable[A], read: Callable[[A], T], timeout_s: 
     except OutcomeUnknown as error:
         if (again := error.again) is not None:
             error.again = lambda given_s: convert_reply(again(given_s or timeout_s), read, timeout_s)
+        raise
+
+
+@contextmanager
+def without_retry() -> Iterator[None]:
+    """For a step of a larger call: a `retry` of its error would finish only that step, and look like a success."""
+    try:
+        yield
+    except TfRaftError as error:
+        error.again = None
         raise
 
 

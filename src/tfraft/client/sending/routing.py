@@ -17,7 +17,7 @@ that depends on what the old cluster said has a `Guard`, which refuses to send i
 
 import asyncio
 import os
-from collections.abc import Callable, Coroutine, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from random import Random, SystemRandom
@@ -35,6 +35,7 @@ from tfraft.client.retry import (
     combined_answer,
     is_read,
     may_retry,
+    needs_new_number,
     own_answers,
     result_of_read,
     result_or_raise,
@@ -44,6 +45,7 @@ from tfraft.client.sending.combining import Batch, Combiner, Outcomes
 from tfraft.client.sending.leader_search import MIN_ATTEMPT_S, Deadline, LeaderSearch, ReadRotation, is_foreign
 from tfraft.client.sending.leavable_peer import LeavablePeer, leavable
 from tfraft.client.sending.reading_scripts import ReadingScripts
+from tfraft.client.sending.retry_unknown import Retries
 from tfraft.client.sending.session import ClientSession, SessionLanes
 from tfraft.client.sending.session_writes import SessionWrites
 from tfraft.client.sending.write import Guard, Make, Revise, Write
@@ -95,7 +97,7 @@ class ClusterClient:
         self._peers: dict[ServerId, tuple[str, LeavablePeer]] = {}
         self._retired: list[PeerConnection] = []
         self._lanes = SessionLanes(self._register, lambda: self.clock())
-        self._sessions = SessionWrites(self._ask, self._ask_all, self._lanes, self._timeout_reason)
+        self._sessions = SessionWrites(self._ask, self._ask_all, self._lanes, self._timeout_reason, self.new_retries)
         self._rotation = ReadRotation()
         self._closed = self._is_closing = False
         self._process_id = os.getpid()
@@ -211,7 +213,7 @@ class ClusterClient:
 
     def _send_batch(self, batch: Batch) -> Coroutine[Any, Any, Outcomes]:
         self._check_process()
-        return send_batch(self._sessions.send, batch)
+        return send_batch(self._sessions, batch)
 
     async def _write_alone(self, command: EncodedCommand, timeout_s: float, guard: Guard | None) -> bytes:
         await self._let_batches_pass()
@@ -257,6 +259,10 @@ class ClusterClient:
         await self._let_batches_pass()
         await self._sessions.send(writes, deadline, is_retry=is_retry)
 
+    def new_retries(self, timeout_s: float) -> Retries:
+        """The retries of a call with this timeout."""
+        return Retries(timeout_s, lambda: self._closed)
+
     def apply_in_background(
         self, command: bytes | Callable[[], bytes], timeout_s: float
     ) -> asyncio.Task[object] | None:
@@ -269,17 +275,18 @@ class ClusterClient:
 
         return self._in_background(write)
 
-    def clean_up(self, command: bytes, after: Write | None = None) -> None:
+    def clean_up(self, command: bytes | Callable[[], Awaitable[bytes]], after: Write | None = None) -> None:
         """Send a command that may be executed repeatedly, until it has been or the client is closed. Does not wait.
 
         It needs no session, so it reaches even a frozen server at once. The write `after` is executed before it, or
-        never: the command is also sent under the number of that write."""
+        never: the command is also sent under the number of that write. A function is awaited for the command."""
 
         async def send() -> None:
+            encoded = await command() if callable(command) else command
             while not self._closed:
-                requests = [ClientRequest(command)]
+                requests = [ClientRequest(encoded)]
                 if after is not None and after.request is not None and after.session.cluster_id == self.cluster_id:
-                    requests.insert(0, replace(after.request, command=command))
+                    requests.insert(0, replace(after.request, command=encoded))
                 batch = ClientBatch(tuple(requests))
                 answer, _ = await self._ask(batch, Deadline(CLEAN_UP_S), self.cluster_id, is_idempotent=True)
                 statuses = {one.status for one in own_answers(batch, answer)}
@@ -412,7 +419,7 @@ class ClusterClient:
                 outcomes[position] = outcomes[position].after(own, maybe_executed)
             if answer.status is not AnswerStatus.OK:
                 break
-            if any(outcomes[position].answer.status is _OK for position in remaining):
+            if any(own.status in DEFINITE and not needs_new_number(own) for own in own_answers(combined, answer)):
                 deadline.note_progress()
             remaining = [position for position in remaining if outcomes[position].answer.status not in DEFINITE]
         return outcomes
@@ -481,6 +488,8 @@ class ClusterClient:
         """The reason when there was no answer in time."""
         if self._closed:
             return "the client is closed"
+        if deadline.timeout_s <= 0:
+            return "the deadline has passed"
         return f"no answer in {deadline.timeout_s:g} s: {self._reachability()}"
 
     async def finish_background(self) -> None:

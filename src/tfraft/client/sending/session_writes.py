@@ -39,10 +39,16 @@ class SessionWrites:
     """Sends writes with `ask` and `ask_all`, in the sessions of `lanes`."""
 
     def __init__(
-        self, ask: Ask, ask_all: AskAll, lanes: SessionLanes, timeout_reason: Callable[[Deadline], str]
+        self,
+        ask: Ask,
+        ask_all: AskAll,
+        lanes: SessionLanes,
+        timeout_reason: Callable[[Deadline], str],
+        new_retries: Callable[[float], Retries],
     ) -> None:
         self._ask, self._ask_all = ask, ask_all
         self._lanes, self._timeout_reason = lanes, timeout_reason
+        self.new_retries = new_retries
         self._large_writes = LargeWrites()
 
     async def apply(self, command: bytes, deadline: Deadline, guard: Guard | None, revise: Revise | None) -> bytes:
@@ -65,7 +71,7 @@ class SessionWrites:
     async def results(self, writes: Sequence[Write], deadline: Deadline) -> list[Result]:
         """Send `writes`, and return their results. The `retry` of an unknown one settles all unknown ones."""
         await self.send(writes, deadline)
-        retries = Retries(deadline.timeout_s)
+        retries = self.new_retries(deadline.timeout_s)
 
         def result_of(write: Write) -> Result:
             result = write.result
