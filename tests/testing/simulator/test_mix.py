@@ -125,6 +125,7 @@ ONCE_FAILED = {
     "slow snapshot that did not fit on a disk that has room again": 8400244,
     "slow read that outlasts the drills": 8700294,
     "drill that follows a congested link": 8800355,
+    "more Python programs than a slow cluster with two sessions can serve": 5701257,
 }
 
 

@@ -27,6 +27,8 @@ from tfraft.testing.simulator.violation import Violation
 
 NAME: Final = "python"
 THINK_TIME_S: Final = 0.9
+MAX_TASKS: Final = 12
+"""No program starts above this number. The slowest clusters would otherwise never work off their backlog."""
 CALL_COUNTS: Final = (1, 1, 3, 4, 6)
 """The first of several concurrent calls is sent alone."""
 PIPELINE_LENGTHS: Final = (2, 4, 10)
@@ -69,6 +71,8 @@ class PythonPrograms(PythonClient):
         self._cancels = draw() < 0.5
         may_fail = self._cancels and not self._world.plan.has_drills
         while await self._continues_after(THINK_TIME_S):
+            if self.tasks.task_count > MAX_TASKS:
+                continue
             for _ in range(pick(draw, (1, 1, 2))):
                 is_impatient = may_fail and draw() < IMPATIENT_SHARE
                 client = self._client.with_timeout(pick(draw, SHORT_TIMEOUTS_S) if is_impatient else TIMEOUT_S)
