@@ -17,3 +17,10 @@ def test_sessions_have_the_outcomes_of_executed_requests_only():
     sessions.register(5, Registration(1, 1000, 10).encode())
     sessions.apply(CommandEnvelope(1, INCR, 5, 7, 6).encode())
     assert [sessions.has_outcome(*numbers) for numbers in ((5, 7), (5, 6), (4, 7))] == [True, False, False]
+
+
+def test_session_is_past_the_numbers_below_an_executed_one():
+    sessions = Sessions(Store())
+    sessions.register(5, Registration(1, 1000, 10).encode())
+    sessions.apply(CommandEnvelope(1, INCR, 5, 7, 6).encode())
+    assert [sessions.is_past(*numbers) for numbers in ((5, 7), (5, 6), (4, 6))] == [False, True, False]

@@ -470,3 +470,11 @@ def test_a_returned_entry_does_not_revive_its_stream(run, block, ask, stream):
     run("DEL x")
     run(f"TF.RETURN {A1}")
     assert ask("EXISTS x") == 0
+
+
+def test_delivery_at_most_once_is_claimed_when_its_command_is_sent_again(store, run, block):
+    block("BLPOP q 0", A1, "<=1")
+    run("RPUSH q job")
+    before = store.is_claimed(A1.encode())
+    block("BLPOP q 0", A1, "<=1")
+    assert (before, store.is_claimed(A1.encode())) == (False, True)

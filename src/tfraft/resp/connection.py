@@ -86,6 +86,7 @@ class Connection(asyncio.Protocol):
         if self._client is not None:
             del self._server.clients[self._client.connection_id]
             self._client.close()
+            self._client.replies.has_left = True
             self._server.blocked_clients.reports.on_disconnected(self._client)
         self._transport = self._client = None
 

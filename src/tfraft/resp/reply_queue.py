@@ -107,7 +107,7 @@ class ReplyQueue:
         self.has_failed_write = False
         """Whether the latest write was refused, or has an unknown outcome."""
         self.has_left = False
-        """Whether no more requests will arrive. The client may be gone, or may only have closed its sending side."""
+        """Whether the client has closed the connection or its sending side. After QUIT, it still waits for replies."""
         self._write = write
         self.open_reads: deque[ReplySlot] = deque()
         self.held: dict[ReplySlot, Answer] = {}

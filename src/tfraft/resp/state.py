@@ -307,7 +307,7 @@ class ClientState:
         self.last_received_s = identity.connected_at_s
         self.last_command = ""
         self.is_closing = False
-        """The same as `ReplyQueue.has_left`."""
+        """Whether no more requests will arrive."""
         self.is_closed = False
         """Whether no further request is executed, even if it has arrived."""
         queue.on_drop = self._on_drop
@@ -362,7 +362,7 @@ class ClientState:
 
     def close(self) -> None:
         """Execute no further requests, and close the connection when all replies are sent."""
-        self.is_closing = self.is_closed = self.replies.has_left = True
+        self.is_closing = self.is_closed = True
         self.unprocessed.clear()
         self.subscriptions.unsubscribe_all()
         self.stop_tracking()

@@ -126,6 +126,8 @@ ONCE_FAILED = {
     "slow read that outlasts the drills": 8700294,
     "drill that follows a congested link": 8800355,
     "more Python programs than a slow cluster with two sessions can serve": 5701257,
+    "burst that takes longer than a shortened timeout": 5702094,
+    "read before QUIT whose leader fails": 5702109,
 }
 
 

@@ -12,6 +12,7 @@ from functools import partial
 from itertools import accumulate
 from typing import Final
 
+from tfraft.resp.gateway.gateway import ANSWER_WAIT_S
 from tfraft.resp.gateway.leader_queue import MAX_REPEATS
 from tfraft.resp.protocol.resp2 import end_of_reply
 from tfraft.store import replies
@@ -272,9 +273,13 @@ class RedisClient:
         self._check_excuse(setback, awaited, f"{self._name} is disconnected during {awaited.what}")
 
     def _check_excuse(self, setback: Setback, awaited: Awaited, facts: str) -> None:
-        """A reset of the server's connection to the leader is a fault, too: the session may end before the repeat."""
+        """A reset of the server's connection to the leader is a fault, too: the session may end before the repeat.
+
+        A shortened `answer_wait_s` is a limit, which a burst can reach in a healthy but slow cluster."""
+        took_s = (self._loop.now - awaited.sent_at) * self.plan.clock_rates[1]
+        is_impatient = self.plan.answer_wait_s < min(took_s, ANSWER_WAIT_S)
         was_reset = awaited.host is not None and any(at >= awaited.sent_at for at in awaited.host.resets_at)
-        if not (was_reset and setback is Setback.NO_ANSWER):
+        if not ((was_reset or is_impatient) and setback is Setback.NO_ANSWER):
             self.excuses.check(setback, awaited.sent_at, facts)
 
     def _give_up(self, step: SentRequests) -> None:
