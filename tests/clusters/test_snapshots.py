@@ -110,10 +110,10 @@ def test_killed_nodes_recover_from_snapshot_and_log(kind: str, state: str, tmp_p
                 await cluster.kill_node(server_id)
             for server_id in ("n1", "n2", "n3"):
                 await cluster.start_node(server_id)
-            session = cluster.client._sessions.current
+            sessions = dict(cluster.client._lanes._sessions)
             assert await has_all(cluster, 60)
             await write(cluster, 60, 10)
-            assert cluster.client._sessions.current is session
+            assert cluster.client._lanes._sessions == sessions
         async with make(kind, data=tmp_path) as cluster:
             assert await has_all(cluster, 70)
             for server_id in ("n1", "n2", "n3"):
