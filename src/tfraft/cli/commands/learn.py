@@ -14,6 +14,7 @@ from typing import Annotated, Any
 import typer
 
 from tfraft.cli.commands import learn_classroom
+from tfraft.cli.commands.learn_code import StudentCode, code_of
 from tfraft.cli.commands.learn_results import failure_lines, result_value, scene_lines
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.options import AsJson, above_0, command_option
@@ -28,7 +29,7 @@ from tfraft.course.carry import continued_by
 from tfraft.course.check import Report, wrapped
 from tfraft.course.check_process import check_apart
 from tfraft.course.classroom.worker import GradingSettings
-from tfraft.course.final.command import CommandProgram, require_program, words_of
+from tfraft.course.final.command import CommandProgram
 from tfraft.course.final.verdict import check_node
 from tfraft.course.own_modules import allow_imports_beside
 from tfraft.course.source import source_of
@@ -43,7 +44,6 @@ from tfraft.course.syllabus import (
     step_named,
 )
 from tfraft.errors import SettingError
-from tfraft.record import record
 from tfraft.system import IS_WINDOWS, require_unix
 
 EPILOG = """
@@ -111,48 +111,6 @@ TimeLimit = Annotated[int, _option("--time-limit", "S", "For grade: seconds of C
 MemoryLimit = Annotated[int, _option("--memory-limit", "MB", "For grade: memory for each submission.")]
 
 _MIN_MEMORY_MB = 128
-_JAVASCRIPT = (".js", ".mjs", ".cjs")
-
-
-@record
-class StudentCode:
-    """A student's file, or the `command` that starts their whole node after `build`. `arguments` have chosen it."""
-
-    path: Path
-    command: tuple[str, ...] = ()
-    build: tuple[str, ...] = ()
-    arguments: Sequence[str] = ()
-
-    def line_for(self, what: str, step: AnyStep) -> str:
-        """The command line that does something with this code."""
-        return shlex.join(("tf-raft", "learn", what, step.name, *self.arguments))
-
-    def require(self, step: AnyStep) -> None:
-        """Raises SettingError if the file or the program does not exist."""
-        if "--command" not in self.arguments and not self.path.is_file():
-            raise SettingError(f"{self.path} does not exist   ({self.line_for('new', step)})")
-        if self.command:
-            require_program(self.build or self.command)
-
-
-def code_of(what: str, step: AnyStep, file: str | None, command: str | None, build: str | None) -> StudentCode:
-    """The code that the arguments name. Without any, node.js stands in for a missing node.py."""
-    path = Path(file or f"{step.name}.py")
-    if command is not None:
-        if step is not NODE or what not in ("check", "run", "grade") or (file is not None and what != "grade"):
-            raise SettingError("--command takes the place of a file in check node and run node, and is for grade node")
-        arguments = ("--command", command, *(("--build", build) if build else ()))
-        return StudentCode(path, tuple(words_of(command)), tuple(words_of(build)) if build else (), arguments)
-    if build is not None:
-        raise SettingError('--build needs --command   (--build "go build -o node ." --command ./node)')
-    if step is NODE and file is None and what in ("check", "run") and not path.exists() and Path("node.js").exists():
-        path = Path("node.js")
-    named = () if path == Path(f"{step.name}.py") else (str(path),)
-    if path.suffix.lower() not in _JAVASCRIPT or what == "grade":
-        return StudentCode(path, arguments=named)
-    if step is not NODE:
-        raise SettingError("only the step node can be written in JavaScript   (tf-raft learn new node node.js)")
-    return StudentCode(path, ("node", str(path.absolute())), arguments=named)
 
 
 def command(
@@ -258,7 +216,7 @@ def create(step: AnyStep, code: StudentCode, *, as_json: bool) -> int:
     try:
         start = step.start_with({name: source_of(own[name]) for name in earlier if name in own})
         with path.open("x", encoding="utf-8") as file:
-            file.write(NODE.start_in_javascript if code.command else start)
+            file.write(code.starter or start)
     except FileExistsError:
         raise SettingError(f"{path} exists already   (tf-raft learn new {step.name} OTHER.py)") from None
     except OSError as error:

@@ -89,6 +89,8 @@ class _Output(msgspec.Struct, forbid_unknown_fields=True):
     actions: list[_Send | _Reply | _Save | _SetTimer | _CancelTimer] | None = None
     log: msgspec.Raw = msgspec.Raw(b"null")
     commit_index: int | None = None
+    snapshot_index: int | None = None
+    state: msgspec.Raw = msgspec.Raw(b"null")
 
 
 _DECODER: Final = msgspec.json.Decoder(_Output)
