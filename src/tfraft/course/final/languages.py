@@ -25,7 +25,9 @@ class Language:
 
 
 JAVASCRIPT: Final = Language("JavaScript", "node.js", (".js", ".mjs", ".cjs"), ("node",), "console.error")
-LANGUAGES: Final = (JAVASCRIPT,)
+GO: Final = Language("Go", "node.go", (".go",), ("go",), "fmt.Fprintln(os.Stderr, ...)")
+JAVA: Final = Language("Java", "Node.java", (".java",), ("javac", "java"), "System.err.println")
+LANGUAGES: Final = (JAVASCRIPT, GO, JAVA)
 
 
 def language_of(words: Sequence[str]) -> Language | None:
