@@ -1,7 +1,7 @@
 // Step 6, the whole node, in JavaScript (Figure 3.1 and §6.3 of Ongaro's dissertation; Figure 2 and §8 of the paper).
 //
-// Write a key-value store on Raft, with elections, the log and persistence, but without snapshots and membership
-// changes. You design the messages yourself. Fill in the methods of Raft at the end, and keep all state in its
+// Write a key-value store on Raft, with elections, the log and persistence, but without membership changes. You design
+// the messages yourself. Fill in the methods of Raft at the end, and keep all state in its
 // fields: a server that restarts is a new object. Use neither the real clock nor Math.random(), so that runs repeat.
 //
 //     this.id                             its name, such as "s1"
@@ -27,7 +27,11 @@
 //     ["SET", key, value]     "OK"
 //     ["APPEND", key, text]   the length of the value after the text was added to its end; a missing value is empty
 //
+// The check sends only ASCII, so a length in bytes and one in characters are the same. Snapshots are optional, and are
+// judged if you add --snapshots.
+//
 //     tf-raft learn check node node.js    test this file; it shows what you print with console.error()
+//     tf-raft learn debug node node.js    step through a run, with your prints and fields, except #private ones
 //     tf-raft learn run node node.js      a cluster of these nodes, with a picture
 //     tf-raft learn hint node             a hint, and one more each time
 
@@ -72,9 +76,45 @@ class Server {
     } else if (event.type === "timer") this.onTimer(event.name);
     else if (event.type === "message") this.onMessage(event.from, event.message);
     else if (event.type === "request") this.onRequest(event.client, event.number, event.command);
-    const state = JSON.stringify({ id: event.id, role: this.role, term: this.term, ...this.inspect() });
+    const variables = event.inspect ? { state: variablesOf(this) } : {};
+    const state = JSON.stringify({ id: event.id, role: this.role, term: this.term, ...variables, ...this.inspect() });
     return `${state.slice(0, -1)},"actions":[${this.#actions.splice(0)}]}\n`;
   }
+}
+
+/** The fields of a Raft for the debugger. The depth and the room for each field cut off cycles and huge values. */
+function variablesOf(raft) {
+  let room;
+  const shorten = (text) => {
+    room -= Math.min(text.length, 2000) / 10;
+    return Buffer.from(text.slice(0, 2000)).toString(); // Replaces half a surrogate pair, which is not valid UTF-8.
+  };
+  const describe = (read, above) => {
+    try {
+      const value = read() ?? null;
+      if (--room < 0 || above.length > 8 || above.includes(value)) return "...";
+      if (value === null || typeof value === "boolean" || Number.isFinite(value)) return value;
+      if (typeof value !== "object") return typeof value === "function" ? "function" : shorten(String(value));
+      const isList = Array.isArray(value) || value instanceof Set || ArrayBuffer.isView(value);
+      const [parts, path] = [[], [...above, value]];
+      for (const [key, item] of isList || value instanceof Map ? value.entries() : Object.entries(value)) {
+        if (room < 0) break;
+        const name = isList ? "" : describe(() => key, path);
+        const part = describe(() => item, path);
+        parts.push(isList ? part : [typeof name === "string" ? name : JSON.stringify(name), part]);
+      }
+      return isList ? parts : Object.fromEntries(parts);
+    } catch {
+      return "?";
+    }
+  };
+  const variables = {};
+  for (const name of Object.keys(raft)) {
+    if (["id", "servers", "now", "random", "role", "term"].includes(name)) continue;
+    room = 10000;
+    variables[name] = describe(() => raft[name], [raft]);
+  }
+  return variables;
 }
 
 let server = null;
@@ -103,6 +143,9 @@ class Raft extends Server {
   /** A client sends a command. Answer now or later with this.reply(). */
   onRequest(client, number, command) {}
 
-  /** Optional, for the picture and the checks of Figure 3.2: return { log, commit_index }. Each entry has a `term`. */
+  /**
+   * Optional, for the picture and the checks of Figure 3.2: return { log, commit_index }. Each entry has a `term`.
+   * With snapshots, add snapshot_index: the number of entries discarded before log[0]. commit_index includes them.
+   */
   inspect() {}
 }

@@ -1,7 +1,7 @@
 """Step 6, the whole node (Figure 3.1 and §6.3 of Ongaro's dissertation; Figure 2 and §8 of the paper).
 
 So far, the cluster has sent your messages and run your timers. Now you write all of it: a key-value store on Raft, with
-elections, the log and persistence, but without snapshots and membership changes. You design the messages yourself. The
+elections, the log and persistence, but without membership changes. You design the messages yourself. The
 check judges what clients see, while servers crash and messages are late, arrive twice, or never.
 
 Every server loads this file for itself, and runs the four functions below. `me` has only this:
@@ -30,9 +30,13 @@ once. A server that is not the leader may ignore it. The commands and their resu
     ("SET", key, value)     "OK"
     ("APPEND", key, text)   the length of the value after the text was added to its end; a missing value is empty
 
+The check sends only ASCII, so a length in bytes and one in characters are the same. Snapshots are optional, and are
+judged if you add --snapshots.
+
 The check has four milestones: elections, log, crashes and clients. Work in that order; it shows what you print.
 
     tf-raft learn check node        test this file
+    tf-raft learn debug node        step through a run, with your prints and the attributes of `me`
     tf-raft learn hint node         a hint, and one more each time
 """
 
@@ -56,4 +60,5 @@ def on_request(me, client, number, command):
 def on_inspect(me):
     """Optional: return your log and commit index. The picture then shows them, and Figure 3.2 is checked on them.
 
-    The log is a list that begins with entry 1. Each entry has its term as its first item, or under the name `term`."""
+    The log is a list that begins with entry 1. Each entry has its term as its first item, or under the name `term`.
+    With snapshots, also return the number of entries discarded before the log; the commit index includes them."""

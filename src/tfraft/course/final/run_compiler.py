@@ -1,0 +1,31 @@
+"""`python -m tfraft.course.final.run_compiler FOLDER COMMAND...` does what the options of a compiler cannot.
+
+It runs the command in a folder, because Go before 1.20 looks for go.mod only from there. And it passes copies of the
+Java files that are not plain UTF-8, because javac refuses even a byte order mark.
+"""
+
+import subprocess
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from tfraft.course.final.builds import in_utf8
+
+
+def compile_in(folder: str, words: Sequence[str]) -> int:
+    """Run the compiler, and return its exit code."""
+    with TemporaryDirectory() as copies:
+        return subprocess.call([_readable(word, Path(copies)) for word in words], cwd=folder)
+
+
+def _readable(word: str, copies: Path) -> str:
+    path = Path(word)
+    if path.suffix != ".java" or not path.is_file() or in_utf8(data := path.read_bytes()) == data:
+        return word
+    (copies / path.name).write_bytes(in_utf8(data))
+    return str(copies / path.name)
+
+
+if __name__ == "__main__":
+    sys.exit(compile_in(sys.argv[1], sys.argv[2:]))
