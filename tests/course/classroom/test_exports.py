@@ -9,7 +9,8 @@ import pytest
 from tests.course.solutions import answer, changed
 from tfraft.cli.app import run
 from tfraft.course.classroom.exports import entries_of
-from tfraft.course.classroom.submissions import read_program, read_submission
+from tfraft.course.classroom.programs import read_program
+from tfraft.course.classroom.submissions import read_submission
 
 
 def packed(files):

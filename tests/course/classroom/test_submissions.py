@@ -6,7 +6,8 @@ from zipfile import ZipFile
 import pytest
 
 from tfraft.course.classroom.exports import entries_of
-from tfraft.course.classroom.submissions import MAX_FILE_BYTES, is_in_javascript, read_program, read_submission
+from tfraft.course.classroom.programs import language_in, read_program
+from tfraft.course.classroom.submissions import MAX_FILE_BYTES, read_submission
 
 
 def filled(folder, *names):
@@ -84,7 +85,7 @@ def test_language_of_a_whole_node_is_found_from_its_files(tmp_path):
     filled(tmp_path, "ann.js", "bo.py", "cy/node.py", "cy/node.js", "di/node.js", "di/log.py", "ed/a.py", "ed/plot.js")
     with ZipFile(tmp_path / "flo.zip", "w") as archive:
         archive.writestr("lab/raft.js", "")
-    assert [entry.name for entry in entries_of(tmp_path, "node")[0] if is_in_javascript(entry)] == ["ann", "di", "flo"]
+    assert [entry.name for entry in entries_of(tmp_path, "node")[0] if language_in(entry)] == ["ann", "di", "flo"]
 
 
 def test_links_pipes_and_huge_files_are_not_read(tmp_path):

@@ -1,20 +1,23 @@
 """The actions of `learn` for teachers: `grade` and `package`."""
 
 import os
+from collections.abc import Sequence
 from itertools import count
 from pathlib import Path
 from zipfile import BadZipFile
 
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_result
-from tfraft.course.classroom.exports import entries_of
+from tfraft.course.classroom.exports import Entry, entries_of
 from tfraft.course.classroom.feedback import as_archive
-from tfraft.course.classroom.grading import Graded, grade_all, settings_for
+from tfraft.course.classroom.grading import Graded, grade_all
 from tfraft.course.classroom.overview import as_csv, as_html, row_of, summary
+from tfraft.course.classroom.programs import language_in
 from tfraft.course.classroom.sandbox import best_confinement
 from tfraft.course.classroom.starter import write_wheel
 from tfraft.course.classroom.worker import GradingSettings
 from tfraft.course.final.command import require_program
+from tfraft.course.syllabus import NODE
 from tfraft.errors import SettingError
 from tfraft.terminal.escapes import safe
 from tfraft.terminal.streams import print_to_stderr
@@ -46,10 +49,7 @@ def grade(folder: Path, settings: GradingSettings, secret: str, output: str, *, 
         raise SettingError(f"{folder} has no submissions: expected a Python file, a folder or a zip for each student")
     for path in written:
         _write(path, b"", "ab")  # Better to fail now than after minutes.
-    commands = {settings.build, *(settings_for(entry, settings).command for entry in entries)} - {()}
-    # A program with a path, such as ./node, is a file of each submission.
-    programs = [require_program(words) for words in commands if not _is_own(words[0])]
-    how = best_confinement(programs if commands else None)
+    how = best_confinement(_programs_for(entries, settings))
     notes = ["Each submission has run in a sandbox (bubblewrap)."]
     if how.lack:
         notes = [f"NO SANDBOX: {how.lack}. Submissions can read and change your files, and use the network."]
@@ -73,6 +73,24 @@ def grade(folder: Path, settings: GradingSettings, secret: str, output: str, *, 
     value = {"step": settings.step, "grades": list(map(row_of, grades)), "sandbox": not how.lack, "secret": secret}
     print_result(value | {"csv": str(table), "html": str(page), "feedback": str(feedback)}, lines, as_json=as_json)
     return ExitCode.OK
+
+
+def _programs_for(entries: Sequence[Entry], settings: GradingSettings) -> list[str] | None:
+    """The paths of the tools that the class needs, or None if that is only Python. Raises SettingError."""
+    if settings.command:
+        # A program with a path, such as ./node, is a file of each submission.
+        return [
+            require_program(words) for words in (settings.build, settings.command) if words and not _is_own(words[0])
+        ]
+    programs = set()
+    for entry in entries if settings.step == NODE.name else ():
+        if language := language_in(entry):
+            try:
+                language.require_tools()
+            except SettingError as error:
+                raise SettingError(f"{safe(entry.name)} cannot be graded, because {error}") from None
+            programs |= {require_program([program]) for program in language.programs}
+    return sorted(programs) or None
 
 
 def _is_own(program: str) -> bool:

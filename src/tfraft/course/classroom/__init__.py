@@ -4,6 +4,8 @@ starter      removes solutions and hints, and writes the package for a class
 stored_files reads folders and zip archives
 exports      finds each student's files in an export of Moodle or Canvas, or in a folder
 submissions  finds the file of the step among them
+programs     the same for a whole node in another language, without the results of earlier builds
+runtimes     fits Java, Go and Node.js into the memory limit
 sandbox      runs a process with limits, in bubblewrap if it works
 transcript   records what a student's code does, and repeats that without the code
 worker       the two processes of a submission: one records, the other judges

@@ -31,6 +31,7 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.course.classroom.stored_files import Files, files_at, files_in, is_archive
+from tfraft.course.final.languages import LANGUAGES, language_of_file
 from tfraft.course.syllabus import NODE, SYLLABUS
 from tfraft.record import record
 
@@ -72,12 +73,12 @@ def entries_of(
     `ignored` are paths in the folder. Raises OSError or BadZipFile if `source` cannot be read."""
     files = {path: file for path, file in files_at(source).items() if path not in ignored}
     files = _unwrapped(files, is_packed=not source.is_dir())
-    if not source.is_dir() and f"{step}.py" in map(str.lower, files):
+    if not source.is_dir() and (f"{step}.py" in map(str.lower, files) or (step == NODE.name and _is_one_node(files))):
         return [Entry(_name_in(source.name, step), files, "feedback.txt")], []  # The archive of one student.
     moodle, files = _moodle_entries(files)
     canvas, files = _canvas_entries(files)
     if in_any_language or step == NODE.name:
-        is_program = PROGRAM.search if in_any_language else lambda path: path.lower().endswith(".js")
+        is_program = PROGRAM.search if in_any_language else language_of_file
         files = {_in_own_folder(path, step) if is_program(path) else path: file for path, file in files.items()}
     plain, others = _plain_entries(files, step)
     # macOS stores accents as separate characters.
@@ -102,6 +103,13 @@ def _unwrapped(files: Files, *, is_packed: bool) -> Files:
         if is_archive(top) and _is_export(inner := files_in(files[top])):
             return inner
     return files
+
+
+def _is_one_node(files: Files) -> bool:
+    """Whether these are the files of one node, and not a class with the teacher's starter beside it."""
+    usual = {language.file for language in LANGUAGES} | {"go.mod"}
+    folders = {path.rpartition("/")[0] for path in files if path.rpartition("/")[2] in usual}
+    return folders == {""} and not _is_export(files) and not any(map(is_archive, files))
 
 
 def _is_export(files: Files) -> bool:

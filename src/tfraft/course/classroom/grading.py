@@ -10,8 +10,9 @@ import msgspec
 
 from tfraft.course.check import FailedRun, Report
 from tfraft.course.classroom.exports import Entry
+from tfraft.course.classroom.programs import language_in, read_program
 from tfraft.course.classroom.sandbox import ConfinedProcesses, Confinement
-from tfraft.course.classroom.submissions import Submission, is_in_javascript, read_program, read_submission
+from tfraft.course.classroom.submissions import Submission, read_submission
 from tfraft.course.classroom.transcript import PLAYS_FAIR
 from tfraft.course.classroom.worker import WAITING, Assignment, GradingSettings
 from tfraft.course.final.command import ANSWERS_EACH_EVENT
@@ -56,13 +57,6 @@ class Graded:
         return "incomplete" if report.passed or report.failure.mistake.rule.guarantee else "broken"
 
 
-def settings_for(entry: Entry, settings: GradingSettings) -> GradingSettings:
-    """Without a command, a whole node is in one of the two languages that have a starter."""
-    if settings.step == NODE.name and not settings.command and is_in_javascript(entry):
-        return replace(settings, command=("node", "node.js"))
-    return settings
-
-
 def grade_all(
     entries: Sequence[Entry], settings: GradingSettings, how: Confinement, jobs: int, on_done: Callable[[Graded], None]
 ) -> list[Graded]:
@@ -70,9 +64,11 @@ def grade_all(
     processes = ConfinedProcesses()
 
     def grade(entry: Entry) -> Graded:
-        own = settings_for(entry, settings)
-        words = (*own.build, *own.command)
-        submission = read_program(entry, words) if own.command else read_submission(entry, own.step)
+        if settings.command or (settings.step == NODE.name and language_in(entry)):
+            submission = read_program(entry, settings.command, settings.build)
+        else:
+            submission = read_submission(entry, settings.step)
+        own = replace(settings, command=submission.command, build=submission.build)
         return Graded(entry, submission.file, _report(submission, own, how, processes))
 
     pool = ThreadPoolExecutor(jobs)

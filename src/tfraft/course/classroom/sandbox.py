@@ -122,9 +122,17 @@ def leave_root() -> None:
 
 def _tools(programs: Sequence[str]) -> list[str]:
     """The options that show the compilers and interpreters of this machine."""
-    others = (path for path in programs if not path.startswith(("/usr/", "/bin/")))
-    paths = ("/usr", "/bin", "/etc/alternatives", *map(str, Path("/etc").glob("java*")), *others)
-    return [word for path in paths for word in ("--dir", os.path.dirname(path), "--ro-bind-try", path, path)]
+    paths, links = ["/usr", "/bin", "/etc/alternatives", *map(str, Path("/etc").glob("java*"))], []
+    for program in dict.fromkeys(programs):
+        real, is_shown = Path(program).resolve(), program.startswith(("/usr/", "/bin/"))
+        home = real.parent.parent
+        if (home / "lib/modules").is_file() or (home / "pkg/tool").is_dir():  # A JDK or Go, which needs its folder.
+            paths += [] if home.is_relative_to("/usr") else [str(home)]
+            if not is_shown and not Path(program).is_relative_to(home):
+                links += ["--dir", os.path.dirname(program), "--symlink", str(real), program]
+        elif not is_shown:
+            paths.append(program)
+    return [word for path in paths for word in ("--dir", os.path.dirname(path), "--ro-bind-try", path, path)] + links
 
 
 def _options(size: Sequence[str], extra: Sequence[str]) -> list[str]:

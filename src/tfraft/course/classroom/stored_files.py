@@ -1,20 +1,25 @@
 """The files in a folder or a zip archive, by their paths. Nothing is unpacked to the disk, and no link is followed."""
 
-import io
 import os
-from collections.abc import Callable
-from contextlib import suppress
+import threading
+import weakref
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from functools import partial
 from pathlib import Path
+from tempfile import SpooledTemporaryFile
 from typing import IO, Final
 from zipfile import ZipFile, ZipInfo
 
 from tfraft.record import record
 
-MAX_ARCHIVE_BYTES: Final = 100_000_000
-"""For an archive among the files, which is read into memory."""
+MAX_ARCHIVE_BYTES: Final = 2_000_000_000
+"""For an archive among the files, which may have all of .git and target in it."""
+_IN_MEMORY_BYTES: Final = 2**24
 _NOT_THE_STUDENTS: Final = ("__MACOSX", "__pycache__", "node_modules", "site-packages", "venv")
 _NAME_IS_UTF8: Final = 0x800
+_READING: Final = threading.Lock()
+"""Threads share the archive of the class, and a ZipFile counts its open members without a lock."""
 
 
 @record
@@ -22,7 +27,7 @@ class StoredFile:
     """A file that has not been read yet. `place` is its path in what the teacher has downloaded."""
 
     place: str
-    open: Callable[[], IO[bytes]]
+    open: Callable[[], AbstractContextManager[IO[bytes]]]
 
     def read(self, max_bytes: int) -> bytes:
         """The content. Raises ValueError if it is longer, and nearly anything if its archive is damaged."""
@@ -54,7 +59,13 @@ def files_at(source: Path) -> Files:
 
 def files_in(archive: StoredFile) -> Files:
     """The files in an archive that is itself one of the files."""
-    opened = ZipFile(io.BytesIO(archive.read(MAX_ARCHIVE_BYTES)))
+    with ExitStack() as stack, archive.open() as stream:
+        copy = stack.enter_context(SpooledTemporaryFile(_IN_MEMORY_BYTES))  # Seeking in an outer archive is slow.
+        while copy.write(stream.read(2**20)):
+            if copy.tell() > MAX_ARCHIVE_BYTES:
+                raise ValueError(f"{archive.place.rpartition('/')[2]} has more than {MAX_ARCHIVE_BYTES:,} bytes")
+        opened = ZipFile(copy)
+        weakref.finalize(opened, stack.pop_all().close)
     return {
         path: StoredFile(f"{archive.place}/{path}", partial(opened.open, member))
         for path, member in _visible_members(opened).items()
@@ -67,12 +78,15 @@ def is_archive(path: str) -> bool:
 
 
 def _members(source: Path) -> Files:
-    def opened(member: ZipInfo) -> IO[bytes]:
-        with ZipFile(source) as archive:  # The file stays open until the member is closed, too.
-            return archive.open(member)
+    # It stays open as long as one of its files exists: with .git and node_modules, reading its directory takes long.
+    archive = ZipFile(source)
+    return {path: StoredFile(path, partial(_member, archive, one)) for path, one in _visible_members(archive).items()}
 
-    with ZipFile(source) as archive:
-        return {path: StoredFile(path, partial(opened, member)) for path, member in _visible_members(archive).items()}
+
+@contextmanager
+def _member(archive: ZipFile, member: ZipInfo) -> Iterator[IO[bytes]]:
+    with _READING, archive.open(member) as stream:
+        yield stream
 
 
 def _visible_members(archive: ZipFile) -> dict[str, ZipInfo]:

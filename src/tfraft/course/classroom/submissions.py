@@ -1,36 +1,32 @@
 """Finds the file of a step among those that a student has handed in, and reads it with the modules beside it."""
 
-import re
-from collections.abc import Sequence
 from contextlib import suppress
-from itertools import takewhile
 from pathlib import PurePosixPath
 from typing import Final
 
-from tfraft.course.classroom.exports import PROGRAM, PYTHON, Entry, steps_in
+from tfraft.course.classroom.exports import PYTHON, Entry, steps_in
 from tfraft.course.classroom.stored_files import Files, files_in, is_archive
 from tfraft.record import record
 
 MAX_FILE_BYTES: Final = 1_000_000
 _MAX_MODULES: Final = 20
-_MAX_PROGRAM_FILES: Final = 100
 _MAX_ARCHIVES: Final = 5
 _OTHER_ARCHIVES: Final = (".7z", ".rar", ".tar", ".tgz", ".gz", ".bz2", ".xz")
-_NO_PART_OF_A_PROGRAM: Final = (".pdf", ".doc", ".docx", ".odt", ".pptx", ".png", ".jpg", ".jpeg", ".zip")
-_NOTES: Final = re.compile(r"\.md$|(^|/)(readme|report|notes)(\.txt)?$", re.IGNORECASE)
 
 
 @record
 class Submission:
     """What a student has handed in: `code` is the content of `file`, and `modules` are the Python files beside it.
 
-    If there is nothing to check, `problem` says why."""
+    If there is nothing to check, `problem` says why. With a `command`, `modules` are all files of the program."""
 
     name: str
     file: str
     code: bytes
     modules: dict[str, bytes]
     problem: str = ""
+    command: tuple[str, ...] = ()
+    build: tuple[str, ...] = ()
 
 
 def read_submission(entry: Entry, step: str) -> Submission:
@@ -46,55 +42,6 @@ def read_submission(entry: Entry, step: str) -> Submission:
         places = [file.place for path, file in entry.files.items() if not path.endswith("/")]
         problem = getattr(error, "strerror", None) or str(error) or repr(error)
         return Submission(entry.name, min(places, default=""), b"", {}, problem)
-
-
-def read_program(entry: Entry, words: Sequence[str] = ()) -> Submission:
-    """The files in the folder of an entry's program as `modules`. Never raises.
-
-    If `words` name a source file that is missing, the only file with its ending gets that name."""
-    place = min((file.place for file in entry.files.values()), default="")
-    try:
-        sources = [word.removeprefix("./") for word in words if PROGRAM.search(word)]
-        files = _program_files(entry, sources)
-        if not 0 < len(files) <= _MAX_PROGRAM_FILES:
-            raise ValueError(f"it has {len(files)} files, and may have 1 to {_MAX_PROGRAM_FILES}")
-        contents = {path: file.read(MAX_FILE_BYTES) for path, file in files.items()}
-        for wanted in sources:
-            ending = PurePosixPath(wanted).suffix
-            alike = [path for path in contents if path.lower().endswith((ending, f"{ending}.txt"))]
-            if len(alike) == 1 and "/" not in wanted and wanted not in contents:
-                contents[wanted] = contents.pop(alike[0])
-        return Submission(entry.name, place, b"", contents)
-    except Exception as error:  # A damaged archive can raise nearly anything.
-        return Submission(entry.name, place, b"", {}, getattr(error, "strerror", None) or str(error) or repr(error))
-
-
-def _program_files(entry: Entry, sources: Sequence[str]) -> Files:
-    """The files by their paths in the folder that has the first of `sources`, or else all but reports."""
-    files = {path: file for path, file in entry.files.items() if path and not path.endswith("/")}
-    if not any(source in files for source in sources):
-        files = files_of(entry)
-    files = {_normal(path): file for path, file in files.items() if not path.lower().endswith(_NO_PART_OF_A_PROGRAM)}
-    homes = [path.removesuffix(one) for one in sources[:1] for path in files if f"/{path}".endswith(f"/{one}")]
-    levels = zip(*(path.split("/")[:-1] for path in files if not _NOTES.search(path)), strict=False)
-    common = "".join(f"{names[0]}/" for names in takewhile(lambda names: len(set(names)) == 1, levels))
-    home = min(homes, key=lambda path: path.count("/"), default=common)
-    return {path.removeprefix(home): file for path, file in files.items() if path.startswith(home)}
-
-
-def _normal(path: str) -> str:
-    return "/".join(part for part in path.split("/") if part not in ("", ".", ".."))
-
-
-def is_in_javascript(entry: Entry) -> bool:
-    """Whether an entry has a file in JavaScript, and either node.js or none in Python. Never raises."""
-    names = [PurePosixPath(path).name.lower() for path in entry.files]
-    with suppress(Exception):  # A damaged archive is reported when it is read.
-        if not any(PROGRAM.search(name) for name in names):
-            names = [PurePosixPath(path).name.lower() for path in files_of(entry)]
-    if any(_is_named(name, "node") for name in names):
-        return False
-    return "node.js" in names or (any(name.endswith(".js") for name in names) and not any(map(PYTHON.search, names)))
 
 
 def files_of(entry: Entry) -> Files:

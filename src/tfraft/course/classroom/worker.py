@@ -16,6 +16,7 @@ from typing import IO, Final
 import msgspec
 
 from tfraft.course.check import FailedRun, Report
+from tfraft.course.classroom.runtimes import LimitedProgram, environment_for
 from tfraft.course.classroom.sandbox import leave_root
 from tfraft.course.classroom.transcript import (
     RecordedProgram,
@@ -101,7 +102,8 @@ def record_transcript(
 
     if isinstance(step, FinalStep):
         with program_of(path, settings.command, settings.build, before_run) as program:
-            check_node(RecordedProgram(program, writer), settings.seeds, first_seed=settings.first_seed)
+            limited = LimitedProgram(program, settings.memory_bytes) if settings.command else program
+            check_node(RecordedProgram(limited, writer), settings.seeds, first_seed=settings.first_seed)
     else:
         verdict(step, RecordedStudent(path, step.world.functions, writer, before_run), settings)
     writer.next_run()
@@ -131,7 +133,8 @@ def _limit(settings: GradingSettings, *, runs_command: bool = False) -> None:
     }
     if runs_command:  # Other languages need threads, and reserve far more addresses than they use.
         limits[resource.RLIMIT_DATA] = limits.pop(resource.RLIMIT_AS)
-        limits |= {resource.RLIMIT_NOFILE: 1024, resource.RLIMIT_NPROC: 4096}
+        # The threads of all submissions count together, and each core grades one.
+        limits |= {resource.RLIMIT_NOFILE: 1024, resource.RLIMIT_NPROC: 4096 + 256 * (os.cpu_count() or 1)}
     for kind, limit in limits.items():
         with suppress(ValueError):  # The limit is lower already, or this system does not have it.
             resource.setrlimit(kind, (limit, limit))
@@ -140,6 +143,7 @@ def _limit(settings: GradingSettings, *, runs_command: bool = False) -> None:
 def _run_command(assignment: Assignment, output: IO[bytes]) -> None:
     # Compilers keep caches in the home folder, and the check has temporary files.
     os.environ["HOME"] = os.environ["TMPDIR"] = os.getcwd()
+    os.environ.update(environment_for(assignment.settings.memory_bytes))
     os.mkdir("submission")
     os.chdir("submission")
     for name, content in assignment.files.items():

@@ -1,0 +1,209 @@
+"""Finds a whole node that is not a Python file among what a student has handed in, and reads the files it may need.
+
+Students zip whatever is in their folder, so no other file is a reason to refuse a submission. Sources are read first,
+and the rest as far as there is room. Results of the student's own builds are left out: they may be for another system,
+or older than the source, and make or javac would take them for up to date.
+"""
+
+import re
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from itertools import takewhile
+from pathlib import Path, PurePosixPath
+from typing import Final
+
+from tfraft.course.classroom.exports import PROGRAM, PYTHON, Entry, steps_in
+from tfraft.course.classroom.stored_files import Files
+from tfraft.course.classroom.submissions import MAX_FILE_BYTES, Submission, files_of
+from tfraft.course.final.builds import OUTPUT_FOLDER, commands_for, declarations_in, in_utf8, package_root
+from tfraft.course.final.languages import GO, JAVA, JAVASCRIPT, Language, language_of, language_of_file
+from tfraft.course.syllabus import NODE
+
+MAX_FILES: Final = 2000
+MAX_BYTES: Final = 30_000_000
+"""For all files of a program together."""
+_MAX_CANDIDATES: Final = 200
+_NO_PART: Final = re.compile(r"\.(pdf|docx?|odt|pptx|png|jpe?g|zip|log|trace)$", re.IGNORECASE)
+_NOTES: Final = re.compile(r"\.(md|txt|iml)$|(^|/)(readme|report|notes|thumbs\.db|desktop\.ini)$", re.IGNORECASE)
+_PROJECTS: Final = ("go.mod", "Cargo.toml", "pom.xml", "build.gradle", "CMakeLists.txt", "Makefile", "package.json")
+_OUTPUT: Final = re.compile(r"(target|build|_build|out|bin|obj|dist|cmake-build-[^/]*)/")
+_WRITTEN: Final = re.compile(r"\.(c|cc|cpp|go|h|hpp|hs|java|kt|ml|py|rb|rs|sh)$|/dune$")
+"""Files that are the student's own even in a folder such as bin."""
+_COMPILED: Final = (b"\x7fELF", b"\xca\xfe\xba\xbe", b"\xcf\xfa\xed\xfe", b"MZ\x90", b"MZx\0", b"d\x86", b"!<arch>")
+"""The first bytes of programs and object files for Linux, Java, macOS and Windows, and of static libraries."""
+
+
+def language_in(entry: Entry) -> Language | None:
+    """The language of an entry's whole node, or None for Python. Never raises."""
+    with suppress(Exception):  # A damaged archive is reported when it is read.
+        return _language_of(_main_file(_unpacked(entry)))
+    return None
+
+
+def read_program(entry: Entry, command: Sequence[str] = (), build: Sequence[str] = ()) -> Submission:
+    """The files of an entry's program as `modules`, with its commands. Never raises.
+
+    Without a command, the commands are those of `language_in(entry)`."""
+    place = min((file.place for file in entry.files.values()), default="")
+    empty = Submission(entry.name, place, b"", {}, command=tuple(command), build=tuple(build))
+    try:
+        return _for_commands(entry, empty) if command else _for_language(entry, empty)
+    except Exception as error:  # A damaged archive can raise nearly anything.
+        return replace(empty, problem=getattr(error, "strerror", None) or str(error) or repr(error))
+
+
+def _for_commands(entry: Entry, empty: Submission) -> Submission:
+    """If the commands name a source file that is missing, the only file with its ending gets that name."""
+    words = [word.removeprefix("./") for word in (*empty.build, *empty.command)]
+    sources = list(filter(PROGRAM.search, words))
+    files = _unpacked(entry, sources)
+    files = _below(_home(files, words), files)
+    for wanted in sources:
+        ending = PurePosixPath(wanted).suffix
+        alike = [path for path in files if path.lower().endswith((ending, f"{ending}.txt"))]
+        if len(alike) == 1 and "/" not in wanted and wanted not in files:
+            files[wanted] = files.pop(alike[0])
+    place = next((files[path].place for path in sources if path in files), empty.file)
+    return replace(empty, file=place, modules=_contents(files, empty.command, empty.build))
+
+
+def _for_language(entry: Entry, empty: Submission) -> Submission:
+    files = _unpacked(entry)
+    main = _main_file(files)
+    language, file = _language_of(main), files.pop(main)
+    assert language is not None
+    path = PurePosixPath(main.removesuffix(".txt"))
+    path, root = path.with_suffix(path.suffix.lower()), str(path.parent)
+    if language is GO:
+        root = next((str(one) for one in path.parents if str(one / "go.mod") in files), root)
+    elif language is JAVA:
+        declared = declarations_in(JAVA, file.read(MAX_FILE_BYTES))
+        path, root = path.with_stem(declared.public or path.stem), str(package_root(path, declared.package))
+    files = _below("" if root == "." else f"{root}/", files | {str(path): file})
+    path = path.relative_to(root)
+    contents = _contents(files, (str(path),), ())
+    if language is JAVASCRIPT:
+        return replace(empty, file=file.place, modules=contents, command=("node", f"./{path}"))
+    beside = [one for one in map(PurePosixPath, contents) if (one.parent, one.suffix) == (path.parent, path.suffix)]
+    found = commands_for(language, path, {one.name: contents[str(one)] for one in beside}, PurePosixPath(OUTPUT_FOLDER))
+    return replace(empty, file=file.place, modules=contents, command=found.command, build=found.build)
+
+
+# --- Where the program is ---
+
+
+def _unpacked(entry: Entry, sources: Sequence[str] = ()) -> Files:
+    """An archive beside the program itself has something else, such as an older version."""
+    files = {path: file for path, file in entry.files.items() if path and not path.endswith("/")}
+    if not any(
+        path in sources if sources else path in _PROJECTS or _is_node(path) for path in files if "/" not in path
+    ):
+        try:
+            files = files_of(entry)
+        except Exception:  # A damaged archive matters only if the program may be in it.
+            if not any(map(PROGRAM.search, files)):
+                raise
+    return {_normal(path): file for path, file in files.items() if not _NO_PART.search(path)}
+
+
+def _normal(path: str) -> str:
+    return "/".join(part for part in path.split("/") if part not in ("", ".", ".."))
+
+
+def _language_of(path: str) -> Language | None:
+    return language_of_file(path.removesuffix(".txt"))
+
+
+def _is_node(path: str) -> bool:
+    name = PurePosixPath(path.removesuffix(".txt"))
+    return name.stem.lower() == NODE.name and bool(PROGRAM.search(name.name))
+
+
+def _nearest(paths: Iterable[str]) -> list[str]:
+    return sorted(paths, key=lambda path: (".zip/" in path.lower(), path.count("/"), len(path), path))
+
+
+def _main_file(files: Files) -> str:
+    """The file that is named after the step, or else one that can start a node. Raises ValueError if there is none."""
+    paths = _nearest(path for path in files if PYTHON.search(path) or _language_of(path))[:_MAX_CANDIDATES]
+    return max(paths, key=lambda path: _evidence(path, files))
+
+
+def _evidence(path: str, files: Files) -> tuple[int, ...]:
+    """The signs that a file is the node, the strongest first."""
+    language, data = _language_of(path), b""
+    with suppress(Exception):  # It is reported if this file is chosen.
+        data = in_utf8(files[path].read(MAX_FILE_BYTES))
+    if language is None:
+        can_start = NODE.name in steps_in(PurePosixPath(path).name) or b"def on_request(" in data
+    else:
+        can_start = b"stdin" in data if language is JAVASCRIPT else bool(declarations_in(language, data).main)
+    # Students try `learn new node` before they choose another language.
+    is_changed = data.split() != (language.starter_for(Path(path)) if language else NODE.start).encode().split()
+    if _is_node(path):
+        return 3 if is_changed else 1, -path.count("/"), language is None
+    return (2 if is_changed else 1) * can_start, language is None, b'"set_timer"' in data
+
+
+def _home(files: Files, words: Sequence[str]) -> str:
+    """The folder in which the commands run: that of a source or script that they name, or else of the project."""
+    named = [word for word in words if PROGRAM.search(word) or _WRITTEN.search(word)]
+    for marks in (named[:1], _PROJECTS):
+        homes = [path.removesuffix(one) for one in marks for path in files if f"/{path}".endswith(f"/{one}")]
+        if homes:
+            return _nearest(homes)[0]
+    if language_of(words) is GO and "." in words and (sources := [path for path in files if path.endswith(".go")]):
+        return "".join(_nearest(sources)[0].rpartition("/")[:2])
+    levels = zip(*(path.split("/")[:-1] for path in files if not _NOTES.search(path)), strict=False)
+    return "".join(f"{names[0]}/" for names in takewhile(lambda names: len(set(names)) == 1, levels))
+
+
+def _below(home: str, files: Files) -> Files:
+    return {path.removeprefix(home): file for path, file in files.items() if path.startswith(home)}
+
+
+# --- What belongs to it ---
+
+
+def _contents(files: Files, command: Sequence[str], build: Sequence[str]) -> dict[str, bytes]:
+    """Raises ValueError if nothing is left, or if a source that the commands name cannot be read."""
+    started, built = ({word.removeprefix("./") for word in words} for words in (command, build))
+    named = started | built
+    # Without a build, a teacher who starts a compiled file has asked for it.
+    wants_binary = not build and any(
+        (word in files and not PROGRAM.search(word) and not _WRITTEN.search(word))
+        or any(f"/{path}".endswith(f"/{word.replace('.', '/')}.class") for path in files)
+        for word in started
+    )
+
+    def rank(path: str) -> tuple[bool, bool, int, str]:
+        is_needed = PROGRAM.search(path) or _WRITTEN.search(path) or path.endswith((".jar", *_PROJECTS))
+        return path not in named, not is_needed, path.count("/"), path
+
+    contents, room = {}, MAX_BYTES
+    for path in sorted(files, key=rank)[:MAX_FILES]:
+        output = _OUTPUT.match(path) if build and not _WRITTEN.search(path) else None
+        if output:
+            contents[f"{output[0]}.keep"] = b""  # A Makefile may expect the folder.
+        if output and path not in named:
+            continue
+        try:
+            data = files[path].read(room if path in named or path.endswith(".jar") else min(room, MAX_FILE_BYTES))
+        except Exception:  # A link, a large file or a damaged one matters only if the build needs it.
+            if path in named and (wants_binary or PROGRAM.search(path)):
+                raise
+            continue
+        is_result = build and path in started - built and (output or b"\0" in data) and not data.startswith(b"#!")
+        if wants_binary or not (is_result or data.startswith(_COMPILED)):
+            contents[path] = _portable(path, data)
+            room -= len(data)
+    if not contents:
+        raise ValueError("it has no source file")
+    return contents
+
+
+def _portable(path: str, data: bytes) -> bytes:
+    if path == "go.mod":  # Go before 1.21 cannot parse what `go mod init` has written since then.
+        return re.sub(rb"(?m)^(go \d+\.\d+)\S*|^toolchain .*", rb"\1", data)
+    return in_utf8(data) if language_of_file(path) else data

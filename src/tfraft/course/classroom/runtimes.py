@@ -1,0 +1,62 @@
+"""Makes Java, Go and Node.js fit into the limits of a submission, and recognizes a program that does not.
+
+They size their heaps and thread pools by the machine, and do not look at the limit of their process. Without these
+settings, a correct node would reach that limit before it collects its garbage, the sooner the larger the machine is.
+"""
+
+import io
+import re
+from contextlib import redirect_stdout
+from dataclasses import replace
+from typing import Any, Final
+
+from tfraft.course.final.command import KEEPS_RUNNING, STARTS
+from tfraft.course.final.program import NodeProgram, NodeTurn
+from tfraft.course.student import Broken
+
+_NO_MEMORY: Final = re.compile(
+    r"out of memory|MemoryError|insufficient memory|cannot allocate memory|commit_memory|could not reserve enough"
+    r"|Last few GCs|Fatal \w+ OOM|bad_alloc|allocation (of \d+ bytes )?failed",
+    re.IGNORECASE,
+)
+
+
+def environment_for(memory_bytes: int) -> dict[str, str]:
+    """The variables for a process with this limit. Options in the teacher's command take precedence."""
+    heap_mb = memory_bytes // 2**21  # The other half is for stacks, compiled code and the collector.
+    # With one processor, Java chooses the serial collector. Naming that would conflict with one in the command.
+    java = f"-Xms16m -Xmx{heap_mb}m -XX:ActiveProcessorCount=1 -XX:TieredStopAtLevel=1 -XX:-UsePerfData"
+    return {
+        "JAVA_TOOL_OPTIONS": f"{java} -XX:+DisplayVMOutputToStderr -Dfile.encoding=UTF-8",
+        "NODE_OPTIONS": f"--max-old-space-size={heap_mb} --max-semi-space-size=4 --v8-pool-size=1",
+        "GOMEMLIMIT": f"{heap_mb}MiB",
+        "GOMAXPROCS": "1",
+        "GO111MODULE": "auto",  # `go build .` then works without go.mod, too.
+        "GOTOOLCHAIN": "local",
+        "LANG": "C.UTF-8",
+    }
+
+
+class LimitedProgram:
+    """A node whose failures say so if the cause is the memory limit. What it prints is discarded."""
+
+    def __init__(self, program: NodeProgram, memory_bytes: int) -> None:
+        self._program = program
+        self._memory_mb = memory_bytes // 2**20
+
+    def begin(self, servers: tuple[str, ...], seed: int) -> None:
+        """See `NodeProgram`."""
+        self._program.begin(servers, seed)
+
+    def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
+        """See `NodeProgram`."""
+        with redirect_stdout(io.StringIO()) as printed:
+            try:
+                return self._program.call(server_id, now_ms, function, *arguments)
+            except Broken as broken:
+                mistake = broken.mistake
+        if _NO_MEMORY.search(mistake.facts + printed.getvalue()):
+            rule, subject = (STARTS, "its build") if mistake.rule == STARTS else (KEEPS_RUNNING, "it")
+            facts = f"{subject} has run out of memory: each process may use {self._memory_mb} MB (--memory-limit)"
+            mistake = replace(mistake, rule=rule, facts=facts)
+        raise Broken(mistake)
