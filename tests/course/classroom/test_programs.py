@@ -125,6 +125,13 @@ def test_java_node_with_much_garbage_gets_100_on_a_large_machine():
     )
 
 
+@pytest.mark.process
+@needs_node
+def test_node_js_may_reserve_as_much_as_its_new_versions_do():
+    text = "Buffer.allocUnsafe(2 ** 29); process.exit(42);"
+    assert "exit code 42" in graded({"node.js": text})[1]
+
+
 GREEDY = {
     "node.js": edited(
         JAVASCRIPT, "  onStart(saved) {", "onStart(saved) { for (let a = []; a.push(Array(1e6).fill(1)) < 200; );"

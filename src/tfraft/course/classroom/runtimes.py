@@ -6,6 +6,7 @@ settings, a correct node would reach that limit before it collects its garbage, 
 
 import io
 import re
+from collections.abc import Sequence
 from contextlib import redirect_stdout
 from dataclasses import replace
 from typing import Any, Final
@@ -19,6 +20,12 @@ _NO_MEMORY: Final = re.compile(
     r"|Last few GCs|Fatal \w+ OOM|bad_alloc|allocation (of \d+ bytes )?failed",
     re.IGNORECASE,
 )
+_RUNS_NODE_JS: Final = re.compile(r"(/.*/)?(node|nodejs|npm|npx|tsc|tsx|ts-node)")
+
+
+def reserved_bytes(*commands: Sequence[str]) -> int:
+    """The memory that counts towards the limit without being used: Node.js 26 maps 512 MB for compiled code."""
+    return 2**29 if any(words and _RUNS_NODE_JS.fullmatch(words[0]) for words in commands) else 0
 
 
 def environment_for(memory_bytes: int) -> dict[str, str]:

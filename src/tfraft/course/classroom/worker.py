@@ -16,7 +16,7 @@ from typing import IO, Final
 import msgspec
 
 from tfraft.course.check import FailedRun, Report
-from tfraft.course.classroom.runtimes import LimitedProgram, environment_for
+from tfraft.course.classroom.runtimes import LimitedProgram, environment_for, reserved_bytes
 from tfraft.course.classroom.sandbox import leave_root
 from tfraft.course.classroom.transcript import (
     RecordedProgram,
@@ -132,7 +132,7 @@ def _limit(settings: GradingSettings, *, runs_command: bool = False) -> None:
         resource.RLIMIT_CORE: 0,
     }
     if runs_command:  # Other languages need threads, and reserve far more addresses than they use.
-        limits[resource.RLIMIT_DATA] = limits.pop(resource.RLIMIT_AS)
+        limits[resource.RLIMIT_DATA] = limits.pop(resource.RLIMIT_AS) + reserved_bytes(settings.build, settings.command)
         # The threads of all submissions count together, and each core grades one.
         limits |= {resource.RLIMIT_NOFILE: 1024, resource.RLIMIT_NPROC: 4096 + 256 * (os.cpu_count() or 1)}
     for kind, limit in limits.items():
