@@ -75,10 +75,10 @@ Time is divided into numbered **terms**. Each server has one vote per term, and 
       {
         text: `The leader appends each write to its **log** as an **entry**, and sends it to the followers in an **AppendEntries** message. Once a majority has stored the entry, it is **committed**: the servers apply it to their data, and the client gets its reply.
 
-Each row of cells is the log of one server. The number in a cell is the term of that entry, and a striped cell is not committed yet. The first three entries are from the start of the cluster and of the client.`,
+The row of cells next to each server is its log. The number in a cell is the term of that entry, and a striped cell is not committed yet. The first three entries are from the start of the cluster and of the client.`,
       },
-      {
-        text: "A client sends `SET a 0`. The picture will stop four times on its way.",
+      ({ leader, followers: [fast, slow] }) => ({
+        text: `The network to ${slow} becomes slow, and a client sends \`SET a 0\`. The picture will stop four times on its way.`,
         question: "Which server applies the write to its data first?",
         choices: [
           "The leader, when it gets the request",
@@ -87,17 +87,18 @@ Each row of cells is the log of one server. The number in a cell is the term of 
         ],
         right: 1,
         action: "Follow the write",
-        write: [
-          "SET a 0",
-          (leader, follower) => [
+        write: {
+          command: "SET a 0",
+          slow,
+          sentences: [
             `**Request.** ${leader} appends an entry to its log: the cell is striped, and the data is unchanged.`,
-            `**Acknowledgement.** ${follower} has stored the entry from an AppendEntries, and replies to ${leader}.`,
+            `**Acknowledgement.** ${fast} has stored the entry from an AppendEntries, and replies to ${leader}.`,
             `**Commit.** ${leader} knows that two of three have the entry, so it commits and applies it.`,
-            "**Reply.** The client gets its OK, although the followers have not applied the entry yet.",
+            `**Reply.** The client gets its OK, although ${fast} has not applied the entry yet, and ${slow} does not even have it.`,
           ],
-        ],
+        },
         result: "The followers learned of the commit from the next AppendEntries, and then applied the entry, too.",
-      },
+      }),
       ({ followers: [follower] }) => ({
         text: `The follower ${follower} crashes. Then a client sends \`SET a 1\`.`,
         question: "Will the write be committed?",

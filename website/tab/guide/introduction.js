@@ -15,10 +15,10 @@ So the shop uses three computers, and each one stores all orders. This is called
 
 **Raft** is an algorithm that reaches this agreement even while computers fail. You are about to break three real servers that run in this tab. Take your time: they are paused while you read.`,
     },
-    ({ leader }) => ({
+    ({ leader, followers: [fast, slow] }) => ({
       text: `The picture shows the three **servers**, and the box beside each shows its data. **${leader}**, the one with the star, is the **leader**: all changes go through it. The other two are **followers**.
 
-A customer orders a cake, so the shop's program, the **client**, sends \`SET order1 cake\`.`,
+A customer orders a cake, so the shop's program, the **client**, sends \`SET order1 cake\`. Just then, the network to ${slow} becomes slow.`,
       question: "When will the client get its OK?",
       choices: [
         "As soon as the leader has the order",
@@ -27,16 +27,17 @@ A customer orders a cake, so the shop's program, the **client**, sends \`SET ord
       ],
       right: 1,
       action: "Send the order",
-      write: [
-        "SET order1 cake",
-        (leader, follower) => [
+      write: {
+        command: "SET order1 cake",
+        slow,
+        sentences: [
           `**Request.** ${leader} notes the order in its **log**, a list of changes, but does not answer yet.`,
-          `**Acknowledgement.** ${follower} has received a copy, noted it, and tells ${leader} so.`,
+          `**Acknowledgement.** ${fast} has noted its copy, and tells ${leader} so. The copy for ${slow} is still on its way.`,
           `**Commit.** ${leader} now knows that two of three have the order. That makes it final, and ${leader} adds it to its data.`,
-          "**Reply.** Only now does the client get its OK.",
+          `**Reply.** The client gets its OK, although ${slow} does not have the order yet.`,
         ],
-      ],
-      result: `Two of three were enough for the OK. Then ${leader} told the followers that the order is final, and all three boxes now show it. The shop can lose any one server without losing the order.`,
+      },
+      result: `Two of three were enough for the OK: ${leader} did not wait for ${slow}. Then it told the followers that the order is final, and all three boxes now show it. The shop can lose any one server without losing the order.`,
     }),
     ({ leader, term }) => ({
       text: `The leader keeps sending **heartbeats**, the small dots. The ring around each follower is a timer, and every heartbeat resets it.

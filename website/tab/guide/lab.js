@@ -8,6 +8,7 @@
  * @import {Node} from "../../model/types.js"
  * @import {Scene} from "../../view/scene.js"
  * @import {Cluster} from "./cluster.js"
+ * @import {Write} from "./one_write.js"
  */
 
 import { app } from "../../app.js";
@@ -19,6 +20,9 @@ import { clusterOf } from "./cluster.js";
 
 /** Enough slow motion for one election. With more, repeated pre-votes would delay the next experiment. */
 const MAX_DELAY = { election: 3.5, write: 2.5 };
+
+/** The delay of a slow follower. With the time between heartbeats, it must stay below the election timeout of 1 s. */
+const SLOW_MS = 500;
 
 /** Replace the cluster of the page by a new one. @param {number} [nodes] @param {boolean} [isBasic] */
 export async function restart(nodes, isBasic) {
@@ -100,16 +104,18 @@ export class Lab {
     setRunning(true);
   }
 
-  /** Execute a command while the picture stands still. Returns the position of its end. @param {string} command */
-  async record(command) {
+  /** Execute a command while the picture stands still. Returns the position of its end. @param {Write} write */
+  async record({ command, slow }) {
     const { player, history, clock } = /** @type {LiveSession} */ (app.live);
     player.seek(player.at, history);
     player.playing = false;
+    await this.network("slow", { node: slow, ms: SLOW_MS });
     await this.send(command);
     await this.#answer;
     const hasApplied = (/** @type {Node} */ node) =>
       node.log.some((entry) => entry.command === command && entry.index <= node.applied);
     await this.seen(() => this.now.running.every((id) => hasApplied(history.latest.nodes[id])));
+    await this.network("heal");
     // Time stops only when the present has passed the end of the slow motion, so that the picture can return to it.
     const end = history.ends;
     await this.seen(() => clock.present - DELAY_S > end);

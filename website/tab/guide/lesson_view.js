@@ -168,8 +168,8 @@ export class LessonView {
     visit.phase = "running";
     this.#update();
     if (visit.step.write) {
-      visit.span = { from, to: await this.#lab.record(visit.step.write[0]) };
-      visit.stops = stopsOfWrite(history, ...visit.step.write);
+      visit.span = { from, to: await this.#lab.record(visit.step.write) };
+      visit.stops = stopsOfWrite(history, visit.step.write);
       return this.#toNextStop();
     }
     await visit.step.run?.(this.#lab);

@@ -8,20 +8,20 @@
 import { MOMENT_S } from "../../view/command_line.js";
 
 /**
- * The sentence for each moment.
- *
- * @typedef {(leader: string, follower: string) => [string, string, string, string]} WriteSentences
+ * @typedef {object} Write
+ * @property {string} command
+ * @property {string} slow  The follower that gets the entry only after the reply, which shows that a majority is enough.
+ * @property {[string, string, string, string]} sentences  One for each moment.
  */
 
 /**
  * The stops of a write that has been committed.
  *
  * @param {History} history
- * @param {string} command
- * @param {WriteSentences} sentences
+ * @param {Write} write
  * @returns {Stop[]}
  */
-export function stopsOfWrite(history, command, sentences) {
+export function stopsOfWrite(history, { command, sentences }) {
   const entryOf = (/** @type {Node} */ node) => node.log.findLast((entry) => entry.command === command);
   /** The first moment after which its own node meets the condition. @param {(node: Node) => unknown} condition */
   const first = (condition) => {
@@ -33,7 +33,7 @@ export function stopsOfWrite(history, command, sentences) {
   const stored = first((node) => node.id !== request.id && entryOf(node));
   const commit = first((node) => node.applied >= (entryOf(node)?.index ?? Infinity));
   const times = [request.at, (stored.at + commit.at) / 2, commit.at, commit.at + 2 * MOMENT_S];
-  return sentences(request.id, stored.id).map((text, row) => ({ at: times[row], text }));
+  return sentences.map((text, row) => ({ at: times[row], text }));
 }
 
 /** @param {History} history @param {number} row */

@@ -16,7 +16,7 @@ import { make } from "../../view/dom.js";
  * @property {number} [right]  The index of the right choice.
  * @property {string} [action]  The label of the button that starts the experiment.
  * @property {(lab: Lab) => Promise<void>} [run]  The experiment. It ends when the picture shows its result.
- * @property {[string, import("./one_write.js").WriteSentences]} [write]  An experiment that follows one command, and stops
+ * @property {import("./one_write.js").Write} [write]  An experiment that follows one command, and stops
  *   at its request, its acknowledgement, its commit and its reply.
  * @property {string} [bug]  The name of a story in `bug_stories.py`, which plays instead of an experiment.
  * @property {(now: Cluster, then: Cluster) => boolean} [done]  For an exercise, in which the reader uses the page: whether
