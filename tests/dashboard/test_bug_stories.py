@@ -31,6 +31,12 @@ def test_story_cannot_happen_without_its_bug(name):
         trace_of_story(name, with_bug=False)
 
 
+@pytest.mark.parametrize("name", STORIES)
+def test_story_stops_at_its_promise_before_it_breaks_it(name):
+    actions = [json.loads(line)["action"] for line in trace_of_story(name).splitlines()[1:]]
+    assert "Tell" in actions[actions.index("Promise") :]
+
+
 def test_log_has_gone_back_when_the_story_of_the_late_snapshot_says_so():
     trace = trace_of_story("a-snapshot-goes-backwards").partition("s3 goes back")[0]
     steps = [json.loads(line) for line in trace.splitlines()[1:-1]]

@@ -1,8 +1,8 @@
 """Plays a bug of the museum on to its harm, and records that for a lesson.
 
 The simulator stops at the first broken rule, long before a client would notice anything. On a stage its checks are
-silent, and a story checks instead that each of its sentences is true when it is shown. The trace has two additions:
-the `data` in the state of a server, and steps with a `client` that sends a request or gets its answer.
+silent, and a story checks instead that each of its sentences is true when it is shown. The trace has three additions:
+the `data` in the state of a server, steps with a `client` that sends a request or gets its answer, and a `promise`.
 """
 
 import json
@@ -67,6 +67,13 @@ class Stage(ScriptedCluster):
     def say(self, sentence: str, is_true: object) -> None:
         """Stop here with a sentence for the reader."""
         self._add_sentence("Tell", sentence, is_true)
+
+    def promise(self, text: str, *, index: int = 0, term: int = 0) -> None:
+        """From here on, show the promise that the harm will break. The logs mark the committed entry, if given."""
+        rafts = map(self.raft, self.leaders())
+        if index and not any(raft.commit_index >= index and raft.log.term_at(index) == term for raft in rafts):
+            raise UntrueError(text)
+        self._add("Promise", promise={"text": text, "index": index, "term": term})
 
     def harm(self, sentence: str, is_true: object) -> None:
         """End with the sentence that names the harm."""
