@@ -1,29 +1,43 @@
 /** The client in the picture of a lesson, with its latest request and the answer.
  *
  * @import {Exchange} from "../../model/types.js"
+ * @import {Point, Ring} from "../../view/ring.js"
  * @import {Scene} from "../../view/scene.js"
  */
 
 import { app } from "../../app.js";
 import { leaderOf } from "../../model/world.js";
 import { arrange, byId, change, draw, write } from "../../view/dom.js";
-import { onTheWay } from "../../view/ring.js";
+import { routeTo } from "./route.js";
 import { isStaged } from "./server_data.js";
 
 /** The time that a request or an answer is shown on its way. */
 export const TRAVEL_MS = 800;
 const CHARACTER_PX = 6.6;
+/** The radius of the servers from which there is room for a large box. */
+const LARGE_FROM = 32;
 
-/** A box in the corner. A line shows which server its request went to. */
+/** A box in the corner. An arrow leads to the server that has its request, or back with the answer. */
 export class ClientView {
-  #line = draw("line");
+  #line = draw("polyline");
+  #tip = draw("path", { d: "M0 0L-11 5V-5Z" });
   #box = draw("rect", { rx: 10 });
   #name = draw("text", { class: "name" }, "client");
   #request = draw("text", { class: "request" });
   #answer = draw("text", { class: "answer" });
   #underWay = draw("g");
   /** A label on its way passes below the box, so that it never hides the request or the answer. */
-  #group = draw("g", { id: "asker" }, this.#line, this.#underWay, this.#box, this.#name, this.#request, this.#answer);
+  #group = draw(
+    "g",
+    { id: "asker" },
+    this.#line,
+    this.#tip,
+    this.#underWay,
+    this.#box,
+    this.#name,
+    this.#request,
+    this.#answer,
+  );
 
   constructor() {
     byId("picture").querySelector("svg").prepend(this.#group);
@@ -31,29 +45,29 @@ export class ClientView {
 
   /** @param {Scene} scene */
   show(scene) {
-    const { places, radius, captions } = app.page.cluster.ring;
+    const { ring } = app.page.cluster;
     change(this.#group, "display", isStaged(scene) ? null : "none");
     if (!isStaged(scene)) return;
     const exchange = exchangeOf(scene);
-    const [width, top, line] = captions ? [150, 34, 19] : [116, 2, 14];
-    const middle = { x: 1 + width / 2, y: top + 1.8 * line };
+    const [width, top, line] = ring.radius >= LARGE_FROM ? [180, 2, 23] : [116, 2, 14];
+    change(this.#group, "font-size", ring.radius >= LARGE_FROM ? 17 : 11);
     set(this.#box, { x: 1, y: top, width, height: 3.6 * line });
     [this.#name, this.#request, this.#answer].forEach((text, row) =>
-      set(text, { x: middle.x, y: top + (row + 1.1) * line }),
+      set(text, { x: 1 + width / 2, y: top + (row + 1.1) * line }),
     );
     const { server, request, answer } = exchange ?? { server: "", request: "", answer: null };
     write(this.#request, request);
     write(this.#answer, !exchange ? "no request yet" : answer === null ? "waiting …" : `answer: ${answer}`);
     change(this.#group, "data-answered", answer !== null);
-    const place = places[server] ?? middle;
-    const end = place === middle ? middle : onTheWay(middle, place, radius, 1);
-    set(this.#line, { x1: middle.x, y1: middle.y, x2: end.x, y2: end.y });
-    const [from, to] = answer === null ? [middle, end] : [end, middle];
+    const way = routeTo(server, { x: 0.8 * width, y: top + 3.6 * line }, ring);
+    if (answer !== null) way.reverse();
+    change(this.#line, "points", way.map(({ x, y }) => `${x.toFixed(1)},${y.toFixed(1)}`).join(" "));
+    change(this.#tip, "transform", way.length ? atEndOf(way) : "scale(0)");
     arrange(
       this.#underWay,
-      exchange ? [exchange] : [],
+      way.length ? [exchange] : [],
       () => `${request} ${answer} ${server}`,
-      () => travelling(answer ?? request, from, to),
+      () => travelling(answer ?? request, way, ring),
     );
   }
 }
@@ -69,9 +83,19 @@ function exchangeOf({ history, count, player, world }) {
   return { ...latest, server: leaderOf(then)?.id ?? "" };
 }
 
-/** A label that moves once, and disappears. @param {string} text @param {...{x: number, y: number}} way */
-function travelling(text, ...way) {
+/** The transformation of an arrowhead. @param {Point[]} way */
+function atEndOf(way) {
+  const [before, { x, y }] = way.slice(-2);
+  return `translate(${x} ${y}) rotate(${(Math.atan2(y - before.y, x - before.x) * 180) / Math.PI})`;
+}
+
+/** A label that moves once, where it is clear of the servers. @param {string} text @param {Point[]} way @param {Ring} ring */
+function travelling(text, way, { places, radius }) {
   const width = text.length * CHARACTER_PX + 16;
+  const isClear = (/** @type {Point} */ { x, y }) =>
+    Object.values(places).every(
+      (one) => Math.hypot(Math.max(Math.abs(one.x - x) - width / 2, 0), one.y - y) > radius + 10,
+    );
   const label = draw(
     "g",
     { class: "travelling", opacity: 0, "aria-hidden": "true" },
@@ -80,7 +104,7 @@ function travelling(text, ...way) {
   );
   if (!matchMedia("(prefers-reduced-motion: reduce)").matches)
     label.animate(
-      way.map(({ x, y }) => ({ transform: `translate(${x}px, ${y}px)`, opacity: 1 })),
+      way.map((point) => ({ transform: `translate(${point.x}px, ${point.y}px)`, opacity: Number(isClear(point)) })),
       TRAVEL_MS,
     );
   return label;

@@ -16,6 +16,7 @@ import { byId, change, make, write } from "../../view/dom.js";
 import { announce } from "./announcer.js";
 import { Lab, setRunning } from "./lab.js";
 import { stopsOfWrite } from "./one_write.js";
+import { promiseIn } from "./promise.js";
 import { formatted, paragraphs } from "./steps.js";
 
 /**
@@ -45,6 +46,9 @@ export class LessonView {
   #text = make("div", { class: "text" });
   #question = make("fieldset", {});
   #stop = make("div", { class: "stop" });
+  #promise = make("p", { class: "promise" });
+  /** Below the picture, where the audience looks. */
+  #subtitles = make("div", { id: "subtitles" }, this.#promise, this.#stop);
   #result = make("div", { class: "result" });
   #error = make("p", { class: "error", role: "alert" });
   #place = make("span", { class: "place" });
@@ -66,12 +70,12 @@ export class LessonView {
       { class: "step", tabindex: 0 },
       this.#text,
       this.#question,
-      this.#stop,
       this.#result,
       this.#again,
       ending,
     );
     this.parts = [this.body, this.#error, make("menu", {}, this.#place, this.#back, this.#next)];
+    byId("cluster").append(this.#subtitles);
     this.#enter(0);
     void this.#work(this.#busy, async () => {
       await this.#lab.begin(lesson.nodes ?? 3, lesson.isBasic);
@@ -83,6 +87,7 @@ export class LessonView {
 
   close() {
     this.#lab.isClosed = true;
+    this.#subtitles.remove();
     change(byId("picture"), "data-paused", null);
   }
 
@@ -96,6 +101,9 @@ export class LessonView {
       "data-paused",
       !this.#busy && !step.done && !step.bug && !isReplaying && phase !== "running",
     );
+    const [promise, isBroken] = [promiseIn(scene), Boolean(scene.world.violation)];
+    write(this.#promise, promise ? `${isBroken ? "✗ Broken promise" : "Promise"}: ${promise.text}` : "");
+    change(this.#promise, "data-broken", isBroken);
     const isOver = step.write && !isReplaying;
     if (phase === "done") this.#showStop(isOver ? -1 : stops.findLastIndex(({ at }) => at <= scene.player.at));
     if (phase !== "done" && scene.present && step.done?.(this.#lab.now, then)) this.#finish();
@@ -131,6 +139,7 @@ export class LessonView {
     });
     const { step, recording, span } = visit;
     app.page.isLocked = !step.done;
+    change(this.#subtitles, "hidden", !step.bug && !step.write);
     document.body.dataset.step = step.done ? "exercise" : step.bug ? "bug" : "experiment";
     if (!this.#busy) setRunning(Boolean(step.done));
     app.goLive();
@@ -189,8 +198,8 @@ export class LessonView {
     await this.#lab.seen(({ player }) => player.at >= to);
     if (visit.reached < stops.length) {
       this.#showStop(visit.reached++);
-      announce(this.#stop);
-      for (const part of [this.#stop, this.#next]) part.scrollIntoView({ block: "nearest" });
+      announce(this.#subtitles);
+      for (const part of [this.#next, this.#stop]) part.scrollIntoView({ block: "nearest" });
       if (!recording || visit.reached < stops.length) return;
     } else {
       this.#showStop(-1);
@@ -215,7 +224,7 @@ export class LessonView {
     visit.phase = "done";
     visit.result = typeof result === "string" ? result : result(this.#lab.now);
     this.#update();
-    announce(this.#stop, this.#result);
+    announce(this.#subtitles, this.#result);
     for (const part of [this.#result, this.#next]) part.scrollIntoView({ block: "nearest" });
   }
 

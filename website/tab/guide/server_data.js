@@ -1,4 +1,5 @@
-/** The data on each server, beside it during an experiment, and else below the picture: what it has applied, and the commands that are only in its log.
+/** A card for each server: the data that it has applied, and the commands that are only in its log. During an
+ * experiment, the card is beside the server, and also has its role and the end of its log. Else it is below the picture.
  *
  * @import {Node} from "../../model/types.js"
  * @import {Scene} from "../../view/scene.js"
@@ -7,18 +8,26 @@
 import { app } from "../../app.js";
 import { entryAt } from "../../model/world.js";
 import { hueOf } from "../../text/format.js";
+import { remarkOn, roleOf } from "../../text/nodes.js";
 import { arrange, byId, change, make } from "../../view/dom.js";
-import { stateOf } from "../../view/logs.js";
+import { KINDS, stateOf } from "../../view/logs.js";
 import { dataOf, isFork } from "../tab.js";
+import { fateOn, promiseIn } from "./promise.js";
 
 const COMMAND = 0;
 const SHOWN_PENDING = 2;
-/** On a phone, the end of each log is shown here, too; fewer beside more than three servers. */
+/** The most and the fewest cells of a log. On a phone, more than three servers have room only for the fewest. */
 const [SHOWN_ENTRIES, FEW_ENTRIES] = [7, 4];
 
 /** The width from which the data is at the side of a server, as in guide.css. */
 const WIDE = matchMedia("(min-width: 901px)");
 const MAX_STAGED = 5;
+
+/** The room for the cards in a picture of this width. @param {number} width @param {boolean} isMany */
+const spareIn = (width, isMany) =>
+  WIDE.matches
+    ? { above: 76, beside: Math.round(width * 0.235), below: 56 }
+    : { above: isMany ? 14 : 28, beside: 20, below: isMany ? 48 : 72 };
 
 /** Whether the picture has room for the client and the data: a lesson operates a small cluster. @param {Scene} scene */
 export const isStaged = ({ isLocked, ids }) => isLocked && ids.length <= MAX_STAGED;
@@ -32,16 +41,25 @@ export class ServerDataView {
     const [picture, isBeside, isLive] = [byId("picture"), isStaged(scene), history.header.source === "live"];
     if (this.#place.parentElement !== (isBeside ? picture : picture.parentElement))
       picture[isBeside ? "append" : "after"](this.#place);
-    const [beside, below] = !isBeside ? [0, 0] : WIDE.matches ? [Math.min(170, picture.clientWidth / 5), 0] : [0, 52];
-    app.page.cluster.spare = { beside, below };
+    const isMany = ids.length > 3;
+    const spare = spareIn(picture.clientWidth, isMany);
+    app.page.cluster.spare = isBeside ? spare : null;
+    change(this.#place, "style", `--beside: ${spare.beside}px`);
+    change(this.#place, "data-many", isMany);
     // Of the recorded runs, only those of lessons have data.
     const hasData = isLive ? !isFork : scene.isLocked;
     change(this.#place, "data-logs-only", !hasData);
     const nodes = ids.map((id) => world.nodes[id]).filter((node) => node !== undefined);
-    const length = isBeside && ids.length > 3 ? FEW_ENTRIES : SHOWN_ENTRIES;
-    const last = Math.max(length, ...nodes.map((node) => node.last));
+    const last = Math.max(FEW_ENTRIES, ...nodes.map((node) => node.last));
+    const length = Math.min(last, isMany && !WIDE.matches ? FEW_ENTRIES : SHOWN_ENTRIES);
     const indexes = Array.from({ length }, (_, column) => last - length + 1 + column);
-    const cards = nodes.map((node) => contentOf(node, indexes, hasData, isLive));
+    const isElecting = nodes.some(({ role }) => role.endsWith("candidate"));
+    const promise = promiseIn(scene);
+    const cards = nodes.map((node) => ({
+      ...contentOf(node, hasData, isLive),
+      remark: remarkOn(node, isElecting && WIDE.matches, scene.network.delays_ms?.[node.id]),
+      cells: indexes.map((index) => cellOf(node, index, promise)),
+    }));
     arrange(
       this.#place,
       cards,
@@ -57,34 +75,53 @@ function place(item, id) {
   const { places, radius } = app.page.cluster.ring;
   const [top, own] = [Object.values(places)[0], places[id]];
   if (!own) return;
-  change(item, "data-side", own === top || WIDE.matches ? (own.x < top.x - 1 ? "left" : "right") : "below");
+  change(item, "data-side", own === top ? "top" : own.x < top.x - 1 ? "left" : "right");
   change(item, "style", `--x: ${own.x.toFixed()}px; --y: ${own.y.toFixed()}px; --radius: ${radius}px`);
 }
 
-/** @param {Node} node @param {number[]} indexes @param {boolean} hasData @param {boolean} isLive */
-function contentOf(node, indexes, hasData, isLive) {
+/** @param {Node} node @param {boolean} hasData @param {boolean} isLive */
+function contentOf(node, hasData, isLive) {
   const pending = node.log.filter(
     ({ index, kind, command }) => index > node.applied && index <= node.last && kind === COMMAND && command,
   );
   return {
     id: node.id,
     role: node.role,
-    cells: indexes.map((index) => ({ state: stateOf(node, index), term: entryAt(node, index)?.term })),
+    caption: roleOf(node),
     values: !hasData ? [] : isLive ? dataOf(node.id, node.applied) : (node.data ?? []),
     pending: hasData ? [...new Set(pending.map(({ command }) => command))].slice(-SHOWN_PENDING) : [],
   };
 }
 
-/** @param {ReturnType<typeof contentOf>} card */
-function created({ id, role, cells, values, pending }) {
-  const log = cells.map(({ state, term }) =>
-    make("span", { class: "cell", "data-state": state, "data-hue": term && hueOf(term) }, term ? String(term) : ""),
+/** @param {Node} node @param {number} index @param {ReturnType<typeof promiseIn>} promise */
+function cellOf(node, index, promise) {
+  const { term = 0, kind = COMMAND } = entryAt(node, index) ?? {};
+  return { index, term, kind, state: stateOf(node, index), fate: index === promise?.index && fateOn(node, promise) };
+}
+
+/** @param {ReturnType<typeof contentOf> & {remark: string, cells: ReturnType<typeof cellOf>[]}} card */
+function created({ id, role, caption, remark, cells, values, pending }) {
+  const log = cells.map(({ index, term, kind, state, fate }) =>
+    make(
+      "span",
+      {
+        class: "cell",
+        "data-index": index,
+        "data-state": state,
+        "data-kind": KINDS[kind],
+        "data-hue": hueOf(term),
+        "data-promise": fate,
+      },
+      term ? String(term) : "",
+    ),
   );
+  const spoken = cells.map(({ index, term, state }) => `entry ${index}${term ? ` of term ${term}` : ""} ${state}`);
   return make(
     "li",
     { "data-server": id, "data-role": role },
     make("b", {}, id, role === "leader" && " ★", role === "down" && " ✕"),
-    make("span", { class: "log", "aria-hidden": "true" }, ...log),
+    make("span", { class: "about" }, make("strong", {}, caption), " ", make("span", {}, remark)),
+    make("span", { class: "log", role: "img", "aria-label": spoken.join(", ") }, ...log),
     make(
       "span",
       { class: "values" },

@@ -20,8 +20,8 @@ export class ClusterView {
   #size = { width: 0, height: 0 };
   /** @type {Ring} */
   ring = { radius: 0, captions: true, places: {}, middle: 0 };
-  /** @type {import("./ring.js").Spare} */
-  spare = { beside: 0, below: 0 };
+  /** @type {import("./ring.js").Spare | null} */
+  spare = null;
   #laidOut = "";
   #remark = make("p", { class: "remark", hidden: true });
   #title = make("p", { class: "title" });
@@ -32,11 +32,12 @@ export class ClusterView {
    */
   constructor(place, cuts) {
     place.append(this.#svg, this.#remark, this.#title);
-    const layers = ["links", "nodes", "messages", "cut-gesture"].map((name) => draw("g", { class: name }));
+    // In a large cluster, a link may touch a third node. Its messages then pass below that node.
+    const layers = ["links", "messages", "nodes", "cut-gesture"].map((name) => draw("g", { class: name }));
     this.#svg.append(...layers);
     this.links = new LinkView(layers[0], cuts.link);
-    this.messages = new MessageView(layers[2]);
-    this.nodes = new NodeView(layers[1]);
+    this.messages = new MessageView(layers[1]);
+    this.nodes = new NodeView(layers[2]);
     this.cutGesture = new CutGesture(this.#svg, layers[3], () => this.ring, cuts);
     new ResizeObserver(([{ contentRect }]) => (this.#size = contentRect)).observe(place);
   }
@@ -45,7 +46,7 @@ export class ClusterView {
   show(scene) {
     const { width, height } = this.#size;
     if (!width) return;
-    const layout = `${width} ${height} ${scene.ids} ${Object.values(this.spare)}`;
+    const layout = `${width} ${height} ${scene.ids} ${JSON.stringify(this.spare)}`;
     if (layout !== this.#laidOut) {
       this.#laidOut = layout;
       this.ring = ring(scene.ids, width, height, this.spare);

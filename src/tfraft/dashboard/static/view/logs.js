@@ -14,7 +14,7 @@ const CELL_PX = 34;
 /** Minimum time between updates; faster ones would be unreadable. */
 const EVERY_MS = 80;
 const NAME_PX = 58;
-const KINDS = ["", "no-op", "members", "session"];
+export const KINDS = ["", "no-op", "members", "session"];
 
 /** Shows the last entries that fit, or those at the position that was scrolled to. */
 export class LogView {

@@ -2,19 +2,23 @@
 
 /** @typedef {{x: number, y: number}} Point */
 /** @typedef {{radius: number, captions: boolean, places: Record<string, Point>, middle: number}} Ring */
-/** @typedef {{beside: number, below: number}} Spare  Free space beside the outer nodes, and below the lowest. */
+/**
+ * Free space around the ring, for cards that replace the captions of the nodes.
+ *
+ * @typedef {{above: number, beside: number, below: number}} Spare
+ */
 
 /** Space for the text outside a node, and for the timer around it. */
 const CAPTION = 30;
 const RIM = 12;
 /** Half the width of the longest caption, such as “asks first · 1 of 2 votes”. */
 const HALF_CAPTION = 78;
-/** Half the width of what is shown below a node. */
-const HALF_CARD = 52;
 const [LARGEST, SMALLEST] = [50, 12];
-/** The smallest radius at which a node has captions. They would be where the space below it is needed. */
+/** The smallest radius at which a node has captions. */
 const WITH_CAPTIONS = 26;
 const MANY = 7;
+/** With cards, the radius is at most this share of the width. */
+const SHARE_WITH_CARDS = 1 / 20;
 
 /**
  * Positions of the nodes on a ring that fits this size, the first one at the top; the nodes are as large as possible.
@@ -22,21 +26,24 @@ const MANY = 7;
  * @param {string[]} ids
  * @param {number} width
  * @param {number} height
- * @param {Spare} [spare]
+ * @param {Spare | null} [spare]
  * @returns {Ring}
  */
-export function ring(ids, width, height, { beside, below } = { beside: 0, below: 0 }) {
-  for (let radius = below ? WITH_CAPTIONS - 2 : LARGEST; ; radius -= 2) {
+export function ring(ids, width, height, spare) {
+  const { above = 0, beside = 0, below = 0 } = spare ?? {};
+  const largest = spare ? Math.max(WITH_CAPTIONS - 2, Math.round(width * SHARE_WITH_CARDS)) : LARGEST;
+  for (let radius = Math.min(largest, LARGEST); ; radius -= 2) {
     const captions = radius >= WITH_CAPTIONS;
-    const room = captions ? CAPTION : 0;
-    const places = placesOf(
-      ids,
-      { x: Math.max(radius + RIM + beside, below && HALF_CARD, captions ? HALF_CAPTION : 0), y: radius + RIM + room },
-      width,
-      height - below,
-    );
+    const outer = radius + RIM;
+    const margin =
+      captions && !spare
+        ? { x: Math.max(outer, HALF_CAPTION), y: outer + CAPTION }
+        : { x: outer + beside, y: outer + above };
+    // The margin is the same at both ends, so the height makes up for the difference.
+    const bottom = height + above - below;
+    const places = placesOf(ids, margin, width, bottom);
     if (radius <= SMALLEST || nearest(Object.values(places)) > (captions ? 4 : 3) * radius)
-      return { radius, captions, places, middle: (height - below) / 2 };
+      return { radius, captions, places, middle: bottom / 2 };
   }
 }
 
@@ -91,21 +98,37 @@ function nearest(points) {
   return Math.min(...distances);
 }
 
+/** The length of the arrowhead of a message. */
+export const TIP = 8;
+
 /**
- * The position of a message that has covered `part` of its way. Each direction of a link has its own lane.
+ * The place of a message that has covered `part` of its way. Each direction of a link has its own lane.
+ *
+ * Its label is a horizontal box with round ends, which stays clear of both nodes if it `fits` between them. `front` is
+ * the distance from the middle of the label to its edge in the direction of travel, `angle` that direction in degrees.
  *
  * @param {Point} from
  * @param {Point} to
- * @param {number} radius  Of the nodes: messages start and end at their edges.
+ * @param {number} radius  Of the nodes.
  * @param {number} part
- * @returns {Point}
+ * @param {{width: number, height: number}} label
  */
-export function onTheWay(from, to, radius, part) {
+export function onTheWay(from, to, radius, part, { width, height }) {
   const length = Math.hypot(to.x - from.x, to.y - from.y) || 1;
   const [dx, dy] = [(to.x - from.x) / length, (to.y - from.y) / length];
-  const along = radius + 8 + (length - 2 * (radius + 8)) * part;
-  const lane = Math.min(10, radius / 3);
-  return { x: from.x + dx * along - dy * lane, y: from.y + dy * along + dx * lane };
+  const [straight, round] = [(width - height) / 2, height / 2];
+  const [ahead, across] = [straight * Math.abs(dx), straight * Math.abs(dy)];
+  const clear = radius * 1.15 + ahead + round;
+  const way = length - 2 * clear - TIP;
+  const along = clear + (way > 0 ? way * part : way / 2);
+  const lane = Math.min(11, radius / 3);
+  return {
+    x: from.x + dx * along - dy * lane,
+    y: from.y + dy * along + dx * lane,
+    angle: (Math.atan2(dy, dx) * 180) / Math.PI,
+    front: across > round * Math.abs(dx) ? round / Math.abs(dy) : ahead + Math.sqrt(round ** 2 - across ** 2),
+    fits: way >= 0,
+  };
 }
 
 /**
