@@ -7,6 +7,7 @@ from playwright.async_api import expect
 
 from tests.dashboard.accessibility import serious_faults
 from tests.dashboard.chromium import browsing, run, take_picture
+from tests.dashboard.geometry import faults_of_picture
 from tests.dashboard.test_site import WIDTHS, of_the_built_site
 from tests.dashboard.test_tab import ANSWER_MS, LIMIT_S, START_MS
 from tests.docs.lessons import LESSONS
@@ -73,8 +74,8 @@ class Reader:
         while not await self.result.is_visible():
             assert len(stops) < MAX_STEPS
             await expect(self.forward).to_have_text("Continue ›")
-            sentence = await self.guide.locator(".stop").inner_text()
-            await expect(self.page.locator("#announcer")).to_have_text(sentence)
+            sentence = await self.page.locator(".stop").inner_text()
+            await expect(self.page.locator("#announcer")).to_contain_text(sentence)
             await self.look(f"{picture}-stop-{len(stops) + 1}", is_checked=not stops)
             stops.append((sentence.split(".")[0], await self.data(), await self.answer.text_content()))
             await self.go_on()
@@ -88,11 +89,13 @@ class Reader:
         await self.look(picture, is_checked=False)
 
     async def look(self, picture, *, is_checked=True):
-        assert not re.search(r"`|\*\*|undefined|\[|NaN", " ".join(await self.guide.locator("p").all_inner_texts()))
+        texts = await self.page.locator(":is(#guide, #subtitles) p").all_inner_texts()
+        assert not re.search(r"`|\*\*|undefined|\[|NaN", " ".join(texts))
         await expect(self.page.locator("[data-failed], #guide .error:not(:empty)")).to_have_count(0)
         width = self.page.viewport_size["width"]
         assert await self.page.evaluate("document.documentElement.scrollWidth") <= width
         await take_picture(self.page, f"{picture}-{width}")
+        assert await faults_of_picture(self.page) == [], picture
         if is_checked:
             assert await serious_faults(self.page) == []
 
@@ -159,12 +162,12 @@ def test_introduction_waits_for_a_slow_reader(site):
         [one, three, three],
         [three, three, three],
     ]
-    # With the number of servers that have applied it.
+    # With the numbers of servers that lack it, and that have applied it.
     first_write = [
-        ("Request", 0, "waiting …"),
-        ("Acknowledgement", 0, "waiting …"),
-        ("Commit", 1, "waiting …"),
-        ("Reply", 1, "answer: OK"),
+        ("Request", 2, 0, "waiting …"),
+        ("Acknowledgement", 1, 0, "waiting …"),
+        ("Commit", 1, 1, "waiting …"),
+        ("Reply", 1, 1, "answer: OK"),
     ]
 
     async def story():
@@ -176,7 +179,7 @@ def test_introduction_waits_for_a_slow_reader(site):
                 await reader.read(f"introduction-{number}-before")
                 await reader.guide.locator("label[data-right]").click()
                 stops = await reader.watch(f"introduction-{number}")
-                shown = [(word, values.count(one), answer) for word, values, answer in stops]
+                shown = [(word, values.count(""), values.count(one), answer) for word, values, answer in stops]
                 assert shown == (first_write if number == 2 else [])
                 await expect(reader.result).to_contain_text("You were right", timeout=ANSWER_MS)
                 await reader.read(f"introduction-{number}")
@@ -237,7 +240,7 @@ def test_lesson_asks_before_each_experiment_and_its_exercise_names_the_buttons_t
                 await reader.guide.locator("label:not([data-right])").first.click()
                 is_bug = await reader.forward.inner_text() == "Run it with the bug ›"
                 await reader.watch(f"lesson-{number}-{step}")
-                await expect(reader.guide.locator(".stop[data-harm]")).to_have_count(int(is_bug))
+                await expect(page.locator(".stop[data-harm]")).to_have_count(int(is_bug))
                 if number <= LAST_BASIC:
                     await expect(page.locator(".node[data-role=pre-candidate]")).to_have_count(0)
                 await expect(reader.result).to_contain_text("Not quite", timeout=ANSWER_MS)
