@@ -87,7 +87,8 @@ def tenth_term(world: DirectedNetwork) -> None:
 def interrupted_repair(world: DirectedNetwork, restarts: bool) -> None:
     """s1 refuses entries of s2, and hears no more. Only these two have the confirmed write before the conflict."""
     world.lead("s1", "s2")
-    world.strand("s1", 1)
+    world.strand("s1", 3)  # Even with no-ops, its log is not refused for being too short.
+    world.settle()
     world.elect("s2", "s3")
     world.strand("s2", 1)
     world.elect("s1", "s2", role=CANDIDATE)
@@ -105,7 +106,22 @@ def restart_with_stale_entries(world: DirectedNetwork, voters: tuple[str, ...]) 
     """s1 restarts with an entry that will be replaced. If it has voted, it knows that its term is over."""
     world.lead("s1", "s2", "s3")
     world.strand("s1", 1)
+    world.settle()
     world.elect("s2", *voters)
     world.connect(["s2", "s3"])
     world.request("s2")
     world.restart("s1")
+
+
+def restart_after_a_no_op(world: DirectedNetwork, stranded: int) -> None:
+    """A no-op, if there is one, replaces the entries of s1. If a restart brings them back, s2 skips the first."""
+    world.lead("s1", "s2", "s3")
+    world.run(RETRY_MS // 2)
+    world.strand("s1", stranded)
+    world.settle()
+    world.elect("s2", "s1", "s3")
+    world.connect(["s1", "s2"])
+    world.run(2 * RETRY_MS)
+    world.restart("s1")
+    world.lead("s1", "s3")
+    world.serve("s1", "s2")

@@ -2,7 +2,7 @@
 
 from itertools import product
 
-from tfraft.course.final.moves import ATTEMPT_MS, RETRY_MS, DirectedNetwork
+from tfraft.course.final.moves import ATTEMPT_MS, PATIENCE_MS, RETRY_MS, DirectedNetwork
 from tfraft.course.final.network import TICK_MS
 from tfraft.course.final.symptoms import HELD_BACK, NO_ELECTION, NO_LEADER, UNSTABLE
 from tfraft.course.server import CANDIDATE
@@ -264,7 +264,7 @@ def _diverge(world: DirectedNetwork, stranded: int, writes: int, leader: str) ->
     world.strand("s1", stranded)
     world.lead("s2", "s3", writes=writes)
     if leader != "s2":
-        world.run(6 * TICK_MS)
+        world.run(RETRY_MS // 2)  # A heartbeat brings the commit index to the next leader.
         world.elect(leader, "s2", "s3")
 
 
@@ -309,6 +309,7 @@ def replaced_at_once(world: DirectedNetwork, stranded: int, writes: int) -> None
     world.lead("s1", "s2", "s3")
     world.run(6 * TICK_MS)
     world.strand("s1", stranded)
+    world.settle()  # A heartbeat with these entries may be on its way.
     world.elect("s2", "s1", "s3")
     last = world.strand("s2", writes)[-1]
     world.connect(["s1", "s2"])
@@ -374,16 +375,23 @@ def figure_8(world: DirectedNetwork, stranded: int, saves: int, writes: int, is_
     world.strand("s3", 1)
     world.elect("s1", "s2")
     follower, before = world.hosts["s2"], world.hosts["s2"].saves
-    world.run(ATTEMPT_MS // 2, lambda: calls[0].answered_by or follower.saves >= before + saves)
+    ms = PATIENCE_MS if is_long else ATTEMPT_MS // 2  # The leader may go back by one entry with each heartbeat.
+    world.run(ms, lambda: calls[0].answered_by or follower.saves >= before + saves)
     if calls[0].is_answered:
         world.checkpoint()  # The next request would make s1 save what it may have left out, such as its no-op.
     world.strand("s1", writes)
+    if writes or is_long:  # A leader may have forgotten the clients of its earlier term.
+        world.ask_again("s1", calls[0])
     world.run_clocks(["s1", "s2"])
     world.run(6 * TICK_MS)
     world.delayed(world.between("s2", "s1")[-2:])
     world.run(6 * TICK_MS)
     world.ask_again("s1", calls[0])
     world.lead("s3", "s2", writes=2)
+    if is_long and "s3" in world.leaders:
+        # If s1 has applied a batch that is now replaced, it answers again only when the log is as long as that.
+        world.pile_up("s3", world.strand("s3", 1)[0])
+        world.serve("s1", "s3")
 
 
 def later_entries_lose(world: DirectedNetwork) -> None:

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import product
 from typing import Final
 
-from tfraft.course.final import client_plays, past_plays, plays
+from tfraft.course.final import client_plays, past_plays, plays, repair_plays
 from tfraft.course.final.moves import DirectedNetwork
 from tfraft.course.final.network import TICK_MS
 from tfraft.course.final.symptoms import (
@@ -214,6 +214,8 @@ _LOG: Final = (
             *_variants(plays.conflict, [(1, 1, "s2"), (4, 1, "s3"), (2, 3, "s2"), (3, 2, "s3"), (4, 0, "s2")]),
             plays.conflict_in_a_long_log,
             plays.later_entries_lose,
+            repair_plays.heartbeat_before_repair,
+            repair_plays.repair_after_a_no_op,
         ],
     ),
     NodeScene(
@@ -230,6 +232,8 @@ _LOG: Final = (
             *_variants(plays.write_during_repair, product((1, 2, 7), (0, 1), ("s2", "s3"), (0,))),
             *_variants(plays.write_during_repair, product((7,), (0, 1), ("s2", "s3"), (3, 8, 14))),
             *_variants(plays.replaced_at_once, [(1, 1), (2, 1), (3, 1), (1, 2), (3, 2)]),
+            *_variants(repair_plays.slow_repair, product((0, 1), ("none", "reactions"))),
+            *_variants(repair_plays.long_repair, [(1, False)]),
         ],
     ),
     NodeScene(
@@ -274,7 +278,11 @@ _LOG: Final = (
     NodeScene(
         Milestone.LOG,
         "a write depends on a follower with entries of an old leader",
-        [*_variants(past_plays.stale_follower, [(0,), (3,)]), past_plays.same_request_in_two_terms],
+        [
+            *_variants(past_plays.stale_follower, [(0,), (3,)]),
+            past_plays.same_request_in_two_terms,
+            repair_plays.repair_after_uncommitted_entries,
+        ],
         LOST_WRITE,
         "Does a follower find conflicts by the terms of entries, and confirm only what this request has checked?",
         size=5,
@@ -321,6 +329,9 @@ _CRASHES: Final = (
         [
             *_variants(past_plays.restart_with_stale_entries, [(("s3",),), (("s1", "s3"),)]),
             *_variants(past_plays.interrupted_repair, [(True,)]),
+            *_variants(past_plays.restart_after_a_no_op, [(1,), (2,)]),
+            *_variants(repair_plays.long_repair, [(2, True)]),
+            repair_plays.figure_8_after_restarts,
         ],
         LOST_WRITE,
         "Does a server that has restarted wait for a leader to tell it which entries are committed, and keep them all?",
