@@ -1,11 +1,12 @@
 """Each server has the student's modules as a process of its own would, and gets values as from another process."""
 
+import random
 import sys
 
 import pytest
 
 from tfraft.course.final.program import FileProgram
-from tfraft.course.own_modules import MODULE, modules_with_state, switch_to
+from tfraft.course.own_modules import MODULE, SaveCopier, modules_with_state, switch_to
 from tfraft.course.source import outline_of
 from tfraft.course.student import Broken
 
@@ -114,3 +115,17 @@ def test_message_arrives_whole_and_with_the_classes_of_its_receiver(program_with
 def test_me_cannot_be_saved(program_with):
     with pytest.raises(Broken, match="me itself cannot be sent or saved"):
         program_with("def on_start(me, _): me.save({'me': me})", {}).call("s1", 0, "on_start", None)
+
+
+class Plain:
+    def __init__(self, term):
+        self.terms = [term]
+
+
+def test_each_save_of_a_long_log_keeps_what_the_log_had_then():
+    rng, copier, log, saves = random.Random(1), SaveCopier(), list(map(Plain, range(30))), []
+    for number in range(100):
+        rng.choice(log).terms += [number] * (rng.random() < 0.2)
+        log[len(log) - rng.randrange(2) :] = map(Plain, [number] * rng.randrange(3))
+        saves.append((copier.copied(log), [entry.terms[:] for entry in log]))
+    assert [[entry.terms for entry in saved] for saved, _ in saves] == [expected for _, expected in saves]

@@ -42,6 +42,14 @@ class FailedRun:
     """The messages that have arrived just before the mistake."""
 
 
+@record
+class WriteCost:
+    """The messages between the servers for one write, on average, and their size in JSON."""
+
+    messages: float
+    size_bytes: int
+
+
 @inspected
 @record
 class Report:
@@ -58,6 +66,7 @@ class Report:
     failure: FailedRun | None
     broken_rules: tuple[Rule, ...] = ()
     unsafe_failure: FailedRun | None = None
+    cost: WriteCost | None = None
 
     @property
     def is_unsafe(self) -> bool:

@@ -20,7 +20,7 @@ import msgspec
 from tfraft.course.check import FailedRun, Report
 from tfraft.course.own_modules import allow_imports_beside
 from tfraft.course.student import ENDS, Mistake
-from tfraft.course.syllabus import AnyStep, check_step, seeds_of, step_named
+from tfraft.course.syllabus import NODE_WITH_SNAPSHOTS, SNAPSHOTS_TIME_FACTOR, AnyStep, check_step, seeds_of, step_named
 from tfraft.course.time_limit import TIME_IS_UP, TimeLimit, is_stuck
 
 RUN_TIMEOUT_S: Final = 5.0
@@ -37,12 +37,13 @@ def check_apart(
         # -P: the file of a student may be called random.py.
         command = [sys.executable, "-P", "-m", "tfraft.course.check_process"]
         arguments = [step.name, str(path.absolute()), str(seeds), name, str(run_timeout_s), str(first_seed)]
+        arguments += ["snapshots"] * (step is NODE_WITH_SNAPSHOTS)
         report, stacks, errors = (Path(name, file) for file in ("report", "stacks", "errors"))
         code = _exit_code([*command, *arguments], stacks, errors)
         if report.exists():
             return msgspec.json.decode(report.read_bytes(), type=Report)
         assert code == TIME_IS_UP or "check_process.py" not in _text(errors), _text(errors)
-        return _ended(step, path, seeds, _text(stacks) if code == TIME_IS_UP else "", code)
+        return ended_report(step, path, seeds, _text(stacks) if code == TIME_IS_UP else "", code)
 
 
 def _exit_code(command: list[str], stacks: Path, errors: Path) -> int:
@@ -67,7 +68,7 @@ def _text(path: Path) -> str:
     return path.read_text(encoding="utf-8", errors="replace")
 
 
-def _ended(step: AnyStep, path: Path, seeds: int, stopped: str, code: int) -> Report:
+def ended_report(step: AnyStep, path: Path, seeds: int, stopped: str, code: int) -> Report:
     """The report if the process has not written one, because the student's code has hung or ended the process."""
     # The form in which faulthandler writes file names.
     file = re.escape(str(path.absolute()).encode("ascii", "backslashreplace").decode())
@@ -82,13 +83,15 @@ def _ended(step: AnyStep, path: Path, seeds: int, stopped: str, code: int) -> Re
     return Report([], [scene.title for scene in step.scenes], 0, seeds, failure, (ENDS,))
 
 
-def main(step: str, path: str, seeds: str, directory: str, run_timeout_s: str, first_seed: str) -> None:
+def main(
+    step: str, path: str, seeds: str, directory: str, run_timeout_s: str, first_seed: str, snapshots: str = ""
+) -> None:
     """Check the file, and write the report into the directory."""
-    chosen = step_named(step)
+    chosen, factor = step_named(step, bool(snapshots)), SNAPSHOTS_TIME_FACTOR if snapshots else 1
     allow_imports_beside(Path(path))
     total_s = TIMEOUT_S * max(int(seeds) / seeds_of(chosen), 1)
     with Path(directory, "stacks").open("wb", buffering=0) as stacks:
-        limit = TimeLimit(float(run_timeout_s), total_s, stacks)
+        limit = TimeLimit(factor * float(run_timeout_s), factor * total_s, stacks)
         report = check_step(chosen, Path(path), int(seeds), limit.begin_run, first_seed=int(first_seed))
         Path(directory, "report").write_bytes(msgspec.json.encode(report))
         os._exit(0)  # The student's code may have left threads.

@@ -6,7 +6,7 @@ from its folder. `switch_to` puts them into `sys.modules`, where `import`, `pick
 
 import ast
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from copy import deepcopy
 from enum import Enum
@@ -85,6 +85,7 @@ def switch_to(module: ModuleType, helpers: Iterable[str] | None = None) -> None:
 
 # --- Copies ---
 
+_LONG_LOG: Final = 25
 _CONSTANTS: Final[dict[int, tuple[Any, ...]]] = {}
 """Tuples in which nothing can change, by their identity. Not copying them saves a third of the time of a check."""
 
@@ -104,6 +105,31 @@ def copied(value: Any) -> Any:
     return _copied(value, {})
 
 
+class SaveCopier(dict[int, tuple[Any, Any]]):
+    """Copies what a server saves. A log that has only grown shares its entries with the copy before.
+
+    Without that, a log of a thousand objects takes half a minute to grow. The dict is the `seen` of `_copied`."""
+
+    _log: Sequence[Any] = ()
+
+    def copied(self, value: Any) -> Any:
+        """Like the function `copied`, but the result must never be changed."""
+        self.clear()
+        return _copied(value, self)
+
+    def of_log(self, log: list[Any]) -> list[Any]:
+        """A copy of a long list in the value."""
+        before, start = self._log, log[: len(self._log)]
+        kept = before if start == before or _attributes(start) == _attributes(before) else ()
+        self._log = copy = [*kept, *(_copied(entry, self) for entry in log[len(kept) :])]
+        return copy
+
+
+def _attributes(entries: Sequence[Any]) -> list[Any]:
+    """For comparing objects whose class has no `__eq__`."""
+    return [(type(entry), getattr(entry, "__dict__", None) or entry) for entry in entries]
+
+
 def _copied(value: Any, seen: dict[int, tuple[Any, Any]]) -> Any:
     kind = type(value)
     if kind in _ATOMS:
@@ -116,6 +142,8 @@ def _copied(value: Any, seen: dict[int, tuple[Any, Any]]) -> Any:
     if kind is tuple and _is_constant(value):
         return value
     if kind is list:
+        if len(value) > _LONG_LOG and isinstance(seen, SaveCopier):
+            return seen.of_log(value)
         return [item if id(item) in _CONSTANTS else _copied(item, seen) for item in value]
     if kind in (tuple, set, frozenset):
         return kind([item if type(item) in _ATOMS else _copied(item, seen) for item in value])

@@ -15,6 +15,7 @@ import sys
 import traceback
 import warnings
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from copy import copy
 from enum import StrEnum
 from importlib.machinery import SourceFileLoader
@@ -262,7 +263,9 @@ class Student:
             case WrongUse():
                 return Mistake(USES_WHAT_EXISTS, f"{what}: {error}", line)
             case _:
-                text = f"{type(error).__name__}: {error}".removesuffix(": ")
+                text = type(error).__name__
+                with suppress(Exception):  # Its __str__ may be the student's, too.
+                    text = f"{text}: {error}".removesuffix(": ").encode(errors="backslashreplace").decode()
                 return Mistake(RAISES_NOTHING, f"{what} has raised {text}"[:300], line)
 
     def _on_call(self, frame: FrameType, event: str, argument: Any) -> Any:

@@ -3,13 +3,16 @@
 import hashlib
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
 from tfraft.course.check import SEEDS, OnResult, Report, check
 from tfraft.course.final.command import CommandProgram
+from tfraft.course.final.cost import COST_SCENES
 from tfraft.course.final.program import FileProgram, NodeProgram
 from tfraft.course.final.scenes import HINTS, NODE_SEEDS, SCENES, NodeScene
+from tfraft.course.final.snapshot_scenes import SNAPSHOT_SCENES
 from tfraft.course.final.verdict import check_node
 from tfraft.course.steps import STEPS, CourseStep, StepFiles
 from tfraft.errors import SettingError
@@ -36,14 +39,18 @@ AnyStep = CourseStep | FinalStep
 NODE: Final = FinalStep(
     "node", "the whole server, on messages, timers and a disk, as clients see it (§6.3)", SCENES, HINTS
 )
+NODE_WITH_SNAPSHOTS: Final = replace(NODE, scenes=(*SCENES, *SNAPSHOT_SCENES, *COST_SCENES))
+SNAPSHOTS_TIME_FACTOR: Final = 20
+"""The time limits are this much longer with snapshots: a node may save a thousand entries for each write."""
 SYLLABUS: Final[dict[str, AnyStep]] = {**STEPS, NODE.name: NODE}
 
 
-def step_named(name: str) -> AnyStep:
+def step_named(name: str, snapshots: bool = False) -> AnyStep:
     """The step of this name. Raises SettingError if there is none."""
     if name.lower() not in SYLLABUS:
         raise SettingError(f"there is no step {name!r}; the steps are {', '.join(SYLLABUS)}")
-    return SYLLABUS[name.lower()]
+    step = SYLLABUS[name.lower()]
+    return NODE_WITH_SNAPSHOTS if snapshots and step is NODE else step
 
 
 def files_to_run(own: Mapping[str, Path], solutions: Mapping[str, Path]) -> dict[str, Path]:
@@ -93,5 +100,5 @@ def check_step(
 ) -> Report:
     """Check a student's file in this process. `before_run` is called before each run, which takes some milliseconds."""
     if isinstance(step, FinalStep):
-        return check_node(FileProgram(path, before_run), seeds, on_result, first_seed)
+        return check_node(FileProgram(path, before_run), seeds, on_result, first_seed, step.scenes)
     return check(step, path, seeds, before_run, on_result, first_seed)

@@ -22,10 +22,10 @@ from pathlib import Path
 
 from tests.course.final.mutants import Opened
 from tests.course.final.nodes import edited
+from tfraft.course.final.failures import NodeRun, failures_in, failures_of
 from tfraft.course.final.moves import PATIENCE_MS
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.scenes import SCENES
-from tfraft.course.final.verdict import failures_in, failures_of, played
 
 CODE = Path(__file__).with_name("node_with_switches.py").read_text(encoding="utf-8")
 EXACT = ("one", "length", "term with lookup")
@@ -198,7 +198,7 @@ def _worst_run(runs, program, seed):
     """The first run that violates safety, or else the first that fails, and whether it violates safety."""
     failed = None
     for scene, play in runs:
-        world = played(scene, play, program, seed, 2_000 if failed else PATIENCE_MS)
+        world = NodeRun(scene, play, seed, 2_000 if failed else PATIENCE_MS).played(program)
         for failure in failures_of(scene, world):
             if failure.finding.rule.is_safety:
                 return (scene, play), True

@@ -29,10 +29,10 @@ from traceback import walk_stack
 from tests.course.final.nodes import ANSWER, ONE_BY_ONE, READ_INDEX, TEXTBOOK, WITH_NO_OP, edited
 from tests.course.final.screening import Recorder, Screen, by_function
 from tfraft.course.edits import CodeEdit, edits_of
+from tfraft.course.final.failures import NodeRun, failures_of
 from tfraft.course.final.guarantees import NodeGuarantees
 from tfraft.course.final.program import FUNCTIONS, FileProgram, NodeTurn, ShownLog
 from tfraft.course.final.scenes import SCENES, random_play
-from tfraft.course.final.verdict import failures_of, played
 
 OF_THE_LOG = {"replicate", "on_append_entries", "on_appended", "advance_commit_index"}
 DESIGNS = {
@@ -147,8 +147,8 @@ class Opened(FileProgram):
     def _flaw_of(self, name, turn, me):
         terms = [entry[0] for entry in me.log if entry[0]]
         shown = ShownLog(terms, (), max(min(me.commit_index, len(terms)), 0))
-        for symptom, _ in self._guarantees.violations(name, NodeTurn([], turn.role, turn.term, shown)):
-            return symptom.name
+        for violation in self._guarantees.violations(name, NodeTurn([], turn.role, turn.term, shown)):
+            return violation.symptom.name
         if self._votes.get((name, turn.term)) not in (None, me.voted_for) and turn.term not in terms[-1:]:
             return "a forgotten vote"
         if len(self._seen) < len(self._servers):
@@ -220,7 +220,7 @@ class Judge:
 
 def _fails(run, program):
     scene, play, seed = run
-    return any(failures_of(scene, played(scene, play, program, seed)))
+    return any(failures_of(scene, NodeRun(scene, play, seed).played(program)))
 
 
 @contextmanager

@@ -4,16 +4,16 @@ import pytest
 
 from tests.course.final.mutants import Opened
 from tests.course.final.nodes import ANSWER, ASKS_BEFORE_IT_SAVES, SAFETY_MISTAKES, edited
+from tfraft.course.final.failures import NodeRun
 from tfraft.course.final.moves import ATTEMPT_MS
 from tfraft.course.final.scenes import SCENES
 from tfraft.course.final.symptoms import TWO_LEADERS
-from tfraft.course.final.verdict import played
 
 
 def flaw_in(tmp_path, changes, play):
     (tmp_path / "node.py").write_text(edited(ANSWER, *changes))
     program = Opened(tmp_path / "node.py")
-    world = played(SCENES[0], play, program, 0)
+    world = NodeRun(SCENES[0], play, 0).played(program)
     return program.flaw, list(world.findings)
 
 

@@ -3,10 +3,11 @@
 import pytest
 
 from tests.course.final.nodes import ANSWER, BY_INDEX, ONE_ENTRY, READ, READ_INDEX, TEXTBOOK, UP_TO_DATE, edited
+from tfraft.course.final.advice import explained
+from tfraft.course.final.failures import failures_in
 from tfraft.course.final.network import MAX_MESSAGES
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.scenes import SCENES
-from tfraft.course.final.verdict import explained, failures_in
 from tfraft.course.syllabus import check_step, step_named
 
 STEPS_DOWN = """

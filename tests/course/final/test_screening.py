@@ -4,8 +4,8 @@ import pytest
 
 from tests.course.final.nodes import ANSWER, FIGURE_8, edited
 from tests.course.final.screening import Recorder, Screen, by_function
+from tfraft.course.final.failures import NodeRun
 from tfraft.course.final.scenes import SCENES
-from tfraft.course.final.verdict import played
 
 
 @pytest.mark.parametrize(
@@ -23,5 +23,5 @@ from tfraft.course.final.verdict import played
 def test_first_election_is_skipped_only_if_state_and_effects_are_the_same(tmp_path, changes, is_same):
     (tmp_path / "node.py").write_text(ANSWER)
     recorder = Recorder(tmp_path / "node.py")
-    played(SCENES[0], SCENES[0].plays[0], recorder, 0)
+    NodeRun(SCENES[0], SCENES[0].plays[0], 0).played(recorder)
     assert Screen(edited(ANSWER, *changes), ANSWER).is_same(by_function(recorder.calls)) is is_same

@@ -22,10 +22,11 @@ from tests.course.final.nodes import (
 )
 from tests.docs.blocks import the_block
 from tfraft.course.check import explanation
+from tfraft.course.final.advice import explained
+from tfraft.course.final.failures import failures_in
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.scenes import SCENES, random_play
 from tfraft.course.final.symptoms import EARLY_WRITE
-from tfraft.course.final.verdict import explained, failures_in
 from tfraft.course.syllabus import NODE, check_step, milestones_of
 
 OTHER_DESIGNS = {"pre-votes": lambda code: code + PRE_VOTE, "group commit": with_group_commit}
@@ -243,9 +244,9 @@ def test_shown_log_is_checked_by_figure_3_2(figure_8):
 
 
 @pytest.mark.slow
-def test_explanation_has_the_messages_and_prints_of_the_moment(figure_8):
-    assert figure_8.messages[-1].endswith("s2 → s3  Vote term=4 granted=true")
-    assert figure_8.printed.endswith("s3: got Vote\n")
+def test_explanation_has_the_messages_and_prints_of_the_wrong_commit(figure_8):
+    assert figure_8.messages[-1].endswith("s2 → s1  Appended term=3 success=true index=2")
+    assert figure_8.printed.endswith("s1: got Appended\n")
 
 
 @pytest.mark.slow

@@ -7,6 +7,7 @@ from zipfile import ZIP_DEFLATED, ZipFile
 
 from tfraft.course.check import wrapped
 from tfraft.course.classroom.grading import Graded
+from tfraft.course.final.snapshot_scenes import SNAPSHOT_SCENES
 from tfraft.terminal.escapes import safe
 
 _MEANINGS = {
@@ -49,5 +50,9 @@ def feedback(step: str, graded: Graded) -> str:
         lines += ["", *(f"ok      {title}" for title in report.passed)]
         lines += [f"FAILED  {title}" for title in report.failed]
     if failure is not None and graded.result != "broken":
-        lines += ["", f"`tf-raft learn check {step}` explains a failed scene. Grading uses other random clusters."]
+        option = " --snapshots" * (SNAPSHOT_SCENES[0].title in (*report.passed, *report.failed))
+        lines += [
+            "",
+            f"`tf-raft learn check {step}{option}` explains a failed scene. Grading uses other random clusters.",
+        ]
     return "".join(f"{safe(line)}\n" for line in lines)

@@ -86,7 +86,7 @@ def _report(
     submission: Submission, settings: GradingSettings, how: Confinement, processes: ConfinedProcesses
 ) -> Report:
     def failed(rule: Rule, facts: str) -> Report:
-        titles = [scene.title for scene in step_named(settings.step).scenes]
+        titles = [scene.title for scene in step_named(settings.step, settings.snapshots).scenes]
         return Report([], titles, 0, settings.seeds, FailedRun("", [], Mistake(rule, facts)), (rule,))
 
     def run(assignment: Assignment, how: Confinement) -> tuple[int | None, bytes]:

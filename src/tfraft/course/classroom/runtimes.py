@@ -55,6 +55,10 @@ class LimitedProgram:
         """See `NodeProgram`."""
         self._program.begin(servers, seed)
 
+    def use_new_processes(self, is_on: bool) -> None:
+        """See `NodeProgram`."""
+        self._program.use_new_processes(is_on)
+
     def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
         """See `NodeProgram`."""
         with redirect_stdout(io.StringIO()) as printed:

@@ -7,13 +7,15 @@ A transcript has a line of JSON for each run, with an item for each call. It is 
 import json
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence, Set
 from copy import copy
+from itertools import chain, groupby
 from pathlib import Path
 from typing import Any, Final
 
 import msgspec
 
 from tfraft.course.final.command import ANSWERS_EACH_EVENT, KEEPS_RUNNING, SPEAKS_PROTOCOL, STARTS
-from tfraft.course.final.program import NodeEffect, NodeProgram, NodeTurn, shown_log
+from tfraft.course.final.program import NodeEffect, NodeProgram, NodeTurn, ShownLog, shown_log
+from tfraft.course.final.values import Measured, size_of
 from tfraft.course.server import Entry
 from tfraft.course.student import (
     ENDS,
@@ -64,7 +66,9 @@ class TranscriptWriter:
 
     def add_failure(self, mistake: Mistake) -> None:
         """Add a call that has raised."""
-        self.add("", mistake.rule.text, mistake.facts + (f" (line {mistake.line})" if mistake.line else ""))
+        self.add(
+            "", mistake.rule.text, mistake.facts + (f" (line {mistake.line})" if mistake.line else ""), mistake.is_fatal
+        )
 
 
 class TranscriptReader:
@@ -83,8 +87,8 @@ class TranscriptReader:
         match next(self._calls, None):
             case [name, *values] if name == function:
                 return values
-            case ["", str(rule), str(facts)] if rule in _RAISED:
-                raise Broken(Mistake(_RAISED[rule], facts))
+            case ["", str(rule), str(facts), *is_fatal] if rule in _RAISED:
+                raise Broken(Mistake(_RAISED[rule], facts, is_fatal=any(is_fatal)))
         raise Broken(Mistake(PLAYS_FAIR, f"{function}() was not called when the check called it"))
 
 
@@ -242,7 +246,7 @@ _CONTAINERS: Final[dict[str, Callable[[Any], Any]]] = {"dict": dict, "list": lis
 
 
 class RecordedProgram:
-    """A node whose calls are added to a transcript, without the contents of messages, entries and saves."""
+    """A node whose calls are added to a transcript, with only the sizes of messages and saves."""
 
     def __init__(self, program: NodeProgram, writer: TranscriptWriter) -> None:
         self._program = program
@@ -253,6 +257,10 @@ class RecordedProgram:
         """See `NodeProgram`."""
         self._program.begin(servers, seed)
 
+    def use_new_processes(self, is_on: bool) -> None:
+        """See `NodeProgram`."""
+        self._program.use_new_processes(is_on)
+
     def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
         """See `NodeProgram`."""
         try:
@@ -260,7 +268,7 @@ class RecordedProgram:
         except Broken as broken:
             self._writer.add_failure(broken.mistake)
             raise
-        shown = (turn.shown.terms, turn.shown.commit_index) if turn.shown else ()
+        shown = _packed_log(turn.shown) if turn.shown else ()
         self._writer.add(function, list(map(self._without_content, turn.effects)), turn.role, turn.term, *shown)
         return turn
 
@@ -268,7 +276,7 @@ class RecordedProgram:
         kind, subject, value = effect
         if kind == "timer":
             return kind, self._timers.setdefault(subject, len(self._timers)), value
-        return effect if kind == "answer" else (kind, subject, None)
+        return effect if kind == "answer" else (kind, subject, size_of(value))
 
 
 class ReplayedProgram:
@@ -281,11 +289,24 @@ class ReplayedProgram:
         """See `NodeProgram`."""
         self._reader.next_run()
 
+    def use_new_processes(self, is_on: bool) -> None:
+        """No effect: the transcript has what those processes did."""
+
     def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
         """See `NodeProgram`."""
         effects, role, term, *shown = self._reader.take(function)
-        turn = NodeTurn(effects, role, term, shown_log(*shown) if shown else None)
-        for kind, _, value in turn.effects:
-            if kind == "answer":
-                msgspec.convert(value, tuple[int | bool, int | bool | str | None])
-        return turn
+        for effect in effects:
+            if effect[0] == "answer":
+                msgspec.convert(effect[2], tuple[int | bool, int | bool | str | None])
+            elif effect[0] != "timer":
+                effect[2] = Measured(int(effect[2]))
+        return NodeTurn(effects, role, term, _unpacked_log(*shown) if shown else None)
+
+
+def _packed_log(shown: ShownLog) -> tuple[Any, ...]:
+    """Each term with its number of entries, and the indexes."""
+    return [(term, len(list(same))) for term, same in groupby(shown.terms)], shown.commit_index, shown.snapshot_index
+
+
+def _unpacked_log(counts: list[tuple[int, int]], *indexes: int) -> ShownLog:
+    return shown_log(list(chain.from_iterable([(term,)] * count for term, count in counts)), *indexes)

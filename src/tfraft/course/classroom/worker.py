@@ -56,6 +56,7 @@ class GradingSettings:
     memory_bytes: int
     command: tuple[str, ...] = ()
     build: tuple[str, ...] = ()
+    snapshots: bool = False
 
 
 @inspected
@@ -94,7 +95,7 @@ def record_transcript(
     path: Path, settings: GradingSettings, write: Callable[[str], object], on_run: Callable[[], None] = lambda: None
 ) -> None:
     """Run a student's file in this process, and write the line of each run."""
-    step, writer = step_named(settings.step), TranscriptWriter(write)
+    step, writer = step_named(settings.step, settings.snapshots), TranscriptWriter(write)
 
     def before_run() -> None:
         writer.next_run()
@@ -103,7 +104,9 @@ def record_transcript(
     if isinstance(step, FinalStep):
         with program_of(path, settings.command, settings.build, before_run) as program:
             limited = LimitedProgram(program, settings.memory_bytes) if settings.command else program
-            check_node(RecordedProgram(limited, writer), settings.seeds, first_seed=settings.first_seed)
+            check_node(
+                RecordedProgram(limited, writer), settings.seeds, first_seed=settings.first_seed, scenes=step.scenes
+            )
     else:
         verdict(step, RecordedStudent(path, step.world.functions, writer, before_run), settings)
     writer.next_run()
@@ -112,9 +115,9 @@ def record_transcript(
 def judge_transcript(assignment: Assignment) -> Report:
     """Play the check with a transcript. May raise anything if that is forged."""
     settings, reader = assignment.settings, TranscriptReader(iter(assignment.transcript.splitlines()))
-    step = step_named(settings.step)
+    step = step_named(settings.step, settings.snapshots)
     if isinstance(step, FinalStep):
-        report = check_node(ReplayedProgram(reader), settings.seeds, first_seed=settings.first_seed)
+        report = check_node(ReplayedProgram(reader), settings.seeds, first_seed=settings.first_seed, scenes=step.scenes)
         # An unsafe run is the reason for the grade.
         return replace(report, failure=report.unsafe_failure or report.failure, unsafe_failure=None)
     return verdict(step, ReplayedStudent(reader), settings)

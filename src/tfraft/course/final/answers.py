@@ -27,9 +27,10 @@ from tfraft.course.final.symptoms import (
 def wrong_answer(calls: Sequence[ClientCall]) -> Finding | None:
     """What is wrong with the answers to these requests, if they are not linearizable."""
     answered = _in_order(calls)
+    # The search for an order takes a missing value for an empty one.
+    emptied = {call.command[1]: call for call in reversed(calls) if call.command[::2] == ("SET", "")}
     for call in answered:
-        # The search for an order takes a missing value for an empty one.
-        empty = next((one for one in calls if one.command == ("SET", call.command[1], "")), None)
+        empty = emptied.get(call.command[1])
         if not _is_well_formed(call, may_be_empty=empty is not None):
             return replace(_finding(WRONG_ANSWER, _answer(call), call, call), advice=WRONG_RESULT)
         if empty and call.result is None and empty.answered_at < call.sent_at[0]:
@@ -73,7 +74,7 @@ def _twice(read: ClientCall, calls: Sequence[ClientCall]) -> Finding | None:
     value = str(read.result or "")
     writes = {call.command[2]: call for call in calls if call.command[0] != "GET"}
     for place, letter in enumerate(value):
-        if letter in value[:place] and letter in writes:
+        if letter in value[:place] and letter in writes and writes[letter].sent_at[0] < read.answered_at:
             return _executed_twice(writes[letter], read, f"which has the {letter} more than once")
     return None
 

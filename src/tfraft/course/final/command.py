@@ -28,7 +28,8 @@ from typing import Annotated, Any, Final, Literal, Self
 
 import msgspec
 
-from tfraft.course.final.program import CLIENTS, NodeEffect, NodeTurn, ShownLog, shown_log
+from tfraft.course.final.languages import language_of
+from tfraft.course.final.program import CLIENTS, MAX_NUMBER, NodeEffect, NodeTurn, ShownLog, shown_log
 from tfraft.course.final.story import MAX_PRINTED
 from tfraft.course.student import Broken, Mistake, Rule
 from tfraft.course.student_api import WrongUse
@@ -50,6 +51,10 @@ _SLOW_S: Final = 200.0
 _SLOW_EVENT_S: Final = 0.01
 """A program that has taken _SLOW_S in all is stopped if an event takes longer than this on average."""
 _IN_NODE_JS: Final = re.compile(r"^\s+at (.*\()?node:")
+_FIRST_ERROR: Final = re.compile(
+    r"^(.*\.(go:\d+:\d+|java:\d+: error):|panic:|fatal error:|Exception in thread) .*", re.M
+)
+"""Go and Java begin their reports with the cause."""
 
 STARTS: Final = Rule("The program can be built and started.")
 KEEPS_RUNNING: Final = Rule("The program runs until its input ends.")
@@ -85,7 +90,7 @@ class _CancelTimer(msgspec.Struct, tag="cancel_timer", forbid_unknown_fields=Tru
 class _Output(msgspec.Struct, forbid_unknown_fields=True):
     id: int
     role: Literal["follower", "candidate", "leader", "pre-candidate"]
-    term: int
+    term: Annotated[int, msgspec.Meta(gt=-MAX_NUMBER, le=MAX_NUMBER - 1)]
     actions: list[_Send | _Reply | _Save | _SetTimer | _CancelTimer] | None = None
     log: msgspec.Raw = msgspec.Raw(b"null")
     commit_index: int | None = None
@@ -134,7 +139,8 @@ class _NodeProcess:
         self._errors = errors.open("rb", buffering=0)
         self.events = 0
         self.saved: msgspec.Raw | None = None
-        self.shown: tuple[msgspec.Raw, int | None] | None = None
+        self.shown: tuple[msgspec.Raw, int | None, int | None] | None = None
+        self.state = _NULL
 
     def exchange(self, line: bytes) -> bytes:
         """The next line of its output after this input; empty if it has ended."""
@@ -196,6 +202,11 @@ class CommandProgram:
     def __init__(
         self, words: Sequence[str], before_run: Callable[[], None] = lambda: None, build: Sequence[str] = ()
     ) -> None:
+        self.is_inspected = False
+        """Whether the debugger wants the node's variables, and all of a crash report."""
+        self.answer_s = ANSWER_S
+        self.last_event: dict[str, Any] = {}
+        self._uses_new_processes = False
         self._words = words
         self._build = build
         self._before_run = before_run
@@ -233,6 +244,21 @@ class CommandProgram:
         self._servers = servers
         self._random.seed(seed)
 
+    def use_new_processes(self, is_on: bool) -> None:
+        """See `NodeProgram`."""
+        self._uses_new_processes = is_on
+        if self._fatal is not None and not self._fatal.is_fatal:
+            self.recover()
+
+    def recover(self) -> None:
+        """Start processes again, although earlier ones have failed or hung."""
+        if self._fatal is None or self._fatal.rule is not STARTS:
+            self._fatal, self._failures, self._hang = None, 0, ""
+
+    def variables_of(self, server_id: str) -> bytes:
+        """The `state` in the last answer of a server."""
+        return bytes(self._running[server_id].state if server_id in self._running else _NULL)
+
     def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
         """See `NodeProgram`."""
         if self._fatal is not None:
@@ -244,8 +270,11 @@ class CommandProgram:
         if kind == "start":
             event.update(server=server_id, servers=self._servers)
             self._assign(server_id)
+        elif server_id not in self._running:
+            raise Broken(Mistake(KEEPS_RUNNING, f"the process of {server_id} has ended at an earlier event"))
+        self.last_event = event
         process = self._awaited = self._running[server_id]
-        line = process.exchange(msgspec.json.encode(event) + b"\n")
+        line = process.exchange(msgspec.json.encode(event | {"inspect": True} if self.is_inspected else event) + b"\n")
         self._awaited = None
         try:
             turn = self._turn_of(process, line)
@@ -259,6 +288,8 @@ class CommandProgram:
     def _assign(self, server_id: str) -> None:
         if self._build and not self._started:
             self._run_build()
+        while self._uses_new_processes and self._free:
+            self._free.pop().close()
         if not self._free:
             self._free.append(self._start(self._words))
         process = self._free.popleft()
@@ -293,6 +324,7 @@ class CommandProgram:
         output = _DECODER.decode(line if process.events else line.removeprefix(b"\xef\xbb\xbf"))
         if output.id != self._events:
             raise WrongUse(f"its id is {output.id}, not {self._events}: does each event get exactly one line?")
+        process.state = output.state
         effects = [effect for action in output.actions or () if (effect := self._effect_of(process, action))]
         return NodeTurn(_sorted_sends(effects), output.role, output.term, _changed_log(process, output))
 
@@ -302,7 +334,7 @@ class CommandProgram:
         if isinstance(action, _Send):
             if action.to not in self._servers:
                 raise WrongUse(f"`to` is the name of a server, not {action.to!r:.60}; a client gets a `reply`")
-            return "send", action.to, action.message
+            return "send", action.to, action.message.copy()  # Or it would keep the whole line in memory.
         if isinstance(action, _SetTimer):
             if 0 < action.ms < 1:
                 raise WrongUse(f"`ms` is in milliseconds, such as 150, not {action.ms}")
@@ -320,7 +352,7 @@ class CommandProgram:
         process, text = self._running.pop(server_id), line.decode(errors="replace").strip()
         code = None if line or self._hang else process.exit_code()
         printed = process.take_errors()
-        sys.stdout.write(_both_ends(printed))
+        sys.stdout.write(printed if self.is_inspected else _both_ends(printed))
         process.close()
         if self._hang:
             advice = "Is there an endless loop? Does the answer end with a newline, and is the output flushed after it?"
@@ -333,7 +365,9 @@ class CommandProgram:
         elif isinstance(error, WrongUse | msgspec.ValidationError) and '"id"' in text:
             mistake = Mistake(SPEAKS_PROTOCOL, f"its answer to {where} is wrong: {error}. It begins {text:.120}")
         else:
-            advice = "Print everything else to the standard error, as console.error does. An answer is a single line."
+            language = language_of([*self._build, *self._words])
+            example = f", as {language.debug_print} does" if language else ""
+            advice = f"Print everything else to the standard error{example}. An answer is a single line."
             facts = f"it has printed {text!r:.120} at {where}, which is not an answer with an id, a role and a term"
             mistake = Mistake(SPEAKS_PROTOCOL, facts, advice=advice)
         self._failures += 1
@@ -355,7 +389,7 @@ class CommandProgram:
                 continue
             is_building = bool(self._build) and self._started == 1
             waited_s += 0 if is_building else _LOOK_S
-            limit_s = BUILD_S if is_building else ANSWER_S if process.events else FIRST_ANSWER_S
+            limit_s = BUILD_S if is_building else self.answer_s if process.events else FIRST_ANSWER_S
             if looks * _LOOK_S >= limit_s:
                 self._hang = f"not answered for {limit_s:g} s"
             elif waited_s > max(_SLOW_S, self._events * _SLOW_EVENT_S):
@@ -375,12 +409,12 @@ def _sorted_sends(effects: list[NodeEffect]) -> list[NodeEffect]:
 
 
 def _changed_log(process: _NodeProcess, output: _Output) -> ShownLog | None:
-    shown = output.log, output.commit_index
-    if shown in (process.shown, (_NULL, None)):
+    shown = output.log, output.commit_index, output.snapshot_index
+    if shown == process.shown or shown[:2] == (_NULL, None):
         return None
     process.shown = shown
     entries = msgspec.json.decode(output.log)
-    return shown_log([] if entries is None else entries, output.commit_index)
+    return shown_log([] if entries is None else entries, output.commit_index, output.snapshot_index or 0)
 
 
 def _both_ends(printed: str) -> str:
@@ -393,6 +427,8 @@ def _both_ends(printed: str) -> str:
 
 def _reason_in(printed: str) -> str:
     """The line of a crash report that probably names the cause."""
+    if first := _FIRST_ERROR.search(printed):
+        return f": {first[0].strip():.200}"
     lines = [line.strip() for line in printed.splitlines()[-40:] if line.strip()]
     causes = [line for line in lines if any(word in line for word in ("Error:", "error", "Exception", "panic"))]
     return f": {(causes or lines)[-1]:.200}" if lines else ""

@@ -1,7 +1,10 @@
 """The guarantees of Figure 3.2, checked after each call with what the servers show of their state.
 
 Every node shows its role and term, which is enough for Election Safety. The others need the log, which is optional. An
-entry is known by its index and term.
+entry is known by its index and term. The entries in a snapshot are taken to be the committed ones.
+
+A wrong commit shows only later, on another server. So each commit is kept with what was doubtful about it, and a
+violation then points to the server and the role that have erred.
 """
 
 from collections.abc import Iterator
@@ -10,16 +13,31 @@ from tfraft.course.final.program import NodeTurn, ShownLog
 from tfraft.course.final.symptoms import (
     COMMITS_DIFFER,
     DELETES_COMMITTED,
+    FOLLOWER_COMMITS,
     LEADER_DELETES,
     LEADER_LACKS_ENTRY,
     LOGS_DIFFER,
+    MINORITY_COMMIT,
+    OLD_TERM_COMMIT,
     TWO_LEADERS,
     Symptom,
+    Violation,
 )
 from tfraft.course.server import LEADER
+from tfraft.record import record
 
-Violation = tuple[Symptom, str]
-"""A symptom and its facts."""
+
+@record
+class _Commit:
+    """The first commit of an entry: by this server in this term, at this moment. `doubt` is advice if it is suspect."""
+
+    server: str
+    term: int
+    moment: int
+    doubt: str
+
+    def violation(self, symptom: Symptom, facts: str, advice: str = "") -> Violation:
+        return Violation(symptom, facts, self.doubt, self.moment) if self.doubt else Violation(symptom, facts, advice)
 
 
 class NodeGuarantees:
@@ -29,65 +47,90 @@ class NodeGuarantees:
         self._leader_of: dict[int, str] = {}
         self._leading: dict[str, int] = {}
         self._logs: dict[str, list[int]] = {}
+        self._last_logs: dict[str, list[int]] = {}
+        """The same, but also of the servers that have crashed."""
         self._before: dict[tuple[int, int], tuple[int, str]] = {}
         """For each entry, the term of the one before it, and the first server that had it."""
         self._committed: list[int] = []
         """The terms of the committed entries."""
-        self._committers: list[tuple[str, int]] = []
-        """For each of them, the first server that has committed it, and its term then."""
+        self._commits: list[_Commit] = []
 
     def forget(self, name: str) -> None:
         """A server has lost its memory."""
         self._leading.pop(name, None)
         self._logs.pop(name, None)
 
-    def violations(self, name: str, turn: NodeTurn) -> list[Violation]:
+    def violations(self, name: str, turn: NodeTurn, moment: int = 0) -> list[Violation]:
         """What a call violates. Only needed for calls that change the role, the term or the shown log."""
         found = []
         was_leading = self._leading.pop(name, None) == turn.term
         if turn.role == LEADER and turn.term:
             self._leading[name] = turn.term
             if (first := self._leader_of.setdefault(turn.term, name)) != name:
-                found.append((TWO_LEADERS, f"{first} and {name} have both won term {turn.term}"))
+                found.append(Violation(TWO_LEADERS, f"{first} and {name} have both won term {turn.term}"))
         if turn.shown is not None:
-            found += self._of_log(name, turn.shown, turn.term, was_leading and turn.role == LEADER)
-            found += self._of_commits(name, turn.shown, turn.term)
+            if (terms := self._whole_log(name, turn.shown)) is None:
+                self._logs.pop(name, None)
+            else:
+                found += self._of_log(name, terms, turn.term, was_leading and turn.role == LEADER)
+                found += self._of_commits(name, terms[: turn.shown.commit_index], turn, moment)
         return [*found, *self._of_leaders()]
 
-    def _of_log(self, name: str, shown: ShownLog, current_term: int, keeps_leading: bool) -> Iterator[Violation]:
-        old, terms = self._logs.get(name, []), shown.terms
-        self._logs[name] = terms
+    def _whole_log(self, name: str, shown: ShownLog) -> list[int] | None:
+        """The terms from entry 1 on. None if the snapshot is older than this run."""
+        if not shown.snapshot_index:
+            return shown.terms
+        # A leader can commit entries and discard them in the same call.
+        known = self._committed + self._logs.get(name, [])[len(self._committed) :]
+        return known[: shown.snapshot_index] + shown.terms if shown.snapshot_index <= len(known) else None
+
+    def _of_log(self, name: str, terms: list[int], current_term: int, keeps_leading: bool) -> Iterator[Violation]:
+        old = self._logs.get(name, [])
+        self._logs[name] = self._last_logs[name] = terms
         same = len(old)
         if terms[:same] != old:
             same = next((at for at, pair in enumerate(zip(old, terms, strict=False)) if pair[0] != pair[1]), len(terms))
+            removal = f"has removed its entry {same + 1} of term {old[same]}"
             if keeps_leading:
-                yield LEADER_DELETES, f"{name} leads, and has removed its entry {same + 1} of term {old[same]}"
+                yield Violation(LEADER_DELETES, f"{name} leads, and {removal}")
             elif old[: same + 1] == self._committed[: same + 1]:
-                other, since = self._committers[same]
-                if since <= current_term:  # The leader of an earlier term may lack the entry, and replace it.
-                    facts = f"{name} has removed its entry {same + 1} of term {old[same]}"
-                    yield DELETES_COMMITTED, f"{facts}, which {other} has committed"
+                commit = self._commits[same]
+                if commit.term <= current_term:  # The leader of an earlier term may lack the entry, and replace it.
+                    yield commit.violation(DELETES_COMMITTED, f"{name} {removal}, which {commit.server} has committed")
         for index, term in enumerate(terms[same:], same + 1):
             previous = terms[index - 2] if index > 1 else 0
             expected, other = self._before.setdefault((index, term), (previous, name))
             if previous != expected:
                 facts = f"entry {index} of term {term} follows one of term {previous} on {name}"
-                yield LOGS_DIFFER, f"{facts}, and one of term {expected} on {other}"
+                yield Violation(LOGS_DIFFER, f"{facts}, and one of term {expected} on {other}")
 
-    def _of_commits(self, name: str, shown: ShownLog, current_term: int) -> Iterator[Violation]:
-        terms, known = shown.terms[: shown.commit_index], len(self._committed)
+    def _of_commits(self, name: str, terms: list[int], turn: NodeTurn, moment: int) -> Iterator[Violation]:
+        known = len(self._committed)
         if terms[:known] != self._committed[: len(terms)]:
-            for index, (term, expected) in enumerate(zip(terms, self._committed, strict=False), 1):
+            for index, (term, expected, first) in enumerate(
+                zip(terms, self._committed, self._commits, strict=False), 1
+            ):
                 if term != expected:
-                    facts = f"committed entry {index} has term {expected} on {self._committers[index - 1][0]}"
-                    yield COMMITS_DIFFER, f"{facts}, and {term} on {name}"
-        self._committed += terms[known:]
-        self._committers += [(name, current_term)] * (len(terms) - known)
+                    facts = f"committed entry {index} has term {expected} on {first.server}, and {term} on {name}"
+                    yield first.violation(COMMITS_DIFFER, facts, self._doubt(terms, turn))
+        if len(terms) > known:
+            self._committed += terms[known:]
+            self._commits += [_Commit(name, turn.term, moment, self._doubt(terms, turn))] * (len(terms) - known)
+
+    def _doubt(self, terms: list[int], turn: NodeTurn) -> str:
+        """Why a server may be wrong if it is the first to commit these entries."""
+        if turn.role != LEADER:
+            return FOLLOWER_COMMITS
+        copies = sum(log[len(terms) - 1 : len(terms)] == terms[-1:] for log in self._last_logs.values())
+        if 2 * copies <= len(self._last_logs):
+            return MINORITY_COMMIT
+        return OLD_TERM_COMMIT if terms[-1] != turn.term else ""
 
     def _of_leaders(self) -> Iterator[Violation]:
         for name, leads in self._leading.items():
             if (log := self._logs.get(name)) is not None and log[: len(self._committed)] != self._committed:
-                for index, (term, (other, since)) in enumerate(zip(self._committed, self._committers, strict=True), 1):
-                    if since < leads and (index > len(log) or log[index - 1] != term):
+                for index, (term, commit) in enumerate(zip(self._committed, self._commits, strict=True), 1):
+                    if commit.term < leads and (index > len(log) or log[index - 1] != term):
                         facts = f"{name} leads term {leads} without entry {index} of term {term}"
-                        yield LEADER_LACKS_ENTRY, f"{facts}, which {other} has committed"
+                        yield commit.violation(LEADER_LACKS_ENTRY, f"{facts}, which {commit.server} has committed")
+                        break

@@ -41,7 +41,7 @@ JAVASCRIPT: Final = Language(
     "JavaScript", "node.js", (".js", ".mjs", ".cjs"), ("node",), "console.error", "Node.js (Debian: nodejs)"
 )
 GO: Final = Language(
-    "Go", "node.go", (".go",), ("go",), "fmt.Fprintln(os.Stderr, ...)", "Go 1.18 or newer (Debian: golang-go)"
+    "Go", "node.go", (".go",), ("go",), "fmt.Fprintln(os.Stderr, ...)", "Go 1.19 or newer (Debian: golang-go)"
 )
 JAVA: Final = Language(
     "Java",

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from itertools import takewhile
 from pathlib import Path
 from typing import Any, Final
 
@@ -68,8 +67,9 @@ class WholeNodeCluster(StudentCluster):
 
     def _peer(self, leader_id: ServerId, peer_id: ServerId) -> PeerStatus:
         """The leader's own variables are unknown, so this is what has arrived there, and what the shown logs share."""
-        pairs = zip(self._nodes[leader_id].server.log, self._nodes[peer_id].server.log, strict=False)
-        match_index = sum(1 for _ in takewhile(lambda pair: pair[0].term == pair[1].term, pairs))
+        leader, peer = self._nodes[leader_id].server, self._nodes[peer_id].server
+        indexes = range(min(leader.last_index, peer.last_index), peer.commit_index, -1)
+        match_index = next((one for one in indexes if leader.term_at(one) == peer.term_at(one)), peer.commit_index)
         at_s = self._arrived_at_s.get((peer_id, leader_id))
         return PeerStatus(peer_id, match_index, match_index + 1, 0, None if at_s is None else self._now_s - at_s)
 
@@ -133,20 +133,21 @@ class WholeNodeCluster(StudentCluster):
         turn = self._program.call(server_id, now_ms, function, *arguments)
         for other in set(self._founders).difference(self._roster.alive):
             self._guarantees.forget(other)
-        for symptom, facts in self._guarantees.violations(server_id, turn):
-            raise Broken(Mistake(symptom.rule, facts))
+        for violation in self._guarantees.violations(server_id, turn):
+            raise Broken(Mistake(violation.symptom.rule, violation.facts))
         return turn
 
     async def log(self, server_id: ServerId, first: int, last: int) -> list[LogEntry]:
         self._roster.require(server_id, NodeState.RUNNING)
         if not self._shows_logs:
             raise SettingError("your node does not show its log: add on_inspect(), or `log` to its answers")
-        first = max(first, 1)
+        server = self._nodes[server_id].server
         return [
             LogEntry(index, entry.term, "no-op", b"")
             if entry.command == "no-op"
             else LogEntry(index, entry.term, "command", codec.encode(entry.command.encode().split(b" ", 2)))
-            for index, entry in enumerate(self._nodes[server_id].server.log[first - 1 : last], first)
+            for index, entry in enumerate(server.log, server.base_index + 1)
+            if first <= index <= last
         ]
 
     async def execute(

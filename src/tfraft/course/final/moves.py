@@ -22,7 +22,7 @@ from tfraft.course.final.symptoms import (
     UNSTABLE,
     Milestone,
     Stalled,
-    Symptom,
+    Violation,
 )
 from tfraft.course.server import CANDIDATE, LEADER
 from tfraft.record import record
@@ -252,7 +252,9 @@ class DirectedNetwork(NodeNetwork):
     def checkpoint(self) -> None:
         """Remember this moment for `after_crashes`."""
         hosts = {
-            name: NodeHost(disk=host.promised, has_late_save=host.has_late_save, clock_ms=host.clock_ms)
+            name: NodeHost(
+                disk=host.promised, has_late_save=host.has_late_save, clock_ms=host.clock_ms, knows=host.knows
+            )
             for name, host in self.hosts.items()
         }
         self.checkpoints.append(Checkpoint(self.now_ms, len(self.events), len(self.sent), hosts))
@@ -274,11 +276,11 @@ class DirectedNetwork(NodeNetwork):
     def _crashed_at(self, point: Checkpoint, group: Sequence[str]) -> "DirectedNetwork":
         world = DirectedNetwork(self._program, len(self.names), self._seed)
         world.now_ms, world.events, world.sent = point.now_ms, self.events[: point.events], self.sent[: point.messages]
-        world.hosts = {name: replace(host, is_up=True) for name, host in point.hosts.items()}
+        world.hosts = {name: replace(host, is_up=True, timers={}) for name, host in point.hosts.items()}
         for call in self.calls:
             if sent_at := [at for at in call.sent_at if at <= point.events]:
                 known = replace(call, sent_at=sent_at)
-                world.calls.append(known)
+                world._add_call(known)
                 if call.answered_at > point.events:
                     known.answered_at, known.answered_by, known.result = inf, "", None
         world.waiting = {call.client: call for call in world.calls if not call.is_answered}
@@ -286,11 +288,13 @@ class DirectedNetwork(NodeNetwork):
         for name, host in world.hosts.items():
             is_late = host.has_late_save and name in group
             world.crash(name, "has crashed right after its last send, before it saved again" if is_late else "")
+        world.observer, world._witnesses = self.observer, self._witnesses
+        world._observe(world.events[point.events])
         for name in group:
             world.restart(name)
         return world
 
-    def _found(self, symptom: Symptom, facts: str, *calls: int) -> None:
-        if symptom.leads_to is LOST_WRITE and calls and symptom not in self.findings:
+    def _found(self, violation: Violation, *calls: int) -> None:
+        if violation.symptom.leads_to is LOST_WRITE and calls and violation.symptom not in self.findings:
             self.checkpoint()  # A crash at this moment shows the harm.
-        super()._found(symptom, facts, *calls)
+        super()._found(violation, *calls)

@@ -7,14 +7,15 @@ Clients reach every server at once. Everything that happens is kept as an event,
 import random
 import string
 from collections import defaultdict, deque
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, field, replace
+from itertools import chain
 from math import ceil, inf
 from typing import Any, Final
 
 from tfraft.course.final.guarantees import NodeGuarantees
 from tfraft.course.final.program import CLIENTS, NodeProgram, NodeTurn
-from tfraft.course.final.symptoms import FLOOD, Finding, Stalled, Symptom
+from tfraft.course.final.symptoms import FLOOD, NO_ANSWER, Finding, Stalled, Symptom, Violation
 from tfraft.course.final.witnesses import Witnesses
 from tfraft.course.printed import PRINTED
 from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER
@@ -35,7 +36,7 @@ before MAX_MESSAGES."""
 _LONGEST_REPAIR_MS: Final = 3_200
 """For this long, any number of echoes is accepted: a leader may go back through the longest log entry by entry."""
 _LETTERS: Final = string.ascii_letters + string.digits
-"""Each write of a run has its own, so that a value shows which writes were executed."""
+"""Each write to a key has its own, so that a value shows which writes were executed."""
 
 Packet = tuple[str, str, Any, int, int]
 """The sender, the target, a message, what it knows (see witnesses.py), and its number."""
@@ -49,6 +50,7 @@ class NodeHost:
     role: str = FOLLOWER
     term: int = 0
     disk: Any = None
+    """Scenes may use only its size, because grading plays them again without the contents."""
     promised: Any = None
     """The disk when it last sent something. Other servers cannot tell whether it has crashed at that moment."""
     has_late_save: bool = False
@@ -91,7 +93,7 @@ class ClientCall:
         return self.answered_at < inf
 
     def __str__(self) -> str:
-        return " ".join(word or '""' for word in self.command)
+        return " ".join(word[:20] + "…" * (len(word) > 20) or '""' for word in self.command)
 
 
 @dataclass(slots=True)
@@ -127,6 +129,12 @@ class NodeNetwork:
         self.events: list[Step | Handled] = []
         self.findings: dict[Symptom | None, Finding] = {}
         """The first finding of each kind."""
+        self.observer: Callable[[Any, Step | Handled], None] | None = None
+        """Called with the network after each event at which the debugger can stop."""
+        self._writes = 0
+        self._letters: set[tuple[str, ...]] = set()
+        """The key and the text of each write."""
+        self._forgotten = 0
         self._program = program
         self._seed = seed
         self._echoes: list[int] = []
@@ -139,6 +147,12 @@ class NodeNetwork:
         """The rest of this tick is these messages, then these timers."""
         program.begin(self.names, seed)
 
+    def start(self) -> None:
+        """Connect all servers, and start them."""
+        self.connect(self.names)
+        for name in self.names:
+            self.restart(name)
+
     # --- Faults ---
 
     def connect(self, *groups: Iterable[str], one_way: Iterable[tuple[str, str]] = ()) -> None:
@@ -149,25 +163,34 @@ class NodeNetwork:
             self.links = links
             cuts = [(one, other) for one in self.names for other in self.names if (one, other) not in links]
             self.events.append(Step(self.now_ms / 1000, "Fault" if cuts else "Heal", network=Network(cuts=cuts)))
+            self._observe(self.events[-1])
 
     def crash(self, name: str, text: str = "crashes") -> None:
         """Stop a server, which keeps only its disk."""
+        if self.hosts[name].is_up:
+            self._stop(name, text)
+            self._observe(self.events[-1])
+
+    def _stop(self, name: str, text: str) -> None:
         host = self.hosts[name]
-        if host.is_up:
-            host.is_up, host.is_fragile, host.role = False, False, "down"
-            host.timers.clear()
-            self._guarantees.forget(name)
-            self.tell("Crash", name, text and f"{name} {text}", DOWN)
+        host.is_up, host.is_fragile, host.role = False, False, "down"
+        host.timers.clear()
+        self._guarantees.forget(name)
+        self.tell("Crash", name, text and f"{name} {text}", DOWN)
 
     def restart(self, name: str) -> None:
         """Start a server from its disk, after a crash if it is running."""
         host = self.hosts[name]
         verb = "crashes and restarts" if host.is_up else "restarts"
         self.crash(name, "")
-        host.is_up = True
-        self._call(name, None, "on_start", host.disk)
+        self.boot(name)
         if host.role != "down":
             self.tell("Restart", name, f"{name} {verb} in term {host.term}" if self.now_ms else "")
+
+    def boot(self, name: str) -> None:
+        """Start a server that is down."""
+        self.hosts[name].is_up = True
+        self._call(name, None, "on_start", self.hosts[name].disk)
 
     def repeat(self, packets: Iterable[Packet]) -> None:
         """Deliver messages that were sent earlier, whatever has happened to them and to their links."""
@@ -178,22 +201,53 @@ class NodeNetwork:
         """All messages that `source` has sent to `target` so far."""
         return [packet for packet in self.sent if packet[0] == source and packet[1] == target]
 
+    def in_flight(self) -> Iterator[Packet]:
+        """The messages that are on their way, in the order of their arrival."""
+        return chain(self._arriving, *(self._in_flight[at_ms] for at_ms in sorted(self._in_flight)))
+
+    def drop(self, packet: Packet) -> None:
+        """Take one copy of a message off its way, if there is one."""
+        for queue in (self._arriving, *self._in_flight.values()):
+            for place, other in enumerate(queue):
+                if other is packet:
+                    del queue[place]
+                    return
+
+    def duplicate(self, packet: Packet) -> None:
+        """Put another copy of a message on its way."""
+        self._in_flight[self.now_ms + TICK_MS].append(packet)
+
+    def fire(self, name: str, timer: Any) -> None:
+        """Move the clock of a server on to a timer, and let only that one elapse."""
+        host = self.hosts[name]
+        host.clock_ms = max(host.clock_ms, ceil(host.timers.pop(timer)))
+        self._call(name, None, "on_timer", timer)
+
     # --- Clients ---
 
     def ask(self, name: str, verb: str = "APPEND", key: str = "x", text: str = "") -> ClientCall:
         """Send a new request to a server, from a client that waits for no other. `text` replaces the write's letter."""
-        writes = sum(call.command[0] != "GET" for call in self.calls)
-        command = (verb, key) if verb == "GET" else (verb, key, text or _LETTERS[writes % len(_LETTERS)])
-        return self.send_request(name, command)
+        return self.send_request(name, (verb, key) if verb == "GET" else (verb, key, text or self._new_letter(key)))
+
+    def _new_letter(self, key: str) -> str:
+        letters = (2 * _LETTERS)[self._writes % len(_LETTERS) :]
+        return next((letter for letter in letters if (key, letter) not in self._letters), letters[0])
 
     def send_request(self, name: str, command: tuple[str, ...]) -> ClientCall:
         """Like `ask`, with exactly this command."""
-        client = next(client for client in CLIENTS if client not in self.waiting)
-        number = 1 + sum(call.client == client for call in self.calls)
+        client = next((client for client in CLIENTS if client not in self.waiting), None)
+        if client is None:
+            raise self.stalled(NO_ANSWER, f"all {len(CLIENTS)} clients wait for an answer")
+        number = 1 + next((call.number for call in reversed(self.calls) if call.client == client), 0)
         call = self.waiting[client] = ClientCall(len(self.calls), client, number, command, [])
-        self.calls.append(call)
+        self._add_call(call)
         self.ask_again(name, call)
         return call
+
+    def _add_call(self, call: ClientCall) -> None:
+        self.calls.append(call)
+        self._writes += call.command[0] != "GET"
+        self._letters.add(call.command[1:])
 
     def ask_again(self, name: str, call: ClientCall, *, is_told: bool = True) -> None:
         """Deliver a request to a server."""
@@ -214,8 +268,8 @@ class NodeNetwork:
         self.tell("Reply", name, f"{name} answers {call} of {client} with {result!r:.60}")
         call.answered_at, call.answered_by, call.result = len(self.events), name, result
         call.has_outlived_leader = name in call.leaders and role != LEADER
-        if violation := self._witnesses.violation(call.place, self.hosts[name].knows, call.command[0] == "GET"):
-            self._found(violation[0], f"{name} answers {call}, although {violation[1]}", call.place)
+        if violation := self._witnesses.violation(name, call.place, self.hosts[name].knows, call.command[0] == "GET"):
+            self._found(replace(violation, facts=f"{name} answers {call}, although {violation.facts}"), call.place)
 
     # --- Time ---
 
@@ -267,17 +321,21 @@ class NodeNetwork:
         return len(self._echoes) > MAX_ECHOES and self.now_ms - self._echoes[0] > _LONGEST_REPAIR_MS
 
     def _call(self, name: str, packet: Packet | None, function: str, *arguments: Any) -> None:
+        if self.hosts[name].is_up:
+            event = Handled(self.now_ms, name, packet)
+            self.events.append(event)
+            self._handle(event, function, arguments)
+            self._observe(event)
+
+    def _handle(self, event: Handled, function: str, arguments: tuple[Any, ...]) -> None:
+        name, packet = event.server, event.received
         host = self.hosts[name]
-        if not host.is_up:
-            return
-        event = Handled(self.now_ms, name, packet)
-        self.events.append(event)
         try:
             turn = self._program.call(name, host.clock_ms, function, *arguments)
         except Broken as broken:
             now = len(self.events)
             self.findings.setdefault(None, Finding(None, broken.mistake.facts, now, now, error=broken.mistake))
-            self.crash(name, "stops, because its code has failed")
+            self._stop(name, "stops, because its code has failed")
             return
         finally:
             if PRINTED.tell():
@@ -285,7 +343,7 @@ class NodeNetwork:
         if function != "on_timer":
             host.knows = self._witnesses.after_hearing(name, host.knows | (packet[3] if packet else 0))
         if not self._carry_out(turn, event):
-            self.crash(name, "crashes after a send, before the save that follows it")
+            self._stop(name, "crashes after a send, before the save that follows it")
             return
         event.turn = turn
         if packet and event.sent and turn.role == LEADER:
@@ -300,8 +358,8 @@ class NodeNetwork:
         elif function == "on_timer" and event.sent and host.role not in (LEADER, CANDIDATE):
             host.trials += 1
         if is_new or turn.shown is not None:
-            for violation in self._guarantees.violations(name, turn):
-                self._found(*violation)
+            for violation in self._guarantees.violations(name, turn, len(self.events)):
+                self._found(violation)
 
     def _carry_out(self, turn: NodeTurn, event: Handled) -> bool:
         """Returns False if the server crashes before the end."""
@@ -350,14 +408,28 @@ class NodeNetwork:
     def tell(self, action: str, name: str | None, text: str, state: Changes | None = None) -> None:
         """Add a step to the trace, and its text to the story."""
         self.events.append(Step(self.now_ms / 1000, action, name, state or {}, text=text))
+        if action == "Tell":
+            self._observe(self.events[-1])
+
+    def forget_contents(self, kept: int) -> None:
+        """Free the saved values and logs of all but the last events. A run with a long log would need gigabytes."""
+        for event in self.events[max(self._forgotten, kept) : -kept]:
+            if isinstance(event, Handled) and event.turn is not None:
+                event.turn = NodeTurn([], event.turn.role, event.turn.term)
+        self._forgotten = len(self.events) - kept
+
+    def _observe(self, event: Step | Handled) -> None:
+        if self.observer is not None:
+            self.observer(self, event)
 
     def stalled(self, symptom: Symptom, facts: str, advice: str = "") -> Stalled:
         """The error to raise if the cluster shows this symptom now."""
         return Stalled(Finding(symptom, facts, len(self.events), len(self.events), advice=advice))
 
-    def _found(self, symptom: Symptom, facts: str, *calls: int) -> None:
-        if symptom not in self.findings:
-            self.findings[symptom] = Finding(symptom, facts, len(self.events), len(self.events), calls)
+    def _found(self, violation: Violation, *calls: int) -> None:
+        if (symptom := violation.symptom) not in self.findings:
+            now, advice = len(self.events), violation.advice
+            self.findings[symptom] = Finding(symptom, violation.facts, now, now, calls, advice, origin=violation.origin)
 
     def _reach(self, name: str) -> str:
         others = [other for other in self.names if other != name and (name, other) in self.links]

@@ -1,9 +1,7 @@
 """Makes messages and log entries of a student's own design readable, for the dashboard and for explanations."""
 
 import re
-from collections.abc import Iterator, Mapping
-from contextlib import suppress
-from dataclasses import fields, is_dataclass
+from collections.abc import Iterator
 from enum import Enum
 from itertools import islice
 from typing import Any, Final
@@ -11,6 +9,7 @@ from typing import Any, Final
 import msgspec
 
 from tfraft.course.final.program import NodeTurn
+from tfraft.course.final.values import json_of
 from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER, Entry, OwnMessage, Server
 
 WORDS: Final = {"GET": 2, "SET": 3, "APPEND": 3}
@@ -44,8 +43,7 @@ class MessageLabels:
 def _type_and_fields(message: Any) -> tuple[str, dict[str, Any]]:
     value = _plain(message)
     if isinstance(value, str):
-        with suppress(msgspec.DecodeError, UnicodeError):
-            value = _plain(msgspec.json.decode(value))
+        value = _decoded(value.encode(), value)
     if type(message).__module__ not in ("builtins", "msgspec") and not isinstance(message, dict | Enum):
         own_name = type(message).__name__
     else:
@@ -66,29 +64,26 @@ def _type_and_fields(message: Any) -> tuple[str, dict[str, Any]]:
             return own_name, {"value": value}
 
 
-def _plain(value: Any, depth: int = _MAX_DEPTH) -> Any:
+def _plain(value: Any) -> Any:
     """The value as JSON can hold it, without the end of long ones."""
-    if isinstance(value, msgspec.Raw):
-        with suppress(msgspec.DecodeError, UnicodeError, RecursionError):
-            value = msgspec.json.decode(value)
-    if isinstance(value, Enum):
-        return value.name
-    if value is None or isinstance(value, float) or (isinstance(value, int) and abs(value) < 2**53):
-        return value
-    if isinstance(value, str | bytes):
-        return (value.encode(errors="replace") if isinstance(value, str) else value)[:2000].decode(errors="replace")
+    return _decoded(json_of(value), "…")
+
+
+def _decoded(data: bytes, default: str) -> Any:
+    try:
+        return _shortened(msgspec.json.decode(data), _MAX_DEPTH)
+    except (msgspec.DecodeError, UnicodeError, RecursionError):
+        return default
+
+
+def _shortened(value: Any, depth: int) -> Any:
+    if not isinstance(value, dict | list):
+        return value[:2000] if isinstance(value, str) else value
     if not depth:
         return "…"
-    if is_dataclass(value):
-        value = {field.name: getattr(value, field.name, None) for field in fields(value)}
-    elif hasattr(value, "_asdict"):
-        value = value._asdict()
-    elif not isinstance(value, Mapping | list | tuple | set | frozenset):
-        slots = getattr(value, "__slots__", ())
-        value = getattr(value, "__dict__", None) or {name: getattr(value, name, None) for name in slots}
-    if isinstance(value, Mapping):
-        return {_plain(str(key)): _plain(item, depth - 1) for key, item in islice(value.items(), _MAX_ITEMS)}
-    return [_plain(item, depth - 1) for item in islice(value, _MAX_ITEMS)] + ["…"] * (len(value) > _MAX_ITEMS)
+    if isinstance(value, dict):
+        return {key: _shortened(item, depth - 1) for key, item in islice(value.items(), _MAX_ITEMS)}
+    return [_shortened(item, depth - 1) for item in value[:_MAX_ITEMS]] + ["…"] * (len(value) > _MAX_ITEMS)
 
 
 def message_text(message: OwnMessage) -> str:
@@ -128,6 +123,8 @@ def show(server: Server, turn: NodeTurn) -> tuple[str, str] | None:
         server.unknown = "leader", "votes", "log"
     if (shown := turn.shown) is not None:
         server.unknown = "leader", "votes"
+        discarded, server.base_index = shown.snapshot_index - server.base_index, shown.snapshot_index
+        del server.log[: discarded if discarded >= 0 else None]
         pairs = zip(server.log, shown.terms, strict=False)
         same = next((at for at, (old, term) in enumerate(pairs) if old.term != term), None)
         same = min(len(server.log), len(shown.terms)) if same is None else same

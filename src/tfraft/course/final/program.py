@@ -7,7 +7,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, Final, Literal, NoReturn, Protocol
 
-from tfraft.course.own_modules import copied, switch_to
+from tfraft.course.final.values import json_of
+from tfraft.course.own_modules import SaveCopier, copied, switch_to
 from tfraft.course.server import FOLLOWER
 from tfraft.course.student import Broken, Student
 from tfraft.course.student_api import WrongUse
@@ -15,6 +16,7 @@ from tfraft.record import record
 
 FUNCTIONS: Final = ("on_start", "on_timer", "on_message", "on_request")
 CLIENTS: Final = tuple(f"c{number}" for number in range(1, 21))
+MAX_NUMBER: Final = 2**63
 
 NodeEffect = tuple[Literal["send", "answer", "timer", "save"], Any, Any]
 """A server and a message; a client and (number, result); a timer and its duration, or None; None and a value."""
@@ -22,11 +24,14 @@ NodeEffect = tuple[Literal["send", "answer", "timer", "save"], Any, Any]
 
 @record
 class ShownLog:
-    """The log that a server shows: the terms of its entries, the entries in any form, and how many are committed."""
+    """The log that a server shows: the terms of its entries, the entries in any form, and how many are committed.
+
+    `snapshot_index` is the number of entries before these, which a snapshot has replaced."""
 
     terms: list[int]
     entries: Sequence[Any]
     commit_index: int
+    snapshot_index: int = 0
 
 
 @record
@@ -41,23 +46,28 @@ class NodeTurn:
     shown: ShownLog | None = None
 
 
-def shown_log(entries: Any, commit_index: Any) -> ShownLog:
-    """Raises WrongUse unless each entry has a term, and `commit_index` is a number of entries."""
+def shown_log(entries: Any, commit_index: Any, snapshot_index: Any = 0) -> ShownLog:
+    """Raises WrongUse unless each entry has a term, and both indexes are numbers of entries."""
+    if type(snapshot_index) is not int or not 0 <= snapshot_index < MAX_NUMBER:
+        raise WrongUse(f"the snapshot index is the number of entries before the shown log, not {snapshot_index!r:.20}")
     if not isinstance(entries, list | tuple) or type(commit_index) is not int or commit_index < 0:
         given = f"{entries!r:.40} and {commit_index!r:.20}"
         raise WrongUse(f"a shown log is a list, and its commit index the number of committed entries, not {given}")
     terms = [entry[0] if type(entry) is tuple and entry else _term_of(entry) for entry in entries]
     for entry, term in zip(entries, terms, strict=True):
-        if type(term) is not int or term < 1:
+        if type(term) is not int or not 1 <= term < MAX_NUMBER:
             expected = "its term, from 1 on, as its first item or as `term`; leave a placeholder at index 0 out"
             raise WrongUse(f"each entry of a shown log has {expected}. This one has not: {entry!r:.60}")
-    return ShownLog(terms, list(entries), min(commit_index, len(terms)))
+    commit_index = max(min(commit_index, snapshot_index + len(terms)), snapshot_index)
+    return ShownLog(terms, list(entries), commit_index, snapshot_index)
 
 
 def _term_of(entry: Any) -> Any:
-    if isinstance(entry, Mapping):
-        return entry.get("term", entry.get("Term"))
-    return getattr(entry, "term", entry[0] if isinstance(entry, list | tuple) and entry else entry)
+    if type(entry) is dict or (not hasattr(entry, "term") and isinstance(entry, Mapping)):
+        return entry["term"] if "term" in entry else entry.get("Term")
+    if hasattr(entry, "term"):
+        return entry.term
+    return entry[0] if isinstance(entry, list | tuple) and entry else entry
 
 
 class NodeProgram(Protocol):
@@ -65,6 +75,9 @@ class NodeProgram(Protocol):
 
     def begin(self, servers: tuple[str, ...], seed: int) -> None:
         """Start a new run."""
+
+    def use_new_processes(self, is_on: bool) -> None:
+        """While this is on, each start of a server gets a process that has not been a server before."""
 
     def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
         """Call one of FUNCTIONS; `on_start` begins with an empty memory. Raises Broken if the code cannot continue."""
@@ -82,8 +95,10 @@ class BareNode:
         self.__servers = servers
         self.__module = module
         self.__saved: Any = None
+        self.__copier = SaveCopier()
         self.__effects: list[NodeEffect] = []
-        self.__shown: tuple[Any, Any] | None = None
+        self.__shown: tuple[Any, ...] | None = None
+        self.__timers: dict[Any, tuple[str, int]] = {}
 
     def send(self, target: str, message: Any) -> None:
         """Send a copy of any value to a server, or an answer to a client."""
@@ -103,27 +118,41 @@ class BareNode:
         """Call `on_timer` once after this time. This replaces a timer of the same name."""
         if type(ms) not in (int, float) or not (ms == 0 or 1 <= ms < 1e12):
             raise WrongUse(f"me.set_timer() takes a name and milliseconds, such as 150, not {ms!r:.60}")
-        self.__effects.append(("timer", _timer_name(name), ms))
+        self.__effects.append(("timer", self.__timer_key(name), ms))
 
     def cancel_timer(self, name: Any) -> None:
         """Stop a timer, if it is set."""
-        self.__effects.append(("timer", _timer_name(name), None))
+        self.__effects.append(("timer", self.__timer_key(name), None))
 
     def save(self, value: Any) -> None:
         """Write a copy of any value to the disk, which replaces the previous one."""
         if value is None:
             raise WrongUse("me.save() takes values to keep, such as a dict")
         if value != self.__saved:
-            self.__saved = copied(value)
+            self.__saved = self.__copier.copied(value)
             self.__effects.append(("save", None, self.__saved))
 
     def __reduce__(self) -> NoReturn:
         raise WrongUse("me itself cannot be sent or saved, only the values in it")
 
+    def __timer_key(self, name: Any) -> str | tuple[str, int]:
+        """A name that stays valid if the debugger loads the file again, unlike a member of the student's enum."""
+        if type(name) is str:
+            return name
+        return self.__timers.setdefault(name, (json_of(name, self).decode().strip('"'), len(self.__timers)))
+
+    def _timer_name(self, key: Any) -> Any:
+        return list(self.__timers)[key[1]] if type(key) is tuple else key
+
     def _end_turn(self) -> NodeTurn:
         effects, self.__effects = self.__effects, []
         role = self.role.name if type(self.role) is not str and isinstance(self.role, Enum) else self.role
-        if type(role) is not str or type(self.current_term) is not int:
+        if (
+            type(role) is not str
+            or not role.isprintable()
+            or type(self.current_term) is not int
+            or abs(self.current_term) >= MAX_NUMBER
+        ):
             given = f"{self.role!r:.40} and {self.current_term!r:.40}"
             raise WrongUse(f"me.role must be a string and me.current_term a whole number, not {given}")
         return NodeTurn(effects, role.lower(), self.current_term, self.__changed_log())
@@ -133,19 +162,15 @@ class BareNode:
         match on_inspect and on_inspect(self):
             case None:
                 return None
-            case [entries, commit_index]:
-                if (entries, commit_index) == self.__shown:
+            case [entries, *indexes] if 1 <= len(indexes) <= 2:
+                if (entries, indexes) == self.__shown:
                     return None
-                shown = shown_log(entries, commit_index)
-                self.__shown = shown.entries, commit_index
+                shown = shown_log(entries, *indexes)
+                self.__shown = shown.entries, indexes
                 return shown
             case other:
-                raise WrongUse(f"on_inspect() returns the log and the commit index, or None, not {other!r:.60}")
-
-
-def _timer_name(name: Any) -> Any:
-    hash(name)  # Raises in the student's line, instead of later in the cluster.
-    return name
+                expected = "the log, the commit index and maybe the snapshot index, or None"
+                raise WrongUse(f"on_inspect() returns {expected}, not {other!r:.60}")
 
 
 class FileProgram:
@@ -165,6 +190,17 @@ class FileProgram:
         self._running.clear()
         self._seeds.seed(seed)
 
+    def use_new_processes(self, is_on: bool) -> None:
+        """No effect, because each start has its own global variables anyway."""
+
+    def variables_of(self, server_id: str) -> bytes:
+        """The attributes of `me` that the student's code sets, in JSON."""
+        if server_id not in self._running:
+            return b"null"
+        me = self._running[server_id][1]
+        names = [name for name in vars(me) if name not in ("server_id", "servers", "now") and "_BareNode__" not in name]
+        return json_of({name: vars(me)[name] for name in names}, me)
+
     def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
         """See `NodeProgram`. Lines are not traced as in the other steps, because there are many more calls."""
         if function == "on_start":
@@ -174,7 +210,9 @@ class FileProgram:
         switch_to(module)
         try:
             me.now = now_ms
-            getattr(module, function)(me, *(arguments if function == "on_timer" else copied(arguments)))
+            getattr(module, function)(
+                me, *(map(me._timer_name, arguments) if function == "on_timer" else copied(arguments))
+            )
             return me._end_turn()
         except KeyboardInterrupt:
             raise

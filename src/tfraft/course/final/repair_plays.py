@@ -140,12 +140,12 @@ def _append_copies(world: DirectedNetwork, count: int) -> bool:
     world.connect()
     call = _filler(world)
     world.run(SHORT_MS)
-    disk = world.hosts["s1"].disk
+    saves = world.hosts["s1"].saves
     world.tell("Tell", "s1", f"{call.client} sends {call} to s1 {count} more times")
     for _ in range(count):
         world.ask_again("s1", call, is_told=False)
     world.run(SHORT_MS + TICK_MS)
-    return bool(world.hosts["s1"].disk != disk)
+    return world.hosts["s1"].saves > saves
 
 
 def _fill(world: DirectedNetwork, count: int) -> bool:
@@ -168,7 +168,7 @@ def _count_saves(world: DirectedNetwork, name: str, first_ms: int = RETRY_MS) ->
     host, most = world.hosts[name], sum(_GROWTH)
     for count in range(most):
         ms = RETRY_MS if count else first_ms
-        if not world.run(ms, lambda disk=host.disk: host.disk != disk):  # type: ignore[misc]
+        if not world.run(ms, lambda saves=host.saves: host.saves > saves):  # type: ignore[misc]
             return count
     return most
 

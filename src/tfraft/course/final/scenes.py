@@ -313,7 +313,7 @@ _CRASHES: Final = (
         "a server crashes between two requests for its vote",
         [*_variants(plays.second_vote, product(("s2", "s1"), (0,), (True,))), plays.vote_in_a_known_term],
         TWO_LEADERS,
-        "Is a vote saved before it is sent, also that of a candidate for itself, and restored in on_start?",
+        "Is a vote saved before it is sent, also that of a candidate for itself, and restored at a start?",
     ),
     NodeScene(Milestone.CRASHES, "old messages arrive after a restart", [plays.messages_after_a_restart]),
     NodeScene(
@@ -407,9 +407,8 @@ SCENES: Final = (*_ELECTIONS, *_LOG, *_CRASHES, *_CLIENTS)
 
 HINTS: Final = (
     "Work in the order of the milestones. Begin with two timers, one for elections and one for heartbeats, and with "
-    "messages that are dicts with a type and a term. Figure 3.1 (Figure 2 of the paper) lists their fields.",
-    "Handle terms once, at the top of on_message: a higher term makes you a follower, and a reply of a lower term is "
-    "ignored.",
+    "messages that have a type and a term. Figure 3.1 (Figure 2 of the paper) lists their fields.",
+    "Handle terms once, for all messages: a higher term makes you a follower, and a reply of a lower term is ignored.",
     "Restart the election timer in three cases only: you start an election, you grant a vote, or the leader of your "
     "term sends entries. A leader that steps down needs a running timer, too.",
     "An AppendEntries has the entries from next_index on, and the index and term of the entry before them. Let the "

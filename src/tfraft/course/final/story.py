@@ -25,6 +25,7 @@ class RunStory:
     def __init__(self, world: DirectedNetwork, finding: Finding) -> None:
         self._world = world
         self._finding = finding
+        self._mistake = finding.origin or finding.moment
         self._events = world.events[: finding.end]
         self._labels: dict[int, OwnMessage] = {}
         labels, terms = MessageLabels(), dict.fromkeys(world.names, 0)
@@ -75,12 +76,12 @@ class RunStory:
 
     def printed(self) -> str:
         """The last lines that the servers have printed before the mistake."""
-        events = (event for event in self._events[: self._finding.moment] if isinstance(event, Handled))
+        events = (event for event in self._events[: self._mistake] if isinstance(event, Handled))
         lines = [(event, line) for event in events for line in event.printed.splitlines()][-MAX_PRINTED:]
         return "".join(f"{event.now_ms / 1000:.2f} s  {event.server}: {line}\n" for event, line in lines)
 
     def _calls_before_moment(self) -> Sequence[Handled]:
-        moment = self._finding.moment
+        moment = self._mistake
         return [event for event in self._events[max(moment - _NEAR // 2, 0) : moment] if isinstance(event, Handled)]
 
     def trace(self, title: str, sign: str, text: str) -> str:

@@ -15,6 +15,8 @@ class Milestone(IntEnum):
     LOG = 2
     CRASHES = 3
     CLIENTS = 4
+    SNAPSHOTS = 5
+    COST = 6
 
 
 @record
@@ -28,6 +30,16 @@ class Symptom:
     advice: str
     milestone: Milestone = Milestone.ELECTIONS
     leads_to: "Symptom | None" = None
+
+
+@record
+class Violation:
+    """A symptom that has just shown. The other fields are those of a `Finding`."""
+
+    symptom: Symptom
+    facts: str
+    advice: str = ""
+    origin: int = 0
 
 
 @record
@@ -45,6 +57,8 @@ class Finding:
     advice: str = ""
     milestone: Milestone = Milestone.ELECTIONS
     error: Mistake | None = None
+    origin: int = 0
+    """The number of events up to an earlier call that is the likely cause, if one is known."""
 
     @property
     def rule(self) -> Rule:
@@ -72,7 +86,7 @@ LOST_WRITE: Final = Symptom(
 )
 LOST_IN_A_CRASH: Final = (
     "Is each change of the term, the vote and the log saved before the next send, also when entries replace others, "
-    "and restored in on_start? Does a reply confirm only the entries up to the end of its request? Does a voter "
+    "and restored at a start? Does a reply confirm only the entries up to the end of its request? Does a voter "
     "compare the last terms first, then the lengths, as numbers?"
 )
 STALE_READ: Final = Symptom(
@@ -157,17 +171,19 @@ EARLY_READ: Final = Symptom(
     Milestone.CLIENTS,
     STALE_READ,
 )
+SHOW_SNAPSHOT: Final = "If a snapshot has replaced these entries, show their number as snapshot_index, with the log."
 LEADER_DELETES: Final = Symptom(
     "a leader deletes its own entries",
     Rule("A leader never overwrites or deletes entries of its log.", "§3.5", Guarantee.LEADER_APPEND_ONLY),
-    "Does a leader refuse the entries of older terms, and become a follower when it sees a higher term?",
+    "Does a leader refuse the entries of older terms, and become a follower when it sees a higher term? "
+    + SHOW_SNAPSHOT,
     leads_to=LOST_WRITE,
 )
 DELETES_COMMITTED: Final = Symptom(
     "a committed entry is deleted",
     Rule("A follower deletes only entries that conflict with those of its leader.", "§3.5", Guarantee.DURABILITY),
     "Does a follower keep the entries that match, and those after the end of the request? A request can arrive late. "
-    "Does a follower commit only what it has checked, and the leader only what a majority has confirmed?",
+    + SHOW_SNAPSHOT,
     leads_to=LOST_WRITE,
 )
 LOGS_DIFFER: Final = Symptom(
@@ -180,8 +196,8 @@ LOGS_DIFFER: Final = Symptom(
 LEADER_LACKS_ENTRY: Final = Symptom(
     "a leader lacks a committed entry",
     Rule("A leader has all entries that were committed in earlier terms.", "§3.6", Guarantee.LEADER_COMPLETENESS),
-    "Does a voter compare the last terms first, then the lengths? Does the leader commit only an entry of its own term "
-    "that a majority has saved, and a follower only what it has checked? Does a follower delete only conflicts?",
+    "A majority had the entry when it was committed. Does a voter compare the last terms first, then the lengths? Does "
+    "a follower save an entry before it confirms it, and refuse the entries of a leader of an older term?",
     leads_to=LOST_WRITE,
 )
 COMMITS_DIFFER: Final = Symptom(
@@ -191,6 +207,24 @@ COMMITS_DIFFER: Final = Symptom(
     "commit only an entry of its own term that a majority has confirmed?",
     leads_to=LOST_WRITE,
 )
+
+# --- Advice if it is known which role has erred ---
+
+FOLLOWER_COMMITS: Final = (
+    "A follower has committed an entry that no leader has committed. Does a follower commit only up to the last entry "
+    "of a request that it accepts, and no further than the leader? Its own later entries may still be replaced."
+)
+OLD_TERM_COMMIT: Final = (
+    "The leader has committed an entry of an earlier term by counting its copies (Figure 8). Does it count copies only "
+    "for entries of its own term? Earlier entries are committed together with those."
+)
+MINORITY_COMMIT: Final = f"The leader has committed an entry that no majority had. {EARLY_WRITE.advice}"
+LEADER_DOES_NOT_SAVE: Final = "Does the leader save its own copy of an entry before it counts it?"
+FOLLOWER_DOES_NOT_SAVE: Final = (
+    "Does a follower save an entry before it confirms it, also when it replaces others? Does its reply confirm only "
+    "the entries up to the end of the request, and does the leader count no more than those?"
+)
+OF_ONE_ROLE: Final = (FOLLOWER_COMMITS, OLD_TERM_COMMIT, MINORITY_COMMIT, LEADER_DOES_NOT_SAVE, FOLLOWER_DOES_NOT_SAVE)
 
 # --- Progress ---
 
@@ -228,4 +262,26 @@ FLOOD: Final = Symptom(
     Rule("A reply causes another request only if there is more to send.", "", Guarantee.PROGRESS),
     "Does a reply cause a request to all servers, or a request that is refused again at once? After a refusal, the "
     "leader must go back; a follower must replace conflicts by the leader's entries, and confirm only those.",
+)
+
+# --- Only with --snapshots ---
+
+UNBOUNDED: Final = Symptom(
+    "the saved state keeps growing",
+    Rule("A server replaces old entries by a snapshot, and saves at most 1,000.", "§5.1", Guarantee.PROGRESS),
+    "Does every server take snapshots, and save its log without their entries? It must not wait for a follower that is "
+    "behind. Does it remember only the last request of each client? A threshold of 20 entries keeps the check quick.",
+)
+GROWING_SNAPSHOT: Final = "Does a server keep only its latest snapshot, and only the last request of each client?"
+WASTE: Final = Symptom(
+    "wasted messages",
+    Rule("A leader sends a follower only the entries that it lacks.", "§3.5", Guarantee.PROGRESS),
+    "Does the leader move the next index of a follower forward when that confirms entries or a snapshot, and send only "
+    "the entries from there on? Does a reply cause another request only if there is more to send?",
+)
+SLOW_REPAIR: Final = Symptom(
+    "slow repair",
+    Rule("The repair of a log takes less than a heartbeat for each entry.", "§3.5", Guarantee.PROGRESS),
+    "Does the leader try again at once after a refusal, or else go back by more than one entry, as to the end of the "
+    "follower's log or to the start of the conflicting term? Does it then send several entries at a time?",
 )

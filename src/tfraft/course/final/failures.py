@@ -1,0 +1,139 @@
+"""Plays one run of a scene, and finds its failures."""
+
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+
+from tfraft.course.final.answers import wrong_answer
+from tfraft.course.final.moves import PATIENCE_MS, DirectedNetwork
+from tfraft.course.final.network import Handled
+from tfraft.course.final.program import NodeProgram
+from tfraft.course.final.scenes import NodeScene, Play
+from tfraft.course.final.symptoms import (
+    LOST_IN_A_CRASH,
+    LOST_WRITE,
+    TWO_LEADERS,
+    WRONG_ANSWER,
+    Finding,
+    Milestone,
+    Stalled,
+)
+from tfraft.record import record
+from tfraft.trace.step import Step
+
+
+@record
+class NodeRun:
+    """All that determines a run, apart from the node. `seed` is for the student's random numbers."""
+
+    scene: NodeScene
+    play: Play
+    seed: int = 0
+    patience_ms: int = PATIENCE_MS
+    has_flooded: bool = False
+
+    def played(
+        self, program: NodeProgram, observer: Callable[[DirectedNetwork, Step | Handled], None] | None = None
+    ) -> DirectedNetwork:
+        """The cluster after the run and its audit."""
+        world = DirectedNetwork(program, self.scene.size, self.seed, self.patience_ms)
+        world.has_flooded, world.observer = self.has_flooded, observer
+        try:
+            world.start()
+            self.play(world)
+            world.audit(self.scene.milestone)
+        except Stalled as stalled:
+            world.checkpoint()
+            if None not in world.findings:  # Otherwise it may only lack the servers that have raised.
+                world.findings[stalled.finding.symptom] = stalled.finding
+        return world
+
+
+@record
+class Failure:
+    """A finding in a run of a scene. `cause` is an earlier finding that has led to it, `harm` a later one."""
+
+    scene: NodeScene
+    world: DirectedNetwork
+    finding: Finding
+    cause: Finding | None = None
+    harm: Finding | None = None
+    run: NodeRun | None = None
+
+    @property
+    def milestone(self) -> Milestone:
+        """The milestone against which it counts."""
+        symptom = self.finding.symptom
+        return max(self.scene.milestone, self.finding.milestone, symptom.milestone if symptom else Milestone.ELECTIONS)
+
+    @property
+    def is_of_later_milestone(self) -> bool:
+        """Whether its scene passes nevertheless."""
+        return self.milestone > self.scene.milestone
+
+    @property
+    def is_harm(self) -> bool:
+        """Whether it violates safety, and needs no further proof."""
+        return self.finding.rule.is_safety and not (self.finding.symptom and self.finding.symptom.leads_to)
+
+
+def failures_in(scene: NodeScene, program: NodeProgram, seed: int = 0) -> Iterator[Failure]:
+    """The failures of all runs of a scene, as they are found. `seed` is for the student's random numbers."""
+    for play in scene.plays:
+        yield from failures_of(scene, NodeRun(scene, play, seed).played(program))
+
+
+def failures_of(scene: NodeScene, world: DirectedNetwork) -> Iterator[Failure]:
+    """The failures of a run, and of its continuations after crashes. Those with harm come first."""
+    harmed, harm = world, wrong_answer(world.calls)
+    if harm is None and scene.milestone is not Milestone.ELECTIONS:
+        harmed, harm = next(_after_crashes(world), (world, None))
+    return _failures(scene, world, harmed, harm)
+
+
+def failures_so_far(scene: NodeScene, world: DirectedNetwork) -> Iterator[Failure]:
+    """The same without continuations, for a run that is to go on."""
+    return _failures(scene, world, world, wrong_answer(world.calls))
+
+
+def _failures(
+    scene: NodeScene, world: DirectedNetwork, harmed: DirectedNetwork, harm: Finding | None
+) -> Iterator[Failure]:
+    found = list(world.findings.values())
+    if harm is not None:
+        earlier = [one for one in found if one.symptom and one.end <= harm.end and _is_shared(one, world, harmed)]
+        kind = LOST_WRITE if harm.symptom is WRONG_ANSWER else harm.symptom
+        signs = (one for one in earlier if one.symptom and one.symptom.leads_to is kind)
+        # An answer that came too early explains a lost write, but not a wrong result.
+        cause = next((one for one in signs if kind is harm.symptom or not one.calls), None)
+        if two_leaders := next((one for one in earlier if one.symptom is TWO_LEADERS), None):
+            yield Failure(scene, harmed, two_leaders, harm=harm)
+        else:
+            yield Failure(scene, harmed, harm, cause if harm.symptom else None)
+    yield from (Failure(scene, world, finding) for finding in found)
+
+
+def _is_shared(finding: Finding, world: DirectedNetwork, continuation: DirectedNetwork) -> bool:
+    return world.events[finding.end - 1] is continuation.events[finding.end - 1]
+
+
+def _after_crashes(world: DirectedNetwork) -> Iterator[tuple[DirectedNetwork, Finding]]:
+    judged = set()
+    try:
+        for after in world.after_crashes():
+            read = after.calls[-1]  # Unless no leader was elected; then the run has judged it.
+            if error := after.findings.get(None):
+                yield after, replace(error, milestone=Milestone.CRASHES)
+            # Most majorities give the same answer, which needs to be judged only once.
+            case = read.result, *(call.is_answered for call in after.calls)
+            if case in judged or not read.is_answered:
+                continue
+            judged.add(case)
+            if wrong_answer(after.calls):
+                for verb in ("APPEND", "GET"):  # Their answers tell a lost write from a stale read.
+                    after.request(read.answered_by, verb)
+                wrong = wrong_answer(after.calls)
+                assert wrong is not None
+                advice = LOST_IN_A_CRASH if wrong.symptom is LOST_WRITE else wrong.advice
+                yield after, replace(wrong, advice=advice, milestone=max(wrong.milestone, Milestone.CRASHES))
+    except Stalled:
+        return
