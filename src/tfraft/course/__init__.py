@@ -12,6 +12,7 @@ election, log, persistence, snapshots, membership
             the five steps, each with its rules, the scenes that show typical mistakes, and its hints
 steps       these steps in their order
 final/      the sixth step, in which students write the whole node
+debugger/   steps through a run of such a node
 syllabus    all six steps, and the check for each
 classroom/  the course without answers, and grades for a folder of submissions
 carry       begins the file of a step with the student's code from earlier ones

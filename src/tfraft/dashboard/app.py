@@ -1,5 +1,6 @@
 """The dashboard as an ASGI application: the page, the event stream, the API, and the health checks."""
 
+import asyncio
 import secrets
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from contextlib import aclosing
@@ -27,6 +28,7 @@ from tfraft.dashboard.operations import OPERATIONS, PREFIX, RESOURCES, ApiOperat
 from tfraft.dashboard.page_files import index_page, page_files, without_caching
 from tfraft.dashboard.problems import RequestRefused
 from tfraft.dashboard.responses import Download, download_response, json_response, problem_response
+from tfraft.errors import SettingError
 from tfraft.node.status import NodeStatus
 from tfraft.version import __version__
 
@@ -171,6 +173,22 @@ def replay(trace: Path) -> ASGIApp:
     )
 
 
+def debugger(answer: Callable[[bytes], bytes]) -> ASGIApp:
+    """The page for debugging a student's node. `answer` blocks, and takes and returns JSON."""
+
+    async def endpoint(request: Request) -> Response:
+        try:
+            body = msgspec.json.encode(await _body(request, dict))
+            return Response(await asyncio.to_thread(answer, body), media_type="application/json")
+        except (SettingError, msgspec.MsgspecError) as error:
+            return problem_response(RequestRefused(400, "the request is invalid", str(error)))
+        except RequestRefused as error:
+            return problem_response(error)
+
+    routes = [Route(f"{PREFIX}/debugger", endpoint, methods=["POST"])]
+    return _guarded(routes, "debug", "only the page is available", ())
+
+
 def _guarded(
     routes: list[Route], mode: str, hint: str, hosts: Iterable[str], node_guard: NodeGuard = NO_GUARD
 ) -> ASGIApp:
@@ -180,7 +198,7 @@ def _guarded(
     token = secrets.token_urlsafe(32)
 
     async def index(request: Request) -> Response:
-        page = index_page(request.scope.get("root_path", ""))
+        page = index_page(request.scope.get("root_path", ""), "debugger.html" if mode == "debug" else "index.html")
         for name, content in (("tfraft-token", token), ("tfraft-mode", mode)):
             page = page.replace(f'<meta name="{name}" content="">', f'<meta name="{name}" content="{content}">')
         return HTMLResponse(page, headers={"Cache-Control": "no-store"})

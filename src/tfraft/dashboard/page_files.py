@@ -45,13 +45,13 @@ def page_files() -> list[Mount]:
     ]
 
 
-def index_page(root_path: str) -> str:
-    """index.html with references to the current version of the files.
+def index_page(root_path: str, name: str = "index.html") -> str:
+    """The page with references to the current version of the files.
 
     A fork uses the URLs of the original cluster, which the browser has cached: otherwise its first election would be
     over before the page is loaded."""
     above = "../../" if _FORK.search(root_path) else ""
-    return _REFERENCE.sub(f"{above}static/{version()}/", (STATIC / "index.html").read_text(encoding="utf-8"))
+    return _REFERENCE.sub(f"{above}static/{version()}/", (STATIC / name).read_text(encoding="utf-8"))
 
 
 @cache

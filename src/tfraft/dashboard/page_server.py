@@ -1,7 +1,7 @@
 """The dashboard of a cluster or a trace, as a context manager."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING, Final, Self
@@ -101,3 +101,16 @@ class TracePageServer(PageServer):
         from tfraft.dashboard.app import replay
 
         return replay(self._trace)
+
+
+class DebuggerPageServer(PageServer):
+    """The debugger of the course, always on loopback. `answer` is called in a thread with each request of the page."""
+
+    def __init__(self, answer: Callable[[bytes], bytes]) -> None:
+        super().__init__(None)
+        self._answer = answer
+
+    def _app(self) -> "ASGIApp":
+        from tfraft.dashboard.app import debugger
+
+        return debugger(self._answer)

@@ -9,6 +9,7 @@ import pytest
 
 from tests.course.final.nodes import JAVASCRIPT, edited, needs_node
 from tests.course.final.other_languages import GO, JAVA, needs_go, needs_java
+from tests.course.final.test_snapshots import MISTAKES, WITH_SNAPSHOTS
 from tfraft.cli.app import run
 from tfraft.course.classroom.exports import entries_of
 from tfraft.course.classroom.programs import MAX_FILES, language_in, read_program
@@ -154,3 +155,10 @@ GREEDY = {
 def test_lack_of_memory_is_reported_as_such(file, options):
     details = "it has run out of memory: each process may use 512 MB (--memory-limit)"
     assert graded(CLUTTER | {file: GREEDY[file]}, *options) == (0, details)
+
+
+@pytest.mark.slow
+@pytest.mark.process
+@pytest.mark.parametrize(("changes", "grade"), [((), 100), (MISTAKES["sessions are not installed"], 0)])
+def test_snapshots_are_graded_from_the_sizes_in_the_transcript(changes, grade):
+    assert graded({"node.py": edited(WITH_SNAPSHOTS, *changes) + "SHOWS_LOG = True"}, "--snapshots")[0] == grade

@@ -1,21 +1,19 @@
 """The command `learn`: a course in which students write their own Raft, and a simulated cluster checks it."""
 
 import asyncio
-import json
-import os
 import secrets
 import shlex
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from tempfile import TemporaryDirectory
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
 
 from tfraft.cli.commands import learn_classroom
+from tfraft.cli.commands.learn_check import CheckOptions, check_or_debug
 from tfraft.cli.commands.learn_code import StudentCode, code_of
-from tfraft.cli.commands.learn_results import failure_lines, result_value, scene_lines
+from tfraft.cli.commands.learn_progress import own_files, progress, remember
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.options import AsJson, above_0, command_option
 from tfraft.cli.output.results import print_result
@@ -23,18 +21,15 @@ from tfraft.cli.prompt import banner
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.cli.prompt.session_runner import SessionSettings, run_session
 from tfraft.cli.signals import Signals, run_until_signal
-from tfraft.cli.state_files import state_dir
 from tfraft.clusters.cluster import Cluster
 from tfraft.course.carry import continued_by
-from tfraft.course.check import Report, wrapped
-from tfraft.course.check_process import check_apart
+from tfraft.course.check import wrapped
 from tfraft.course.classroom.worker import GradingSettings
-from tfraft.course.final.command import CommandProgram
-from tfraft.course.final.verdict import check_node
 from tfraft.course.own_modules import allow_imports_beside
 from tfraft.course.source import source_of
 from tfraft.course.syllabus import (
     NODE,
+    SNAPSHOTS_TIME_FACTOR,
     SYLLABUS,
     AnyStep,
     files_to_run,
@@ -44,7 +39,7 @@ from tfraft.course.syllabus import (
     step_named,
 )
 from tfraft.errors import SettingError
-from tfraft.system import IS_WINDOWS, require_unix
+from tfraft.system import require_unix
 
 EPILOG = """
 \b
@@ -61,9 +56,12 @@ Examples:
   tf-raft learn run node                   a cluster of your whole nodes
 
 \b
-The last step in other languages:
-  tf-raft learn new node node.js           the starter in JavaScript; check and run take that name, too
-  tf-raft learn check node --build "go build -o node ." --command ./node
+The last step, in any language:
+  tf-raft learn new node node.go           a starter; also node.py, node.js and Node.java
+  tf-raft learn check node --build "rustc -O node.rs" --command ./node
+  tf-raft learn debug node                 step through the failure in the browser
+  tf-raft learn check node --scene figure-8 --verbose    one scene, with all events and your prints
+  tf-raft learn check node --snapshots     also judge snapshots and cost
 
 \b
 For teachers:
@@ -83,7 +81,9 @@ Exit codes:
 
 _option = partial(command_option, "learn")
 
-What = Annotated[str, typer.Argument(metavar="[list|new|check|hint|answer|run|grade|package]", help="What to do.")]
+What = Annotated[
+    str, typer.Argument(metavar="[list|new|check|debug|hint|answer|run|grade|package]", help="What to do.")
+]
 StepName = Annotated[str | None, typer.Argument(metavar="STEP", help="The step of the course; for package, a folder.")]
 File = Annotated[
     str | None,
@@ -107,7 +107,20 @@ Command = Annotated[
     str | None, _option("--command", "COMMAND", "For node: the command that starts your program, in any language.")
 ]
 Build = Annotated[str | None, _option("--build", "COMMAND", "For --command: a command that runs once before it.")]
-TimeLimit = Annotated[int, _option("--time-limit", "S", "For grade: seconds of CPU time for each submission.")]
+SceneName = Annotated[
+    str | None, _option("--scene", "NAME", "For node: only this scene or random cluster. list shows the names.")
+]
+Verbose = Annotated[bool, _option("--verbose", None, "For node: show all events of the failed run, with your prints.")]
+SaveInput = Annotated[
+    str | None, _option("--save-input", "FILE", "For node: write the input of one server, to repeat it in a debugger.")
+]
+ServerName = Annotated[
+    str | None, _option("--server", "NAME", "For --save-input.  [default: where the failure begins]")
+]
+Snapshots = Annotated[bool, _option("--snapshots", None, "For node: also judge snapshots and wasted messages.")]
+TimeLimit = Annotated[
+    int, _option("--time-limit", "S", "For grade: seconds of CPU time for each submission; times 20 with --snapshots.")
+]
 MemoryLimit = Annotated[int, _option("--memory-limit", "MB", "For grade: memory for each submission.")]
 
 _MIN_MEMORY_MB = 128
@@ -126,10 +139,17 @@ def command(
     output: Output = None,
     time_limit: TimeLimit = 30,
     memory_limit: MemoryLimit = 512,
+    scene: SceneName = None,
+    verbose: Verbose = False,
+    save_input: SaveInput = None,
+    server: ServerName = None,
+    snapshots: Snapshots = False,
     as_json: AsJson = False,
 ) -> int:
     """Each step is a file with a few functions. A simulated cluster runs them, finds mistakes and explains them."""
-    _require_valid(what, step, seeds, trace, replay=replay, as_json=as_json)
+    options = CheckOptions(secret, trace, replay, scene, verbose, save_input, server, snapshots, as_json)
+    _require_valid(what, step, seeds)
+    options.require_valid(what, step)
     if what == "list" and step is None:
         return show_all(as_json=as_json)
     if what == "run":
@@ -137,8 +157,8 @@ def command(
         return run(to_run, code_of(what, to_run or NODE, file, node_command, build), as_json=as_json)
     if what == "package":
         return learn_classroom.package(Path(step or "."), as_json=as_json)
-    chosen = step_named(step or "")
-    code = code_of(what, chosen, file, node_command, build)
+    chosen = step_named(step or "", snapshots)
+    code = code_of(what, SYLLABUS[chosen.name], file, node_command, build)
     # Grading plays each run twice.
     seeds = seeds or seeds_of(chosen) // (2 if what == "grade" else 1)
     match what:
@@ -148,50 +168,45 @@ def command(
             return hint(chosen, as_json=as_json)
         case "answer":
             return answer(chosen, as_json=as_json)
+        case "grade" if file is None:
+            raise SettingError(f"grade needs the folder of submissions   (tf-raft learn grade {step} FOLDER)")
         case "grade":
-            if file is None:
-                raise SettingError(f"grade needs the folder of submissions   (tf-raft learn grade {step} FOLDER)")
-            if not (1 <= time_limit <= 3600 and _MIN_MEMORY_MB <= memory_limit <= 2**20):
-                raise SettingError(f"--time-limit takes 1 to 3600 s, and --memory-limit {_MIN_MEMORY_MB} MB to 1 TB")
-            secret = secret or secrets.token_hex(8)
-            limits = time_limit, memory_limit * 2**20
-            settings = GradingSettings(chosen.name, seeds, first_seed_of(secret), *limits, code.command, code.build)
-            return learn_classroom.grade(
-                code.path, settings, secret, output or f"grades-{chosen.name}", as_json=as_json
-            )
+            return grade(chosen, code, seeds, options, output, time_limit, memory_limit)
         case _:
-            report = check(chosen, code, seeds, first_seed_of(secret))
-            exit_code = show_report(chosen, code, report, trace, as_json=as_json)
-            if replay and report.failure is not None and report.failure.trace:
-                show_replay(report.failure.trace)
-            return exit_code
+            return check_or_debug(what, chosen, code, seeds, options)
 
 
-def _require_valid(
-    what: str, step: str | None, seeds: int | None, trace: str | None, *, replay: bool, as_json: bool
-) -> None:
+def _require_valid(what: str, step: str | None, seeds: int | None) -> None:
     if seeds is not None:
         above_0("--seeds", seeds)
-    if trace is not None and what != "check":
-        raise SettingError("--trace is only for check   (tf-raft learn check STEP --trace FILE)")
-    if replay and (what != "check" or as_json):
-        raise SettingError("--replay is only for check, without --json   (tf-raft learn check STEP --replay)")
-    if replay:
-        require_unix("--replay")
-    if what in ("run", "grade"):
+    if what in ("run", "grade", "debug"):
         require_unix(f"tf-raft learn {what}")
     if what in ("run", "package") or (what == "list" and step is None):
         return
-    if what not in ("new", "check", "hint", "answer", "grade"):
-        names = "list, new, check, hint, answer, run, grade or package"
+    if what not in ("new", "check", "debug", "hint", "answer", "grade"):
+        names = "list, new, check, debug, hint, answer, run, grade or package"
         raise SettingError(f"expected {names}, not {what!r}   (tf-raft learn new election)")
     if step is None:
         raise SettingError(f"{what} needs the name of a step   (`tf-raft learn` lists them)")
 
 
+def grade(
+    step: AnyStep, code: StudentCode, seeds: int, options: CheckOptions, output: str | None, cpu_s: int, memory_mb: int
+) -> int:
+    """Grade the submissions in the folder or archive that `code` names."""
+    if not (1 <= cpu_s <= 3600 and _MIN_MEMORY_MB <= memory_mb <= 2**20):
+        raise SettingError(f"--time-limit takes 1 to 3600 s, and --memory-limit {_MIN_MEMORY_MB} MB to 1 TB")
+    secret = options.secret or secrets.token_hex(8)
+    limits = cpu_s * (SNAPSHOTS_TIME_FACTOR if options.snapshots else 1), memory_mb * 2**20
+    settings = GradingSettings(
+        step.name, seeds, first_seed_of(secret), *limits, code.command, code.build, options.snapshots
+    )
+    return learn_classroom.grade(code.path, settings, secret, output or f"grades-{step.name}", as_json=options.as_json)
+
+
 def show_all(*, as_json: bool) -> int:
     """List the steps, and which are finished."""
-    finished = {name for name, known in _progress().items() if known.get("finished")}
+    finished = {name for name, known in progress().items() if known.get("finished")}
     steps = [
         {"step": step.name, "summary": step.summary, "finished": step.name in finished} for step in SYLLABUS.values()
     ]
@@ -211,14 +226,14 @@ def show_all(*, as_json: bool) -> int:
 def create(step: AnyStep, code: StudentCode, *, as_json: bool) -> int:
     """Create the student's file, with their code of the steps that it continues. Raises SettingError if it exists."""
     path = code.path
-    own = _own_files(Path()) | _own_files(path.parent)
+    own = own_files(Path()) | own_files(path.parent)
     earlier = [] if code.command else continued_by(step.name, own)
     try:
         start = step.start_with({name: source_of(own[name]) for name in earlier if name in own})
         with path.open("x", encoding="utf-8") as file:
             file.write(code.starter or start)
     except FileExistsError:
-        raise SettingError(f"{path} exists already   (tf-raft learn new {step.name} OTHER.py)") from None
+        raise SettingError(f"{path} exists already   (tf-raft learn new {step.name} OTHER{path.suffix})") from None
     except OSError as error:
         raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None
     lines = [
@@ -236,8 +251,8 @@ def hint(step: AnyStep, *, as_json: bool) -> int:
     """Show the hints so far, and one more."""
     if not step.hints:
         raise SettingError("this package was made for a class, and has no hints")
-    shown = min(_progress().get(step.name, {}).get("hints", 0) + 1, len(step.hints))
-    _remember(step, "hints", shown)
+    shown = min(progress().get(step.name, {}).get("hints", 0) + 1, len(step.hints))
+    remember(step, "hints", shown)
     lines = [line for number, text in enumerate(step.hints[:shown], 1) for line in wrapped(f"{number}. ", text)]
     are_all = shown == len(step.hints)
     lines.append(f"That was the last hint. A solution: tf-raft learn answer {step.name}" if are_all else "")
@@ -253,98 +268,6 @@ def answer(step: AnyStep, *, as_json: bool) -> int:
         raise SettingError("this package was made for a class, and has no solutions")
     print_result({"step": step.name, "answer": step.answer}, step.answer.splitlines(), as_json=as_json)
     return ExitCode.OK
-
-
-def check(step: AnyStep, code: StudentCode, seeds: int, first_seed: int) -> Report:
-    """Check the student's code, and remember if it passes."""
-    code.require(step)
-    if code.command:
-        with CommandProgram(code.command, build=code.build) as program:
-            report = check_node(program, seeds, first_seed=first_seed)
-    else:
-        report = check_apart(step, code.path, seeds, first_seed=first_seed)
-    if report.failure is None:
-        _remember(step, "finished", True)
-        if not code.command:
-            _remember(step, "file", str(code.path.absolute()))
-    return report
-
-
-def show_report(step: AnyStep, code: StudentCode, report: Report, trace: str | None, *, as_json: bool) -> int:
-    """Show the result of a check, and explain the first mistake."""
-    lines = [*scene_lines(step, report), ""]
-    if report.failure is None:
-        lines.append(_praise(step, code))
-    else:
-        lines += failure_lines(report.failure, report, code.path)
-        if report.failure.trace and trace is not None:
-            _write(Path(trace), report.failure.trace)
-            lines += ["", f"Step by step{', in WSL' * IS_WINDOWS}: tf-raft replay {trace}"]
-        elif report.failure.trace and report.failure.mistake.symptom and not IS_WINDOWS:
-            lines += ["", f"See it happen: {code.line_for('check', step)} --replay"]
-    print_result(result_value(step, report), lines, as_json=as_json, ok=report.failure is None)
-    return ExitCode.OK if report.failure is None else ExitCode.VIOLATION
-
-
-def show_replay(text: str) -> None:
-    """Serve the replay of a failed run, until Ctrl-C."""
-    from tfraft.cli.commands import replay  # It takes long to load.
-
-    with TemporaryDirectory(prefix="tf-raft-learn-") as folder:
-        _write(path := Path(folder, "failure.trace"), text)
-        replay.command(str(path))
-
-
-def _praise(step: AnyStep, code: StudentCode) -> str:
-    names = list(SYLLABUS)
-    following = names[names.index(step.name) + 1 :]
-    if following:
-        return f"Step finished. Next: tf-raft learn new {following[0]}"
-    where = ", in WSL" if IS_WINDOWS else ""
-    return f"Step finished. This was the last one. Run your node{where}: {code.line_for('run', step)}"
-
-
-def _write(path: Path, text: str) -> None:
-    try:
-        path.write_text(text, encoding="utf-8")
-    except OSError as error:
-        raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None
-
-
-# --- Progress, in a file that may be lost ---
-
-
-def _file() -> Path:
-    return state_dir(os.environ) / "learn.json"
-
-
-def _progress() -> dict[str, dict[str, Any]]:
-    try:
-        progress = json.loads(_file().read_text(encoding="utf-8"))
-        return {name: known for name, known in progress.items() if isinstance(known, dict)}
-    except (OSError, ValueError, AttributeError):
-        return {}
-
-
-def _own_files(folder: Path) -> dict[str, Path]:
-    """The student's file for each step in a folder: the one with the step's name, or else the last that has passed."""
-    files = {}
-    for name in SYLLABUS:
-        passed = Path(str(_progress().get(name, {}).get("file", "")))
-        names = [f"{name}.py", *([passed.name] if passed.parent == folder.absolute() else [])]
-        if found := next((folder / one for one in names if (folder / one).is_file()), None):
-            files[name] = found
-    return files
-
-
-def _remember(step: AnyStep, name: str, value: Any) -> None:
-    progress = _progress()
-    progress.setdefault(step.name, {})[name] = value
-    try:
-        _file().parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        _file().write_text(json.dumps(progress), encoding="utf-8")
-    except OSError:
-        pass  # The course works without it.
 
 
 class StudentMessages:
@@ -367,7 +290,7 @@ class StudentMessages:
 
 def run(step: AnyStep | None, node: StudentCode, *, as_json: bool) -> ExitCode:
     """Run a cluster with the student's files, until the user ends it. The final step is a cluster of its own."""
-    own = _own_files(Path())
+    own = own_files(Path())
     if node.arguments and (step is NODE or not own or "--command" in node.arguments):
         node.require(NODE)
         own = {NODE.name: node.path}

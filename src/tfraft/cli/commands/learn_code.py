@@ -56,7 +56,9 @@ def code_of(what: str, step: AnyStep, file: str | None, command: str | None, bui
     path = Path(file or f"{step.name}.py")
     if command is not None:
         if step is not NODE or what not in ("check", "debug", "run", "grade") or (file is not None and what != "grade"):
-            raise SettingError("--command takes the place of a file in check node and run node, and is for grade node")
+            raise SettingError(
+                "--command takes the place of a file in check, debug and run node, and is for grade node"
+            )
         arguments = ("--command", command, *(("--build", build) if build else ()))
         return StudentCode(path, tuple(words_of(command)), tuple(words_of(build)) if build else (), arguments)
     if build is not None:

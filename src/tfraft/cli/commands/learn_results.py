@@ -10,10 +10,18 @@ from tfraft.course.syllabus import AnyStep, milestones_of
 _MAX_PRINTED_LINES = 20
 
 
-def scene_lines(step: AnyStep, report: Report) -> list[str]:
-    """A line for each scene and for the random clusters. Milestones after the first failed one have only their sum."""
+def scene_lines(step: AnyStep, report: Report, *, is_whole: bool = True) -> list[str]:
+    """The results of all scenes or of a single one, and what a write costs."""
     if report.failure is not None and report.failure.mistake.is_fatal:
         return ["STOPPED  The check could not go on, so the scenes have no result."]
+    lines = _all_results(step, report) if is_whole else _results([*report.passed, *report.failed], report)
+    if (cost := report.cost) is not None:
+        lines.append(f"Cost:   {cost.messages:g} messages and {cost.size_bytes:,} bytes per write, with three servers")
+    return lines
+
+
+def _all_results(step: AnyStep, report: Report) -> list[str]:
+    """A line for each scene and for the random clusters. Milestones after the first failed one have only their sum."""
     lines = [] if milestones_of(step) else _results([scene.title for scene in step.scenes], report)
     has_failed = False
     for number, (name, titles) in enumerate(milestones_of(step).items(), 1):
@@ -36,7 +44,7 @@ def _results(titles: Sequence[str], report: Report) -> list[str]:
 def failure_lines(failure: FailedRun, report: Report, path: Path) -> list[str]:
     """The explanation, what the student's code has printed, and a violation of safety that it does not mention."""
     lines = explanation(failure, path)
-    if printed := failure.printed.splitlines():
+    if printed := failure.printed.expandtabs(4).splitlines():
         cut = ["  …"] if len(printed) > _MAX_PRINTED_LINES else []
         lines += ["", "Your code printed:", *cut, *(f"  {line:.150}" for line in printed[-_MAX_PRINTED_LINES:])]
     if (unsafe := report.unsafe_failure) is not None:
@@ -44,12 +52,14 @@ def failure_lines(failure: FailedRun, report: Report, path: Path) -> list[str]:
     return lines
 
 
-def result_value(step: AnyStep, report: Report) -> dict[str, Any]:
-    """The value for --json."""
-    value: dict[str, Any] = {"step": step.name, "grade": report.grade, "passed": report.passed, "failed": report.failed}
+def result_value(step: AnyStep, report: Report, *, is_whole: bool = True) -> dict[str, Any]:
+    """The value for --json. A single scene gives no grade."""
+    grade = report.grade if is_whole else None
+    value: dict[str, Any] = {"step": step.name, "grade": grade, "passed": report.passed, "failed": report.failed}
     value |= {"seeds_passed": report.seeds, "seeds": report.wanted_seeds, "unsafe": report.is_unsafe, "mistake": None}
     if milestones := milestones_of(step):
         value["milestones"] = {name: set(titles) <= set(report.passed) for name, titles in milestones.items()}
+        value["per_write"] = report.cost and {"messages": report.cost.messages, "bytes": report.cost.size_bytes}
     if report.failure is not None:
         mistake = report.failure.mistake
         value["mistake"] = {

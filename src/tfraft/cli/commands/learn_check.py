@@ -1,0 +1,143 @@
+"""The action `check` of `learn`, and its options."""
+
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from tfraft.cli.commands.learn_code import StudentCode, code_of
+from tfraft.cli.commands.learn_debug import check_scene, debug, list_scenes, next_commands
+from tfraft.cli.commands.learn_progress import remember
+from tfraft.cli.commands.learn_results import failure_lines, result_value, scene_lines
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.output.results import print_result
+from tfraft.course.check import Report
+from tfraft.course.check_process import check_apart
+from tfraft.course.debugger.requests import CheckScene, SceneResult
+from tfraft.course.debugger.targets import DebugTarget
+from tfraft.course.final.command import CommandProgram
+from tfraft.course.final.verdict import check_node
+from tfraft.course.syllabus import (
+    NODE,
+    SYLLABUS,
+    AnyStep,
+    FinalStep,
+    first_seed_of,
+)
+from tfraft.errors import SettingError
+from tfraft.record import record
+from tfraft.system import IS_WINDOWS, require_unix
+
+
+@record
+class CheckOptions:
+    """The options of the command line that choose what is checked, and how the result is shown."""
+
+    secret: str | None
+    trace: str | None
+    replay: bool
+    scene: str | None
+    verbose: bool
+    save_input: str | None
+    server: str | None
+    snapshots: bool
+    as_json: bool
+
+    def require_valid(self, what: str, step: str | None) -> None:
+        """Raises SettingError for an option that this action would ignore."""
+        if self.trace is not None and what != "check":
+            raise SettingError("--trace is only for check   (tf-raft learn check STEP --trace FILE)")
+        if self.replay and (what != "check" or self.as_json):
+            raise SettingError("--replay is only for check, without --json   (tf-raft learn check STEP --replay)")
+        if self.replay:
+            require_unix("--replay")
+        is_node = (step or "").lower() == NODE.name
+        if what == "debug" and (not is_node or self.as_json):
+            raise SettingError("debug is for the step node, without --json   (tf-raft learn check STEP --replay)")
+        for option, is_given, actions in (
+            ("--scene", self.scene is not None, ("check", "debug")),
+            ("--verbose", self.verbose, ("check",)),
+            ("--save-input", self.save_input is not None, ("check",)),
+            ("--snapshots", self.snapshots, ("check", "debug", "grade")),
+        ):
+            if is_given and not (is_node and what in actions):
+                raise SettingError(f"{option} is only for {' and '.join(f'{action} node' for action in actions)}")
+        if self.server is not None and self.save_input is None:
+            raise SettingError("--server needs --save-input   (--save-input input.jsonl --server s2)")
+
+
+def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, options: CheckOptions) -> int:
+    """Check the student's code, and show the result in the terminal or in the debugger."""
+    scene, first_seed = options.scene or "", first_seed_of(options.secret)
+    if scene.lower() == "list":
+        return list_scenes(step, seeds, as_json=options.as_json)
+    code.require(step)
+
+    def find_target() -> DebugTarget:
+        now = code if "--command" in code.arguments else code_of(what, NODE, str(code.path), None, None)
+        return DebugTarget(str(now.path.absolute()), now.command, now.build, options.snapshots, seeds, first_seed)
+
+    if what == "debug":
+        return debug(find_target, scene)
+    if scene or options.verbose or options.save_input is not None:
+        server = None if options.save_input is None else (options.server or "").lower()
+        result = check_scene(find_target(), CheckScene(scene, options.verbose, server), options.save_input)
+    else:
+        result = SceneResult(check(step, code, seeds, first_seed), [], [])
+    failure = result.report.failure
+    if failure is None and not scene:
+        remember(step, "finished", True)
+        if not code.command:
+            remember(step, "file", str(code.path.absolute()))
+    show_result(step, code, result, options)
+    if options.replay and failure is not None and failure.trace:
+        show_replay(failure.trace)
+    return ExitCode.OK if failure is None else ExitCode.VIOLATION
+
+
+def check(step: AnyStep, code: StudentCode, seeds: int, first_seed: int) -> Report:
+    """Play all scenes of the step, and its random clusters."""
+    if code.command and isinstance(step, FinalStep):
+        with CommandProgram(code.command, build=code.build) as program:
+            return check_node(program, seeds, first_seed=first_seed, scenes=step.scenes)
+    return check_apart(step, code.path, seeds, first_seed=first_seed)
+
+
+def show_result(step: AnyStep, code: StudentCode, result: SceneResult, options: CheckOptions) -> None:
+    """Show the result of a check, and explain the first mistake."""
+    report, failure, is_whole = result.report, result.report.failure, not options.scene
+    parts = [result.events, scene_lines(step, report, is_whole=is_whole)]
+    parts += [failure_lines(failure, report, code.path) if failure else [_praise(step, code)] * is_whole, result.notes]
+    if failure is not None and failure.trace and options.trace is not None:
+        _write(Path(options.trace), failure.trace)
+        parts.append([f"Step by step{', in WSL' * IS_WINDOWS}: tf-raft replay {options.trace}"])
+    if failure is not None and isinstance(step, FinalStep):
+        # A grader of its own may show this text to students, who must not learn the secret.
+        secret = ["--secret", options.secret] if options.secret and not options.as_json else []
+        is_random = failure.title.startswith("random")
+        parts.append(next_commands(code, failure, ["--snapshots"] * options.snapshots + secret * is_random))
+    lines = [line for part in parts if part for line in (*part, "")][:-1]
+    print_result(result_value(step, report, is_whole=is_whole), lines, as_json=options.as_json, ok=failure is None)
+
+
+def show_replay(text: str) -> None:
+    """Serve the replay of a failed run, until Ctrl-C."""
+    from tfraft.cli.commands import replay  # It takes long to load.
+
+    with TemporaryDirectory(prefix="tf-raft-learn-") as folder:
+        _write(path := Path(folder, "failure.trace"), text)
+        replay.command(str(path))
+
+
+def _praise(step: AnyStep, code: StudentCode) -> str:
+    names = list(SYLLABUS)
+    following = names[names.index(step.name) + 1 :]
+    if following:
+        return f"Step finished. Next: tf-raft learn new {following[0]}"
+    where = ", in WSL" if IS_WINDOWS else ""
+    return f"Step finished. This was the last one. Run your node{where}: {code.line_for('run', step)}"
+
+
+def _write(path: Path, text: str) -> None:
+    try:
+        path.write_text(text, encoding="utf-8")
+    except OSError as error:
+        raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None

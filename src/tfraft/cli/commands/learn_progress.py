@@ -1,0 +1,47 @@
+"""The progress of a student in the course, in a file that may be lost."""
+
+import json
+import os
+from pathlib import Path
+from typing import Any
+
+from tfraft.cli.state_files import state_dir
+from tfraft.course.syllabus import (
+    SYLLABUS,
+    AnyStep,
+)
+
+
+def _file() -> Path:
+    return state_dir(os.environ) / "learn.json"
+
+
+def progress() -> dict[str, dict[str, Any]]:
+    """What is known of each step."""
+    try:
+        steps = json.loads(_file().read_text(encoding="utf-8"))
+        return {name: known for name, known in steps.items() if isinstance(known, dict)}
+    except (OSError, ValueError, AttributeError):
+        return {}
+
+
+def own_files(folder: Path) -> dict[str, Path]:
+    """The student's file for each step in a folder: the one with the step's name, or else the last that has passed."""
+    files = {}
+    for name in SYLLABUS:
+        passed = Path(str(progress().get(name, {}).get("file", "")))
+        names = [f"{name}.py", *([passed.name] if passed.parent == folder.absolute() else [])]
+        if found := next((folder / one for one in names if (folder / one).is_file()), None):
+            files[name] = found
+    return files
+
+
+def remember(step: AnyStep, name: str, value: Any) -> None:
+    """Keep a value for a step."""
+    known = progress()
+    known.setdefault(step.name, {})[name] = value
+    try:
+        _file().parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        _file().write_text(json.dumps(known), encoding="utf-8")
+    except OSError:
+        pass  # The course works without it.

@@ -1,0 +1,116 @@
+"""Runs the debugger's worker in a separate process, so that the page outlives whatever a student's code does."""
+
+import os
+import subprocess
+import sys
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final
+
+import msgspec
+
+from tfraft.course.check_process import ended_report
+from tfraft.course.debugger.requests import CheckScene, PageRequest, PlayScene, SceneResult
+from tfraft.course.debugger.targets import DebugTarget
+from tfraft.course.syllabus import NODE
+from tfraft.errors import SettingError
+
+_EXIT_S: Final = 5.0
+
+
+class DebuggerProcess:
+    """A debugger for this node. Its methods block, and any thread may call them. Close it afterwards.
+
+    `find_target` is called for each build, because the student may have added a source file."""
+
+    def __init__(self, find_target: Callable[[], DebugTarget]) -> None:
+        self._find_target = find_target
+        self._folder = TemporaryDirectory(prefix="tf-raft-debug-", ignore_cleanup_errors=True)
+        self._errors = Path(self._folder.name, "errors")
+        self._lock = threading.Lock()
+        self._worker: subprocess.Popen[bytes] | None = None
+        self._played = PlayScene()
+        self._is_closed = False
+
+    def check(self, request: CheckScene) -> SceneResult:
+        """Build the node, and check it. Raises SettingError for an unknown scene or server."""
+        with self._lock:
+            self._start(PlayScene(request.scene))
+            answer = self._exchange(request)
+            return msgspec.json.decode(answer, type=SceneResult) if answer else self._ended()
+
+    def answer(self, body: bytes) -> bytes:
+        """The answer to a request of the page. Raises SettingError if it is refused, or if the worker ends."""
+        request = msgspec.json.Decoder(PageRequest).decode(body)
+        with self._lock:
+            if isinstance(request, PlayScene):
+                self._start(request)
+            elif self._worker is None:
+                self._start(self._played)
+                self._exchange(self._played)
+            if answer := self._exchange(request):
+                return answer
+            failure = self._ended().report.failure
+        assert failure is not None
+        line = f" (line {failure.mistake.line})" if failure.mistake.line else ""
+        raise SettingError(f"Your code cannot be shown: {failure.mistake.facts}{line}")
+
+    def close(self) -> None:
+        """End the worker, also in the middle of a request."""
+        self._is_closed = True
+        if worker := self._worker:
+            worker.terminate()
+        with self._lock:
+            self._stop(is_told=self._worker is worker)
+            self._folder.cleanup()
+
+    def _start(self, request: PlayScene) -> None:
+        if self._is_closed:
+            raise SettingError("the debugger has ended")
+        target = self._find_target()
+        if request.scene:
+            target.scene_named(request.scene)
+        self._stop()
+        self._played = request
+        # -P: a student's file may be called random.py. -B: Python could miss an edit of a module that it has cached.
+        command = [sys.executable, "-P", "-B", "-m", "tfraft.course.debugger.worker"]
+        command += [msgspec.json.encode(target).decode()]
+        pipe, environ = subprocess.PIPE, {**os.environ, "PYTHONHASHSEED": "0"}  # Sets have the order of the check.
+        with self._errors.open("wb") as errors:
+            self._worker = subprocess.Popen(
+                command, stdin=pipe, stdout=pipe, stderr=errors, env=environ, start_new_session=True
+            )
+
+    def _exchange(self, request: PageRequest | CheckScene) -> bytes:
+        """The answer is empty if the worker has ended."""
+        assert self._worker is not None
+        assert self._worker.stdin is not None
+        assert self._worker.stdout is not None
+        with suppress(OSError):
+            self._worker.stdin.write(msgspec.json.encode(request) + b"\n")
+            self._worker.stdin.flush()
+        answer = self._worker.stdout.readline()
+        if answer.startswith(b'"'):
+            raise SettingError(msgspec.json.decode(answer))
+        return answer
+
+    def _ended(self) -> SceneResult:
+        assert self._worker is not None
+        code, errors = self._worker.wait(), self._errors.read_text(encoding="utf-8", errors="replace")
+        self._stop()
+        stack = errors if "Timeout (" in errors else ""
+        assert stack or "worker.py" not in errors, errors
+        return SceneResult(ended_report(NODE, Path(self._find_target().path), 0, stack, code), [], [])
+
+    def _stop(self, *, is_told: bool = False) -> None:
+        worker, self._worker = self._worker, None
+        if worker is not None:
+            with suppress(OSError), worker:
+                if not is_told:  # A second signal would interrupt it while it ends the node's processes.
+                    worker.terminate()
+                with suppress(subprocess.TimeoutExpired):
+                    worker.wait(_EXIT_S)
+                worker.kill()

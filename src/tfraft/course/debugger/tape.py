@@ -1,0 +1,152 @@
+"""Records the calls of a node, and repeats them."""
+
+import _thread
+import faulthandler
+import signal
+import sys
+import threading
+import time
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+from tfraft.course.final.command import CommandProgram
+from tfraft.course.final.program import FileProgram, NodeTurn
+from tfraft.course.printed import PRINTED
+from tfraft.course.student import ENDS, Broken, Mistake
+from tfraft.record import record
+
+_LOOK_S: Final = 0.1
+_STUCK_S: Final = 10.0
+
+
+@record
+class TapedCall:
+    """A call and its result. `variables` are those after it, in JSON, and `line` is the event that a process got."""
+
+    server: str
+    clock_ms: int
+    function: str
+    arguments: tuple[Any, ...]
+    result: NodeTurn | Mistake
+    variables: bytes
+    line: dict[str, Any] | None
+
+
+class _TooLong(BaseException):
+    """Not an Exception, because a student's `except Exception` would catch that."""
+
+
+class WatchedProgram(FileProgram):
+    """A Python node whose calls are interrupted after `answer_s`. Use it in the main thread of a process of its own.
+
+    If an interrupt does not end the call, as in a loop in C, the process writes its stack and exits."""
+
+    def __init__(self, path: Path, answer_s: float) -> None:
+        super().__init__(path)
+        self.last_event, self.is_inspected = None, False
+        """Only a `CommandProgram` uses these."""
+        self._answer_s = answer_s
+        self._calls = 0
+        self._is_calling = self._is_late = False
+        self._fatal: Mistake | None = None
+        signal.signal(signal.SIGINT, self._interrupt)
+        threading.Thread(target=self._watch, args=(threading.get_ident(),), daemon=True).start()
+
+    def recover(self) -> None:
+        """Call the node again, although it has hung."""
+        self._fatal, self._is_late = None, False
+
+    def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
+        """See `NodeProgram`."""
+        if self._fatal is not None:
+            raise Broken(self._fatal)
+        self._calls += 1
+        self._is_calling = True
+        try:
+            return super().call(server_id, now_ms, function, *arguments)
+        except Broken as broken:
+            if not self._is_late:
+                raise
+            facts = f"{function}() on {server_id} has not returned in {self._answer_s:g} s"
+            advice = "Is there an endless loop, or a sleep?"
+            self._fatal = replace(broken.mistake, rule=ENDS, facts=facts, advice=advice, is_fatal=True)
+            raise Broken(self._fatal) from None
+        finally:
+            self._is_calling = False
+
+    def _interrupt(self, *_: object) -> None:
+        if self._is_calling:
+            self._is_late = True
+            raise _TooLong
+
+    def _watch(self, main_thread: int) -> None:
+        """Looks are counted instead of seconds, so that time in which this process is suspended does not count."""
+        assert sys.__stderr__ is not None
+        calls, looks = 0, 0
+        while looks * _LOOK_S < self._answer_s + 1:
+            faulthandler.dump_traceback_later(_STUCK_S, exit=True, file=sys.__stderr__)
+            time.sleep(_LOOK_S)
+            calls, looks = self._calls, looks + 1 if self._is_calling and calls == self._calls else 0
+            if looks == round(self._answer_s / _LOOK_S):
+                if hasattr(signal, "pthread_kill"):  # Only this also ends a sleep.
+                    signal.pthread_kill(main_thread, signal.SIGINT)
+                else:
+                    _thread.interrupt_main()
+
+
+DebuggedProgram = WatchedProgram | CommandProgram
+
+
+class Tape:
+    """A program that answers from `calls` as far as these go. After that it calls the node, and adds to them.
+
+    So a run repeats exactly, and without waiting for a hang again. The node is given the calls that it has missed just
+    before its first new one."""
+
+    def __init__(self, program: DebuggedProgram, calls: list[TapedCall]) -> None:
+        self.calls = calls
+        self._program = program
+        self._place = 0
+        self._missed: tuple[tuple[str, ...], int, int] | None = None
+        """The servers, the seed and the first call of the present run, until the node has caught up."""
+
+    def begin(self, servers: tuple[str, ...], seed: int) -> None:
+        """See `NodeProgram`."""
+        self._missed = servers, seed, self._place
+
+    def use_new_processes(self, is_on: bool) -> None:
+        """See `NodeProgram`."""
+        self._program.use_new_processes(is_on)
+
+    def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
+        """See `NodeProgram`."""
+        if self._place == len(self.calls):
+            self._catch_up()
+            self.calls.append(self._new_call(server_id, now_ms, function, arguments))
+        result = self.calls[self._place].result
+        self._place += 1
+        if isinstance(result, Mistake):
+            raise Broken(result)
+        return result
+
+    def _new_call(self, server_id: str, now_ms: int, function: str, arguments: tuple[Any, ...]) -> TapedCall:
+        result: NodeTurn | Mistake
+        try:
+            result = self._program.call(server_id, now_ms, function, *arguments)
+        except Broken as broken:
+            result = broken.mistake
+        variables = self._program.variables_of(server_id)
+        return TapedCall(server_id, now_ms, function, arguments, result, variables, self._program.last_event)
+
+    def _catch_up(self) -> None:
+        if self._missed is None:
+            return
+        (servers, seed, first), self._missed = self._missed, None
+        self._program.begin(servers, seed)
+        for call in self.calls[first:]:
+            if not (isinstance(call.result, Mistake) and call.result.is_fatal):
+                with suppress(Broken):
+                    self._program.call(call.server, call.clock_ms, call.function, *call.arguments)
+        PRINTED.take()

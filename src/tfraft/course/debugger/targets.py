@@ -1,0 +1,49 @@
+"""The node that is debugged, and the names by which scenes are chosen."""
+
+import re
+from typing import Final
+
+from tfraft.course.final.scenes import NODE_SEEDS, NodeScene, random_play
+from tfraft.course.syllabus import NODE, NODE_WITH_SNAPSHOTS
+from tfraft.errors import SettingError
+from tfraft.record import inspected, record
+
+_RANDOM: Final = re.compile(r"random-(?:cluster-)?([1-9][0-9]{0,8})")
+
+
+def name_of(title: str) -> str:
+    """The name of a scene for `--scene`, which needs no quotes in any shell."""
+    return "-".join(re.findall(r"[a-z0-9]+", title.lower()))
+
+
+@inspected
+@record
+class DebugTarget:
+    """A Python file or, if there is a `command`, the program that it starts; and the settings of the check."""
+
+    path: str
+    command: tuple[str, ...] = ()
+    build: tuple[str, ...] = ()
+    snapshots: bool = False
+    seeds: int = NODE_SEEDS
+    first_seed: int = 1
+
+    @property
+    def scenes(self) -> tuple[NodeScene, ...]:
+        """The scenes of a whole check."""
+        return (NODE_WITH_SNAPSHOTS if self.snapshots else NODE).scenes
+
+    def scene_named(self, text: str) -> tuple[NodeScene, int]:
+        """The scene with this name or title, or the only one that contains it, and its seed. Raises SettingError."""
+        name = name_of(text)
+        if match := _RANDOM.fullmatch(name):
+            seed = self.first_seed + int(match[1]) - 1
+            return random_play(int(match[1]), seed), seed
+        found = [scene for scene in NODE_WITH_SNAPSHOTS.scenes if name and name in name_of(scene.title)]
+        found = [scene for scene in found if name == name_of(scene.title)] or found
+        found = [scene for scene in found if scene in self.scenes] or found
+        if len(found) == 1:
+            return found[0], 0
+        names = ", ".join(name_of(scene.title) for scene in found[:3]) + ", …" * (len(found) > 3)
+        problem = f"{text!r} fits several scenes: {names}" if found else f"there is no scene {text!r}"
+        raise SettingError(f"{problem}   (tf-raft learn check node --scene list)")

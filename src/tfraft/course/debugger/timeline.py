@@ -1,0 +1,224 @@
+"""One run as a list of events. The student can leave it after any event, and continue with moves of their own.
+
+The network calls an observer after each event. While a run is recorded, that keeps the state of the cluster. To go
+back, the scene and the earlier moves are played again from the tape, and the observer stops each at the right event.
+"""
+
+from bisect import bisect_left
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import islice
+from typing import Any, Final, assert_never
+
+from tfraft.course.debugger.requests import OwnMove
+from tfraft.course.debugger.tape import DebuggedProgram, Tape, TapedCall
+from tfraft.course.final.failures import Failure, NodeRun, failures_of, failures_so_far
+from tfraft.course.final.moves import DirectedNetwork
+from tfraft.course.final.network import Handled, Packet
+from tfraft.course.final.program import ShownLog
+from tfraft.course.final.symptoms import Stalled, Symptom
+from tfraft.course.student import Mistake
+from tfraft.errors import SettingError
+from tfraft.record import record
+from tfraft.trace.step import Step
+
+WAIT_MS: Final = 100
+_MAX_IN_FLIGHT: Final = 40
+
+
+@record
+class ServerState:
+    """A server after an event. `timers` have the milliseconds that are left."""
+
+    role: str = "down"
+    term: int = 0
+    disk: Any = None
+    timers: Sequence[tuple[Any, float]] = ()
+    shown: ShownLog | None = None
+    variables: bytes = b"null"
+
+
+@record
+class RunEvent:
+    """An event and the cluster after it.
+
+    It has been the observer's call number `count`. By then the tape had `calls` calls, and the network `end` events."""
+
+    what: Step | Handled
+    call: TapedCall | None
+    now_ms: int
+    servers: dict[str, ServerState]
+    links: set[tuple[str, str]]
+    in_flight: Sequence[Packet]
+    count: int
+    calls: int
+    end: int
+
+
+class _Stop(Exception):
+    def __init__(self, world: DirectedNetwork) -> None:
+        self.world = world
+
+
+class Timeline:
+    """Records a run. If it fails, `failure` has this symptom if possible, and `events` lead to that failure."""
+
+    def __init__(self, program: DebuggedProgram, run: NodeRun, symptom: Symptom | None = None) -> None:
+        self.run = run
+        self.events: list[RunEvent] = []
+        self.moves: list[tuple[int, OwnMove]] = []
+        """Each with the observer's count before it."""
+        self._program = program
+        self._tape = Tape(program, [])
+        self._count = 0
+        self._stops_at: int | None = None
+        program.recover()
+        world = run.played(self._tape, self._observe)
+        failures = list(failures_of(run.scene, world))
+        failures.sort(key=lambda one: (one.finding.symptom is not symptom, one.is_of_later_milestone))
+        self.failure: Failure | None = next(iter(failures), None)
+        self.world = self.failure.world if self.failure else world
+        # The continuations after crashes have been recorded, too. At most one of them belongs to the story.
+        own = set(map(id, self.world.events))
+        self.events = [event for event in self.events if id(event.what) in own]
+        for number, event in enumerate(self.events, 1):
+            if event.call and isinstance(event.call.result, Mistake) and event.call.result.is_fatal:
+                del self.events[number:]
+        self._recorded = self.events, self._tape, self.world, self.failure
+
+    def event(self, number: int) -> RunEvent:
+        """The event of this number. Raises SettingError if there is none."""
+        if not 1 <= number <= len(self.events):
+            raise SettingError(f"there is no event {number}; reload the page")
+        return self.events[number - 1]
+
+    def number_at(self, moment: int) -> int:
+        """The number of the event in which the network has reached this number of its own, finer events."""
+        return min(bisect_left(self.events, moment, key=lambda event: event.end) + 1, len(self.events))
+
+    def discard_moves(self) -> None:
+        """Return to the recorded run."""
+        self.moves = []
+        self.events, self._tape, self.world, self.failure = self._recorded
+
+    def move(self, move: OwnMove) -> None:
+        """Replace the events after `move.event` by those of the move. Raises SettingError if it is impossible."""
+        event = self.event(move.event)
+        self._require_possible(move, event)
+        self._program.recover()
+        if not self.moves or event is not self.events[-1]:
+            self._go_back_to(event)
+        self.events = self.events[: move.event]
+        self.moves.append((self._count, move))
+        _make(self.world, move)
+        # What the student has caused is more interesting than what the scene had caused before.
+        left_at = self.event(self.moves[0][1].event).end
+        failures = sorted(failures_so_far(self.run.scene, self.world), key=lambda one: one.finding.end <= left_at)
+        self.failure = next(iter(failures), None)
+
+    def _require_possible(self, move: OwnMove, event: RunEvent) -> None:
+        if move.server not in event.servers:
+            raise SettingError(f"there is no server {move.server!r:.20}")
+        sent = sum(len(one.what.sent) for one in self.events[: move.event] if isinstance(one.what, Handled))
+        limits = dict.fromkeys(("deliver", "drop", "duplicate"), sent)
+        limits["fire"] = len(event.servers[move.server].timers)
+        limits["repeat"] = sum(call.sent_at[0] <= event.end for call in self.world.calls)
+        if move.number >= limits.get(move.action, 1):
+            raise SettingError(f"there is nothing to {move.action} after event {move.event}")
+
+    def _go_back_to(self, event: RunEvent) -> None:
+        self.moves = [(count, move) for count, move in self.moves if count < event.count]
+        self._tape, self._count = Tape(self._program, self._tape.calls[: event.calls]), 0
+        first, *others = [*(count for count, _ in self.moves), event.count]
+        self._repeat(lambda: list(failures_of(self.run.scene, self.run.played(self._tape, self._observe))), first)
+        for (_, move), count in zip(self.moves, others, strict=True):
+            self._repeat(partial(_make, self.world, move), count)
+
+    def _repeat(self, play: Callable[[], object], count: int) -> None:
+        self._stops_at = count
+        try:
+            play()
+        except _Stop as stop:
+            self.world = stop.world
+        finally:
+            self._stops_at = None
+
+    def _observe(self, world: DirectedNetwork, what: Step | Handled) -> None:
+        self._count += 1
+        if self._stops_at is None:
+            call = self._tape.calls[-1] if isinstance(what, Handled) else None
+            servers = {name: self._state_of(world, name, call) for name in world.names}
+            cluster = world.now_ms, servers, world.links, list(islice(world.in_flight(), _MAX_IN_FLIGHT))
+            self.events.append(RunEvent(what, call, *cluster, self._count, len(self._tape.calls), len(world.events)))
+        elif self._count == self._stops_at:
+            raise _Stop(world)
+
+    def _state_of(self, world: DirectedNetwork, name: str, call: TapedCall | None) -> ServerState:
+        host, before = world.hosts[name], self.events[-1].servers[name] if self.events else ServerState()
+        if not host.is_up:  # Its last log is still shown, unless this is a continuation with another disk.
+            before = ServerState(shown=before.shown if before.disk is host.disk else None)
+        if call is not None and call.server == name:
+            shown = None if isinstance(call.result, Mistake) else call.result.shown
+            variables = before.variables if call.variables == before.variables else call.variables  # Saves memory.
+            before = replace(before, shown=shown or before.shown, variables=variables)
+        timers = [(timer, at_ms - host.clock_ms) for timer, at_ms in host.timers.items()]
+        role = host.role if host.is_up else "down"
+        return ServerState(role, host.term, host.disk, timers, before.shown, before.variables)
+
+
+def _make(world: DirectedNetwork, move: OwnMove) -> None:
+    """Make a move, without the faults of the scene, except for cut links. Its last effect is always an event."""
+    world.noise, world.loses_answers = None, False
+    world.run_clocks(world.names)
+    for host in world.hosts.values():
+        host.is_fragile = False
+    try:
+        if text := _effect_of(world, move):
+            world.tell("Tell", None, text)
+    except Stalled as stalled:
+        world.findings[stalled.finding.symptom] = stalled.finding
+        world.tell("Tell", None, stalled.finding.facts)
+
+
+def _effect_of(world: DirectedNetwork, move: OwnMove) -> str:
+    """Returns a sentence, unless an event of a server tells what has happened."""
+    name, host = move.server, world.hosts[move.server]
+    if not host.is_up and move.action in ("crash", "request", "repeat"):
+        return f"nothing happens, because {name} is down"
+    match move.action:
+        case "deliver" | "drop" | "duplicate":
+            return _effect_on_message(world, move.action, world.sent[move.number])
+        case "fire":
+            world.fire(name, list(host.timers)[move.number])
+        case "crash":
+            world.crash(name)
+        case "restart":
+            world.crash(name)
+            world.boot(name)
+        case "request":
+            world.ask(name, move.verb, move.key)
+        case "repeat":
+            world.ask_again(name, world.calls[move.number])
+        case "isolate" | "heal":
+            before, kept = world.links, [link for link in world.links if name not in link]
+            world.connect(world.names if move.action == "heal" else (), one_way=kept)
+            return "the links stay as they are" if world.links is before else ""
+        case "wait":
+            world.run(WAIT_MS)
+            return f"{WAIT_MS} ms have passed"
+        case _:
+            assert_never(move.action)
+    return ""
+
+
+def _effect_on_message(world: DirectedNetwork, action: str, packet: Packet) -> str:
+    message = f"a message from {packet[0]} to {packet[1]}"
+    if action == "duplicate":
+        world.duplicate(packet)
+        return f"{message} is duplicated"
+    world.drop(packet)
+    if action == "drop" or not world.hosts[packet[1]].is_up:
+        return f"{message} is dropped"
+    world.repeat([packet])
+    return ""

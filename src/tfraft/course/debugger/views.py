@@ -1,0 +1,237 @@
+"""The events of a timeline for people: as documents for the page, and as lines for the terminal."""
+
+from collections.abc import Iterator
+from itertools import combinations, product
+from typing import Any, Final
+
+import msgspec
+
+from tfraft.course.debugger.changes import rows_of, text_of_json
+from tfraft.course.debugger.timeline import RunEvent, ServerState, Timeline
+from tfraft.course.final.network import Handled, Packet
+from tfraft.course.final.picture import MessageLabels, message_text, show
+from tfraft.course.final.program import NodeEffect, NodeTurn
+from tfraft.course.final.values import json_of, printable
+from tfraft.course.observers import StepMaker
+from tfraft.course.server import OwnMessage, Server
+from tfraft.course.student import Mistake
+from tfraft.trace.step import Network, Step
+
+Document = dict[str, Any]
+
+_MAX_REQUESTS: Final = 60
+_EARLIER_MESSAGES: Final = 30
+_MAX_ACTIONS: Final = 200
+
+
+class TimelineView:
+    """Shows a timeline as it is now."""
+
+    def __init__(self, timeline: Timeline) -> None:
+        self._timeline = timeline
+        self._sent_in: dict[int, int] = {}
+        self._arrives_in: dict[int, list[int]] = {}
+        """The numbers of events by the numbers of messages."""
+        for number, event in enumerate(timeline.events, 1):
+            if isinstance(event.what, Handled):
+                self._sent_in |= {packet[4]: number for packet in event.what.sent}
+                if event.what.received:
+                    self._arrives_in.setdefault(event.what.received[4], []).append(number)
+
+    def marks(self) -> list[tuple[str, int]]:
+        """The events that matter for the failure, in their order, each with its name."""
+        if (failure := self._timeline.failure) is None:
+            return []
+        first = failure.cause or failure.finding
+        moments = [("likely cause", first.origin), ("harm", (failure.harm or failure.finding).end)]
+        names = {self._timeline.number_at(at): name for name, at in (*moments, ("first sign", first.moment)) if at}
+        return [(name, number) for number, name in sorted(names.items())]
+
+    def row(self, number: int) -> Document:
+        """An event in the list of events. `result` has its changes of role, term and commit index."""
+        event = self._timeline.event(number)
+        printed = event.what.printed if isinstance(event.what, Handled) else ""
+        row = {"server": _server_of(event), "ms": event.now_ms, "title": _title(event), "result": self._result(number)}
+        return row | {"printed": printed.strip()[:200]}
+
+    def _before(self, number: int, name: str) -> ServerState:
+        return self._timeline.events[number - 2].servers[name] if number > 1 else ServerState()
+
+    def _result(self, number: int) -> str:
+        event = self._timeline.event(number)
+        if (call := event.call) is None:
+            return ""
+        old, new = self._before(number, call.server), event.servers[call.server]
+        if isinstance(call.result, Mistake):
+            return "fails"
+        if new.role == "down":
+            return "crashes after a send, before the save that follows it"
+        parts = [f"{new.role} in term {new.term}"] if (old.role, old.term) != (new.role, new.term) else []
+        if old.shown and new.shown and old.role != "down":
+            parts += [f"commits {new.shown.commit_index}"] * (new.shown.commit_index > old.shown.commit_index)
+            parts += [f"snapshot at {new.shown.snapshot_index}"] * (
+                new.shown.snapshot_index != old.shown.snapshot_index
+            )
+        clients = dict.fromkeys(client for kind, client, _ in call.result.effects if kind == "answer")
+        return ", ".join([*parts, f"answers {' '.join(clients)}"] if clients else parts)
+
+    # --- For the page ---
+
+    def details(self, number: int) -> Document:
+        """An event, and the cluster after it."""
+        event, sent = self._timeline.event(number), self._timeline.world.sent
+        flying = {packet[4] for packet in event.in_flight}
+        earlier = [sent[one] for one, at in self._sent_in.items() if at <= number and one not in flying]
+        what = event.what if isinstance(event.what, Handled) else None
+        return self.row(number) | {
+            "number": number,
+            "printed": what.printed if what else "",
+            "input": rows_of(_input_of(event)),
+            "received": self._message(what.received) if what and what.received else None,
+            "actions": list(self._actions(event)),
+            "error": _error_of(event),
+            "servers": [self._server(number, name) for name in event.servers],
+            "in_flight": [self._message(one) | {"is_cut": one[:2] not in event.links} for one in event.in_flight],
+            "earlier": [self._message(packet) for packet in earlier[: -_EARLIER_MESSAGES - 1 : -1]],
+            "requests": self._requests(event),
+            "steps": list(_steps_of(event)),
+        }
+
+    def _message(self, packet: Packet) -> Document:
+        source, target, value, _, number = packet
+        sent_in, label = self._sent_in[number], _label(value)
+        message = {"number": number, "from": source, "to": target, "kind": label.kind, "text": message_text(label)}
+        term = self._timeline.event(sent_in).servers[source].term
+        return message | {"term": term, "sent_in": sent_in, "arrives_in": self._arrives_in.get(number, [])[:5]}
+
+    def _actions(self, event: RunEvent) -> Iterator[Document]:
+        if event.call is None or isinstance(event.call.result, Mistake) or not isinstance(event.what, Handled):
+            return
+        packets = iter(event.what.sent)
+        for effect in event.call.result.effects[:_MAX_ACTIONS]:
+            packet = next(packets, None) if effect[0] == "send" else None
+            yield {"kind": effect[0], "text": _action_text(effect), "message": packet and self._message(packet)}
+
+    def _server(self, number: int, name: str) -> Document:
+        old, new = self._before(number, name), self._timeline.event(number).servers[name]
+        return {
+            "name": name,
+            "role": new.role,
+            "timers": [(_timer_text(timer), max(round(ms), 0)) for timer, ms in new.timers[:_MAX_ACTIONS]],
+            "variables": rows_of(new.variables, old.variables),
+            "saved": rows_of(json_of(new.disk), json_of(old.disk)),
+            "shows_log": new.shown is not None,
+        }
+
+    def _requests(self, event: RunEvent) -> list[Document]:
+        calls, number_at = self._timeline.world.calls, self._timeline.number_at
+        return [
+            {
+                "number": call.place,
+                "text": f"{call.client} #{call.number} {call}",
+                "sent_in": number_at(call.sent_at[0]),
+                "answered_in": number_at(int(call.answered_at)) if call.answered_at <= event.end else None,
+                "result": text_of_json(json_of(call.result), 80),
+            }
+            for call in [call for call in calls if call.sent_at[0] <= event.end][-_MAX_REQUESTS:]
+        ]
+
+    # --- For the terminal ---
+
+    def lines(self) -> Iterator[str]:
+        """All events, each with its prints and its actions."""
+        marks = {number: name for name, number in self.marks()}
+        for number, event in enumerate(self._timeline.events, 1):
+            title, below = _title(event), []
+            if isinstance(event.what, Handled):
+                if packet := event.what.received:
+                    title += f" (sent in {self._sent_in[packet[4]]}): {text_of_json(json_of(packet[2]))}"
+                below = [f"| {line}" for line in event.what.printed.expandtabs().splitlines()]
+            below += [action["text"] for action in self._actions(event)]
+            below += [f"=> {text}" for text in [_error_of(event) or self._result(number)] if text]
+            yield f"{number:5} {event.now_ms / 1000:6.2f} s  {title}"
+            yield from (f"{'':20}{line}" for line in below)
+            if number in marks:
+                yield f"{'':16}^^^ {marks[number]}"
+
+    def input_of(self, server: str) -> str:
+        """The lines that the process of a server has read. Each `id` is the number of its event."""
+        calls = [(number, one.call) for number, one in enumerate(self._timeline.events, 1) if one.call]
+        lines = [call.line | {"id": number} for number, call in calls if call.server == server and call.line]
+        return b"".join(msgspec.json.encode(line) + b"\n" for line in lines).decode(errors="replace")
+
+
+def _server_of(event: RunEvent) -> str | None:
+    if isinstance(event.what, Handled):
+        return event.what.server
+    return event.what.node if event.what.action == "Crash" else None
+
+
+def _label(message: Any) -> OwnMessage:
+    return MessageLabels().labelled("", "", 0, message)
+
+
+def _title(event: RunEvent) -> str:
+    if (call := event.call) is None:
+        assert isinstance(event.what, Step)
+        return _links_text(event) if event.what.network else event.what.text or f"{event.what.node} crashes"
+    match call.function, call.arguments:
+        case "on_message", (sender, message):
+            return f"{call.server} receives {_label(message).kind} from {sender}"
+        case "on_timer", (timer,):
+            return f"{call.server} timer {_timer_text(timer)}"
+        case "on_request", (client, number, command):
+            return f"{call.server} receives {' '.join(command):.40} from {client} (#{number})"
+        case _:
+            return f"{call.server} starts"
+
+
+def _links_text(event: RunEvent) -> str:
+    if len(event.links) == len(event.servers) ** 2:
+        return "all links work"
+    arrows = {(True, True): "↔", (True, False): "→", (False, True): "←"}
+    ways = {pair: (pair in event.links, pair[::-1] in event.links) for pair in combinations(event.servers, 2)}
+    links = [arrows[way].join(pair) for pair, way in ways.items() if way in arrows]
+    return f"only these links work: {', '.join(links)}" if links else "all links are cut"
+
+
+def _timer_text(timer: str | tuple[str, int]) -> str:
+    return printable(timer if isinstance(timer, str) else timer[0])[:60]
+
+
+def _action_text(effect: NodeEffect) -> str:
+    kind, subject, value = effect
+    if kind == "timer":
+        name = _timer_text(subject)
+        return f"cancel timer {name}" if value is None else f"set timer {name} to {value:.0f} ms"
+    if kind == "answer":
+        return f"reply to {subject} #{value[0]}: {text_of_json(json_of(value[1]))}"
+    return f"{'save' if kind == 'save' else f'send to {subject}'}: {text_of_json(json_of(value))}"
+
+
+def _input_of(event: RunEvent) -> bytes:
+    if (call := event.call) is None:
+        return b"null"
+    if call.line:
+        return json_of({key: value for key, value in call.line.items() if key not in ("id", "type")})
+    names = {"on_start": "saved", "on_timer": "name", "on_message": "sender message"}
+    values = map(_timer_text, call.arguments) if call.function == "on_timer" else call.arguments
+    arguments = zip(names.get(call.function, "client number command").split(), values, strict=True)
+    return json_of({"now": call.clock_ms, **dict(arguments)})
+
+
+def _error_of(event: RunEvent) -> str:
+    if event.call is None or not isinstance(mistake := event.call.result, Mistake):
+        return ""
+    return mistake.facts + (f" (line {mistake.line})" if mistake.line else "")
+
+
+def _steps_of(event: RunEvent) -> Iterator[Step]:
+    """A trace that leads to the cluster after this event, for the picture of the replay page."""
+    cuts = [pair for pair in product(event.servers, event.servers) if pair not in event.links]
+    yield Step(0, "Fault", network=Network(cuts=cuts))
+    for name, state in event.servers.items():
+        show(server := Server(name, tuple(event.servers), [], 0), NodeTurn([], state.role, state.term, state.shown))
+        if state.role == "down":
+            server.role = state.role
+        yield StepMaker().step(0, "Look", server, "", "", None)

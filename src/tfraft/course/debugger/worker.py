@@ -1,0 +1,220 @@
+"""The process that runs a student's node for the debugger: a line of JSON in for each request, and one line out.
+
+Its argument is a `DebugTarget` in JSON. Each rerun gets a new process, which has nothing left of the earlier code.
+"""
+
+import os
+import signal
+import sys
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Final, assert_never
+
+import msgspec
+
+from tfraft.course.check import FailedRun, Report, explanation
+from tfraft.course.debugger.requests import (
+    CheckScene,
+    OwnMove,
+    PageRequest,
+    PlayScene,
+    SceneResult,
+    ShowEvent,
+    ShowRun,
+    TryNextRun,
+)
+from tfraft.course.debugger.tape import DebuggedProgram, WatchedProgram
+from tfraft.course.debugger.targets import DebugTarget, name_of
+from tfraft.course.debugger.timeline import Timeline
+from tfraft.course.debugger.views import Document, TimelineView
+from tfraft.course.final.advice import explained, mistake_of
+from tfraft.course.final.command import STARTS, CommandProgram
+from tfraft.course.final.failures import Failure, NodeRun, failures_of
+from tfraft.course.final.program import FileProgram
+from tfraft.course.final.verdict import DISCARDS_MEMORY, OF_NO_SCENE, NodeCheck
+from tfraft.course.own_modules import allow_imports_beside
+from tfraft.course.printed import capturing
+from tfraft.errors import SettingError
+
+ANSWER_S: Final = 4.0
+"""The time for one call of the node. A check waits for a hang twice, because it then records the run."""
+_WITHOUT_A_FAILURE: Final = "a healthy cluster answers clients"
+_NO_WRAPPING: Final = 10_000
+_SCRIPT: Final = '''"""Repeats a run of your node under pdb or in an IDE. It needs the Python of tf-raft."""
+
+from tfraft.course.debugger.worker import repeat_run
+
+repeat_run({path!r}, {scene!r}, run={run}, first_seed={seed})
+'''
+
+
+class Debugger:
+    """Checks a node in one scene or in all, and records the run that shows its failure."""
+
+    def __init__(self, target: DebugTarget, program: DebuggedProgram, request: PlayScene | CheckScene) -> None:
+        self._target, self._program = target, program
+        self._is_whole_check = not request.scene
+        self._report: Report | None = None
+        self._untried: list[NodeRun] = []
+        scene, seed = target.scene_named(request.scene or _WITHOUT_A_FAILURE)
+        runs = [NodeRun(scene, play, seed) for play in scene.plays]
+        if isinstance(request, PlayScene) and request.scene:
+            self._untried = runs
+            self._show(runs.pop(min(request.run, len(runs)) - 1), None)
+            return
+        check = NodeCheck(program, [scene] if request.scene else target.scenes)
+        if request.scene:
+            check.play_scene(scene, seed)
+        else:
+            check.play_all(target.seeds, target.first_seed)
+        self._report, first = check.report(), check.first
+        self._show((first and first.run) or runs[0], first)
+
+    def _show(self, run: NodeRun, known: Failure | None) -> None:
+        """Record a run. `known` is its failure, if it has been played before."""
+        self._program.is_inspected = True
+        self._timeline = Timeline(self._program, run, known.finding.symptom if known else None)
+        self._view = TimelineView(self._timeline)
+        self._failure = failure = known or self._timeline.failure
+        if failure and not failure.is_of_later_milestone:
+            self._untried = []
+        self._rerun = PlayScene(name_of(run.scene.title), run.scene.plays.index(run.play) + 1)
+        if self._is_whole_check and self._report and set(self._report.broken_rules[:1]) & OF_NO_SCENE:
+            self._rerun = PlayScene()
+
+    def _try_next_run(self) -> None:
+        run, self._program.is_inspected = self._untried.pop(0), False
+        failures = failures_of(run.scene, run.played(self._program))
+        failure = min(failures, key=lambda one: one.is_of_later_milestone, default=None)
+        self._program.is_inspected = True
+        if failure and not (self._failure and failure.is_of_later_milestone):
+            self._show(run, failure)
+
+    def answer(self, request: PageRequest | CheckScene) -> Document | SceneResult:
+        """Raises SettingError if the request does not fit the run."""
+        match request:
+            case CheckScene():
+                return self._result(request)
+            case ShowEvent():
+                return self._view.details(request.event)
+            case TryNextRun():
+                before = self._timeline
+                if self._untried and not before.moves:  # After a move, the node's processes are in use.
+                    self._try_next_run()
+                return self._run(kept=len(before.events) if self._timeline is before else 0)
+            case OwnMove():
+                self._timeline.move(request)
+            case ShowRun(recorded=True):
+                self._timeline.discard_moves()
+            case ShowRun() | PlayScene():
+                pass
+            case _:
+                assert_never(request)
+        self._view = TimelineView(self._timeline)
+        return self._run(kept=request.event if isinstance(request, OwnMove) else 0)
+
+    def _run(self, kept: int) -> Document:
+        """The page has the first `kept` events already."""
+        timeline, scene = self._timeline, self._timeline.run.scene
+        titles = [one.title for one in self._target.scenes]
+        titles += [f"random cluster {number + 1}" for number in range(min(self._target.seeds, 100))]
+        failure = timeline.failure if timeline.moves else timeline.failure or self._failure
+        is_unbuilt = self._failure is not None and self._failure.finding.rule is STARTS
+        return {
+            "rerun": self._rerun,
+            "runs": len(scene.plays),
+            "scenes": [(name_of(title), title) for title in dict.fromkeys((*titles, scene.title))],
+            "untried": 0 if timeline.moves else len(self._untried),
+            "has_failed": failure is not None,
+            "verdict": self._verdict(failure),
+            "build_output": explained(self._failure).printed if self._failure and is_unbuilt else "",
+            "marks": self._view.marks(),
+            "left_at": timeline.moves[0][1].event if timeline.moves else None,
+            "is_python": not self._target.command,
+            "kept": kept,
+            "events": [self._view.row(number + 1) for number in range(kept, len(timeline.events))],
+        }
+
+    def _verdict(self, failure: Failure | None) -> list[str]:
+        reported = self._report and self._report.failure
+        if reported and reported.mistake.rule is DISCARDS_MEMORY:
+            return explanation(reported, Path(), _NO_WRAPPING)[1:]
+        if failure is None and self._timeline.moves:
+            return ["No guarantee is violated so far."]
+        if failure is None and self._untried:
+            return [f"This run passes. Checking the rest of the scene: {len(self._untried)} to go…"]
+        if failure is None:
+            return ["All scenes and random clusters pass." if self._is_whole_check else "This scene passes."]
+        lines = explanation(FailedRun("", [], mistake_of(failure)), Path(self._target.path), _NO_WRAPPING)[1:]
+        if self._timeline.failure is None:
+            lines.append("Note: The run shown here has not failed again. Does the node use random numbers of its own?")
+        return [*lines, *_later_milestone(failure)]
+
+    def _result(self, request: CheckScene) -> SceneResult:
+        assert self._report is not None
+        events = list(self._view.lines()) if request.is_verbose else []
+        run, notes = self._timeline.run, _later_milestone(self._failure) if self._failure and request.scene else []
+        events[:0] = [f"Run {self._rerun.run} of {len(run.scene.plays)} of “{run.scene.title}”:"] * bool(events)
+        if request.server is None:
+            return SceneResult(self._report, events, notes)
+        if request.server and request.server not in self._timeline.world.names:
+            raise SettingError(f"--server takes one of {' '.join(self._timeline.world.names)}, not {request.server!r}")
+        marked = [(name, at, call) for name, at in self._view.marks() if (call := self._timeline.event(at).call)]
+        server = request.server or (marked[0][2].server if marked else "s1")
+        for name, number, call in marked:
+            place = (
+                f"the event with the id {number}" if call.line else f"{call.function}() at me.now == {call.clock_ms}"
+            )
+            notes.append(f"The {name} is on {call.server}, in {place}.")
+        script = _SCRIPT.format(
+            path=self._target.path, scene=run.scene.title, run=self._rerun.run, seed=self._target.first_seed
+        )
+        text = self._view.input_of(server) if self._target.command else script
+        return SceneResult(self._report, events, notes, server, text)
+
+
+def _later_milestone(failure: Failure) -> list[str]:
+    if not failure.is_of_later_milestone:
+        return []
+    return [f"Note:      This counts only against milestone {failure.milestone}, {failure.milestone.name.lower()}."]
+
+
+def repeat_run(path: str, title: str, run: int, first_seed: int) -> None:
+    """Play a run of a Python node in this process, without a time limit, and print its failures."""
+    allow_imports_beside(Path(path))
+    scene, seed = DebugTarget(path, first_seed=first_seed).scene_named(title)
+    for failure in failures_of(scene, NodeRun(scene, scene.plays[run - 1], seed).played(FileProgram(Path(path)))):
+        sys.stdout.write(f"{mistake_of(failure).facts}\n")
+
+
+def _program_of(target: DebugTarget, stack: ExitStack) -> DebuggedProgram:
+    if not target.command:
+        allow_imports_beside(Path(target.path))
+        return WatchedProgram(Path(target.path), ANSWER_S)
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # The node's processes must end, too.
+    program = stack.enter_context(CommandProgram(target.command, build=target.build))
+    program.answer_s = ANSWER_S
+    return program
+
+
+def main(arguments: str) -> None:
+    """Answer requests until the input ends. A refusal is a JSON string."""
+    target, debugger = msgspec.json.decode(arguments, type=DebugTarget), None
+    decoder = msgspec.json.Decoder(PageRequest | CheckScene)
+    with os.fdopen(os.dup(0), "rb") as requests, os.fdopen(os.dup(1), "wb") as answers, ExitStack() as stack:
+        for stream in (0, 1):  # The student's code must not reach the two pipes.
+            os.dup2(os.open(os.devnull, os.O_RDWR), stream)
+        program = _program_of(target, stack)
+        stack.enter_context(capturing())
+        for request in map(decoder.decode, requests):
+            try:
+                debugger = debugger or Debugger(target, program, request)
+                answers.write(msgspec.json.encode(debugger.answer(request)) + b"\n")
+            except SettingError as error:
+                answers.write(msgspec.json.encode(str(error)) + b"\n")
+            answers.flush()
+    os._exit(0)  # The student's code may have left threads.
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
