@@ -62,6 +62,8 @@ MISTAKES = {
     "an empty log has term 0": ("return me.log[-1][0],", "return me.log[-1][0] * (len(me.log) > 1),"),
     "a snapshot confirms the next entry": ('"confirmed", end)', '"confirmed", end + 1)'),
     "discarded entries are stored again": ("if index > me.base and term_at", "if index <= me.base or term_at"),
+    "a snapshot has the current term": ("[(term_at(me, base), None)", "[(me.current_term, None)"),
+    "an installed snapshot is not saved": ("dict(sessions)\n        save(me)", "dict(sessions)"),
     "no snapshot is sent": ('send(me, server, "snapshot", me.snapshot)', "pass"),
     "only the leader takes snapshots": (
         "            take_snapshot(me)",

@@ -85,21 +85,13 @@ def _repair(world: DirectedNetwork, follower: str) -> None:
     world.connect(["s1", follower])
     saves, call = world.hosts["s1"].saves, world.ask("s1")
     for _ in range(MAX_REPAIR_HEARTBEATS):
-        _next_heartbeat(world, "s1")
+        world.heartbeat("s1")
         if world.run(ATTEMPT_MS, lambda: call.is_answered or "s1" not in world.leaders):
             return
         if world.hosts["s1"].saves == saves or calls[-1].is_answered:  # It may ignore requests until it has committed.
             world.ask_again("s1", call)
     facts = f"{follower} lacks {REPAIRED_ENTRIES} entries of s1, and still holds up a write"
     raise world.stalled(SLOW_REPAIR, f"{facts} after {MAX_REPAIR_HEARTBEATS} heartbeats")
-
-
-def _next_heartbeat(world: DirectedNetwork, leader: str) -> None:
-    """Let the clock of the leader run until it has sent something to a server that it reaches."""
-    before = len(world.sent)
-    world.run_clocks([leader])
-    world.run(ATTEMPT_MS, lambda: any(packet[:2] in world.links for packet in world.sent[before:]))
-    world.run_clocks([])
 
 
 COST_SCENES: Final = (

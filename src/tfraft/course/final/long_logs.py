@@ -18,7 +18,7 @@ from tfraft.course.final.values import size_of
 MAX_SAVED_ENTRIES: Final = 1_000
 _PATIENCE: Final = MAX_SAVED_ENTRIES + 100
 _WRITES_PER_KEY: Final = 50
-_MIN_ENTRY_BYTES: Final = 12
+MIN_ENTRY_BYTES: Final = 12
 """No entry is smaller: it has at least the key, the letter, the client and a number."""
 _KEPT_EVENTS: Final = 300
 
@@ -42,14 +42,14 @@ class SavedSizes:
         """Raises Stalled if the state has grown for too long."""
         host, before = self._world.hosts[self.name], self.size
         self.size, self._writes = size_of(host.disk), self._writes + 1
-        has_grown = self.size - before >= _MIN_ENTRY_BYTES
+        has_grown = self.size - before >= MIN_ENTRY_BYTES
         self.has_compacted = not has_grown and (host.saves > self._saves or not host.saves)
         self._saves = host.saves
         if has_grown:
             self._growths.append(self.size - before)
         elif self.has_compacted:
             self._compacted_at = self._writes
-        usual = sorted(self._growths[-20:]) or [_MIN_ENTRY_BYTES]
+        usual = sorted(self._growths[-20:]) or [MIN_ENTRY_BYTES]
         if self._compacted_at and self.size < 0.8 * usual[len(usual) // 4] * self._writes:
             self.has_discarded = True
         if self._writes - self._compacted_at > _PATIENCE or self._writes > 3 * _PATIENCE:

@@ -105,6 +105,13 @@ class DirectedNetwork(NodeNetwork):
         self.run_clocks([])
         self.run(2 * (SHORT_MS + 2 * TICK_MS))
 
+    def heartbeat(self, leader: str) -> None:
+        """Let only the leader's clock run, and stop it when it has sent something to a server that it reaches."""
+        before = len(self.sent)
+        self.run_clocks([leader])
+        self.run(ATTEMPT_MS, lambda: any(packet[:2] in self.links for packet in self.sent[before:]))
+        self.run_clocks([])
+
     def delay_timers(self, *names: str) -> None:
         """Let an election timeout pass on these clocks, without any timer. Then servers vote again (§4.2.3)."""
         for host in (self.hosts[name] for name in names):
@@ -157,7 +164,7 @@ class DirectedNetwork(NodeNetwork):
 
     def pile_up(self, name: str, call: ClientCall) -> None:
         """Give a leader that is cut off more copies of a request than most designs put into one message."""
-        self.tell("Tell", name, f"{call.client} sends {call} to {name} {_PILE} more times")
+        self.tell("Tell", name, f"{call.client} sends {call} to {name} {_PILE} more times, to make its log long")
         for _ in range(_PILE):
             self.ask_again(name, call, is_told=False)
         self.run(TICK_MS)

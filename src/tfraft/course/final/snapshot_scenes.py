@@ -4,6 +4,7 @@ from functools import partial
 from typing import Final
 
 from tfraft.course.final.long_logs import (
+    MIN_ENTRY_BYTES,
     SavedSizes,
     approach_snapshot,
     fill,
@@ -16,6 +17,8 @@ from tfraft.course.final.moves import ATTEMPT_MS, RETRY_MS, DirectedNetwork
 from tfraft.course.final.network import TICK_MS, ClientCall, Packet
 from tfraft.course.final.scenes import NodeScene, random_play
 from tfraft.course.final.symptoms import GROWING_SNAPSHOT, UNBOUNDED, Milestone
+from tfraft.course.final.values import size_of
+from tfraft.course.server import CANDIDATE
 
 _MORE_WRITES: Final = 400
 _MAX_GROWTH_BYTES: Final = 3
@@ -230,17 +233,39 @@ def _passed_on(world: DirectedNetwork) -> None:
     read_all(world, "s5", "s2", "s4")
 
 
-def _in_a_later_term(world: DirectedNetwork) -> None:
-    """The last entry in the snapshots is of term 1, but it is committed later. s3 has exactly the entries of term 1."""
-    approach_snapshot(world, 3)
-    world.connect(one_way=[("s1", "s2"), ("s1", "s3")])
-    for _ in range(6):
-        world.request("s1", ms=2 * TICK_MS)
+def _in_a_later_term(world: DirectedNetwork, is_behind: bool) -> None:
+    """s3 takes a snapshot of entries of term 1 when it is in a later term, and then runs for leader.
+
+    If the snapshot has that later term, s3 wins although it is behind, or s2 refuses its entries for ever."""
+    world.elect("s1", *world.names)
+    period = until_snapshot(world, *world.names)  # The followers have not heard of this commit yet.
+    world.connect(["s1", "s2"])
+    world.run_clocks(["s1", "s2"])
+    for _ in range(min(period - 2, 140) if is_behind else 0):
+        write(world, ("s1", "s2"))
     world.run(RETRY_MS // 2)
-    world.lead("s2", "s1")
-    world.run(ATTEMPT_MS // 10)
-    _catch_up(world, "s2", "s3")
-    read_all(world, "s3", "s1")
+    world.elect("s3", "s1", role=CANDIDATE)
+    world.connect(one_way=[("s3", "s1")])
+    world.settle()
+    world.elect("s1", "s3")
+    host, size = world.hosts["s3"], size_of(world.hosts["s3"].disk)
+    world.run(ATTEMPT_MS, lambda: abs(size_of(host.disk) - size) >= MIN_ENTRY_BYTES)
+    world.crash("s1")
+    world.lead("s3", "s2")
+    read_all(world, "s3", "s2")
+
+
+def _restart_after_an_install(world: DirectedNetwork) -> None:
+    """No entry follows the snapshot that s3 confirms, so that is its only reason to save."""
+    world.lead("s1", "s2", "s3")
+    fill(world, "s1", "s2")
+    world.settle()
+    world.connect(["s1", "s3"])
+    for _ in range(3):
+        world.heartbeat("s1")
+        world.run(ATTEMPT_MS)
+        world.restart("s3")
+    _catch_up(world, "s1", "s3")
 
 
 def _random_faults(world: DirectedNetwork, seed: int) -> None:
@@ -271,6 +296,7 @@ SNAPSHOT_SCENES: Final = (
         "Does the leader send its snapshot if it has discarded the next entry, and count the reply only up to the end "
         "of that snapshot? Does the follower save it, take a copy as its data, and go on with the entry after it?",
         *(partial(_far_behind, more_writes=writes) for writes in (0, 2)),
+        partial(_restart_after_an_install),
     ),
     _scene(
         "a request is sent again after a snapshot",
@@ -298,7 +324,12 @@ SNAPSHOT_SCENES: Final = (
         "Does the last index of a log count the discarded entries? Is the last term of an empty log that of the last "
         "entry in the snapshot, also after a restart?",
         *(partial(_stale_candidate, voter=voter) for voter in ("s1", "s2")),
-        partial(_in_a_later_term),
+    ),
+    _scene(
+        "a snapshot is taken in a later term",
+        "Is the term of a snapshot that of the last entry in it? The current term, and that of the last entry of the "
+        "log, can be higher.",
+        *(partial(_in_a_later_term, is_behind=is_behind) for is_behind in (True, False)),
     ),
     _scene(
         "a follower passes a snapshot on",
