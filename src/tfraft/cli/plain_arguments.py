@@ -19,7 +19,7 @@ WORDS: Final = frozenset(
             "auto|human|json",
             "tcp|grpc",
             "read|write|admin",
-            "[list|new|check|hint|answer|run|grade|package]",
+            "[list|new|check|debug|hint|answer|run|grade|package]",
             "[list|show|run]",
             "memory|json|wal",
         ),

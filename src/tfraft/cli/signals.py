@@ -52,6 +52,23 @@ class Signals:
             self._task.cancel()
 
 
+@contextmanager
+def exiting_at_signals() -> Iterator[None]:
+    """Without an event loop: the first terminating signal raises SystemExit, so that the block ends its processes."""
+
+    def leave(number: int, _: object) -> None:
+        for one in before:
+            signal.signal(one, signal.SIG_IGN)
+        raise SystemExit(128 + number)
+
+    before = {one: signal.signal(one, leave) for one in _CODES if signal.getsignal(one) is not signal.SIG_IGN}
+    try:
+        yield
+    finally:
+        for number, handler in before.items():
+            signal.signal(number, handler)
+
+
 async def run_until_signal(work: Callable[[Signals], Awaitable[ExitCode]]) -> ExitCode:
     """Run `work` until it ends or a signal cancels it; returns the exit code."""
     with Signals() as signals:

@@ -1,10 +1,13 @@
 """One scene of a whole node in the terminal."""
 
 import json
+import os
 import re
 import shlex
+import signal
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -92,3 +95,17 @@ def test_saved_input_repeats_the_wrong_commit_outside_of_the_check(check, folder
     answers = list(map(json.loads, subprocess.check_output(["sh", "-c", command], timeout=120).splitlines()))
     before, after = [answer for answer in answers if answer["id"] <= number][-2:]
     assert after["commit_index"] > before["commit_index"]
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("options", [(), ("--scene", "figure-8")])
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_signal_ends_the_node_that_hangs(options, number):
+    os.mkfifo("pid")
+    hangs = "sh -c 'read line; echo $$ > pid; exec sleep 600'"
+    command = [sys.executable, "-m", "tfraft", "learn", "check", "node", "--command", hangs, *options]
+    with subprocess.Popen(command, preexec_fn=lambda: signal.signal(number, signal.SIG_DFL)) as process:
+        node = int(Path("pid").read_text())
+        process.send_signal(number)
+    with pytest.raises(ProcessLookupError):
+        os.kill(node, signal.SIGKILL)

@@ -80,7 +80,7 @@ def debug(find_target: Callable[[], DebugTarget], scene: str) -> int:
         with closing(DebuggerProcess(find_target)) as debugger:
             if not scene:
                 print_line("Looking for the first scene that fails …")
-            failure = (await asyncio.to_thread(debugger.check, CheckScene(scene))).report.failure
+            failure = (await asyncio.to_thread(debugger.check, CheckScene(scene, stops_early=True))).report.failure
             async with DebuggerPageServer(debugger.answer) as server:
                 verdict = f"FAILED  {failure.title}" if failure else "No failure."
                 print_line(f"{verdict}\nDebugger: {server.url}   (Ctrl-C stops it)")
