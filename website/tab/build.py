@@ -49,7 +49,7 @@ STORY: Final = "first_election"
 def build(site: Path, *, with_answers: bool = True) -> None:
     """Write the page into `site`, which must not exist yet or hold an older one."""
     shutil.rmtree(site, ignore_errors=True)
-    shutil.copytree(STATIC, site)
+    shutil.copytree(STATIC, site, ignore=shutil.ignore_patterns("debugger*"))  # That page needs a server.
     tab = site / "tab"
     tab.mkdir()
     for file in (*HERE.glob("*.js"), *HERE.glob("*.css")):
