@@ -48,7 +48,8 @@ SYLLABUS: Final[dict[str, AnyStep]] = {**STEPS, NODE.name: NODE}
 def step_named(name: str, snapshots: bool = False) -> AnyStep:
     """The step of this name. Raises SettingError if there is none."""
     if name.lower() not in SYLLABUS:
-        raise SettingError(f"there is no step {name!r}; the steps are {', '.join(SYLLABUS)}")
+        example = f"   (tf-raft learn check STEP {name})" if Path(name).suffix else ""
+        raise SettingError(f"there is no step {name!r}; the steps are {', '.join(SYLLABUS)}{example}")
     step = SYLLABUS[name.lower()]
     return NODE_WITH_SNAPSHOTS if snapshots and step is NODE else step
 

@@ -63,6 +63,8 @@ class CheckScene(_Request, tag="check", frozen=True):
     scene: str = ""
     is_verbose: bool = False
     server: str | None = None
+    stops_early: bool = False
+    """Whether to leave out the scenes after the first that fails. The report then has only that failure right."""
 
 
 PageRequest = PlayScene | TryNextRun | ShowRun | ShowEvent | OwnMove

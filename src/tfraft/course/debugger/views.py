@@ -11,6 +11,7 @@ from tfraft.course.debugger.timeline import RunEvent, ServerState, Timeline
 from tfraft.course.final.network import Handled, Packet
 from tfraft.course.final.picture import MessageLabels, message_text, show
 from tfraft.course.final.program import NodeEffect, NodeTurn
+from tfraft.course.final.symptoms import EXECUTED_TWICE
 from tfraft.course.final.values import json_of, printable
 from tfraft.course.observers import StepMaker
 from tfraft.course.server import OwnMessage, Server
@@ -44,7 +45,12 @@ class TimelineView:
             return []
         first = failure.cause or failure.finding
         moments = [("likely cause", first.origin), ("harm", (failure.harm or failure.finding).end)]
-        names = {self._timeline.number_at(at): name for name, at in (*moments, ("first sign", first.moment)) if at}
+        # It is right to execute a request once, and the second time shows only in a read.
+        moments += [
+            ("request", first.moment),
+            ("first sign", first.end if first.symptom is EXECUTED_TWICE else first.moment),
+        ]
+        names = {self._timeline.number_at(at): name for name, at in moments if at}
         return [(name, number) for number, name in sorted(names.items())]
 
     def row(self, number: int) -> Document:
@@ -114,11 +120,12 @@ class TimelineView:
 
     def _server(self, number: int, name: str) -> Document:
         old, new = self._before(number, name), self._timeline.event(number).servers[name]
+        has_failed = bool(_error_of(self._timeline.event(number))) and new.variables == b"null"
         return {
             "name": name,
             "role": new.role,
             "timers": [(_timer_text(timer), max(round(ms), 0)) for timer, ms in new.timers[:_MAX_ACTIONS]],
-            "variables": rows_of(new.variables, old.variables),
+            "variables": rows_of(old.variables if has_failed else new.variables, old.variables),
             "saved": rows_of(json_of(new.disk), json_of(old.disk)),
             "shows_log": new.shown is not None,
         }

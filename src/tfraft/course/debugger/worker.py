@@ -31,9 +31,10 @@ from tfraft.course.final.advice import explained, mistake_of
 from tfraft.course.final.command import STARTS, CommandProgram
 from tfraft.course.final.failures import Failure, NodeRun, failures_of
 from tfraft.course.final.program import FileProgram
-from tfraft.course.final.verdict import DISCARDS_MEMORY, OF_NO_SCENE, NodeCheck
+from tfraft.course.final.verdict import OF_NO_SCENE, NodeCheck
 from tfraft.course.own_modules import allow_imports_beside
 from tfraft.course.printed import capturing
+from tfraft.course.student import Mistake
 from tfraft.errors import SettingError
 
 ANSWER_S: Final = 4.0
@@ -66,7 +67,8 @@ class Debugger:
         if request.scene:
             check.play_scene(scene, seed)
         else:
-            check.play_all(target.seeds, target.first_seed)
+            stops_early = isinstance(request, PlayScene) or request.stops_early
+            check.play_all(target.seeds, target.first_seed, stops_early=stops_early)
         self._report, first = check.report(), check.first
         self._show((first and first.run) or runs[0], first)
 
@@ -137,29 +139,36 @@ class Debugger:
 
     def _verdict(self, failure: Failure | None) -> list[str]:
         reported = self._report and self._report.failure
-        if reported and reported.mistake.rule is DISCARDS_MEMORY:
-            return explanation(reported, Path(), _NO_WRAPPING)[1:]
+        if reported and not self._timeline.moves:
+            return self._explanation(reported.mistake)
         if failure is None and self._timeline.moves:
             return ["No guarantee is violated so far."]
         if failure is None and self._untried:
             return [f"This run passes. Checking the rest of the scene: {len(self._untried)} to go…"]
         if failure is None:
             return ["All scenes and random clusters pass." if self._is_whole_check else "This scene passes."]
-        lines = explanation(FailedRun("", [], mistake_of(failure)), Path(self._target.path), _NO_WRAPPING)[1:]
+        lines = self._explanation(mistake_of(failure))
         if self._timeline.failure is None:
             lines.append("Note: The run shown here has not failed again. Does the node use random numbers of its own?")
-        return [*lines, *_later_milestone(failure)]
+        return lines
+
+    def _explanation(self, mistake: Mistake) -> list[str]:
+        return explanation(FailedRun("", [], mistake), Path(self._target.path), _NO_WRAPPING)[1:]
 
     def _result(self, request: CheckScene) -> SceneResult:
         assert self._report is not None
         events = list(self._view.lines()) if request.is_verbose else []
-        run, notes = self._timeline.run, _later_milestone(self._failure) if self._failure and request.scene else []
+        run, notes = self._timeline.run, list[str]()
         events[:0] = [f"Run {self._rerun.run} of {len(run.scene.plays)} of “{run.scene.title}”:"] * bool(events)
         if request.server is None:
             return SceneResult(self._report, events, notes)
         if request.server and request.server not in self._timeline.world.names:
             raise SettingError(f"--server takes one of {' '.join(self._timeline.world.names)}, not {request.server!r}")
-        marked = [(name, at, call) for name, at in self._view.marks() if (call := self._timeline.event(at).call)]
+        marked = [
+            (name, at, call)
+            for name, at in self._view.marks()
+            if name != "request" and (call := self._timeline.event(at).call)
+        ]
         server = request.server or (marked[0][2].server if marked else "s1")
         for name, number, call in marked:
             place = (
@@ -171,12 +180,6 @@ class Debugger:
         )
         text = self._view.input_of(server) if self._target.command else script
         return SceneResult(self._report, events, notes, server, text)
-
-
-def _later_milestone(failure: Failure) -> list[str]:
-    if not failure.is_of_later_milestone:
-        return []
-    return [f"Note:      This counts only against milestone {failure.milestone}, {failure.milestone.name.lower()}."]
 
 
 def repeat_run(path: str, title: str, run: int, first_seed: int) -> None:

@@ -7,6 +7,7 @@ from tfraft.course.final.failures import Failure
 from tfraft.course.final.story import RunStory
 from tfraft.course.final.symptoms import (
     COMMITS_DIFFER,
+    LEADER_LACKS_ENTRY,
     LOGS_DIFFER,
     LOST_WRITE,
     OF_ONE_ROLE,
@@ -40,6 +41,8 @@ def mistake_of(failure: Failure) -> Mistake:
     if cause is not None and finding.symptom is not STALE_READ:
         facts += f". The first sign: {cause.facts}"
     result = f"{harm.symptom.name}: {harm.facts}" if harm and harm.symptom else ""
+    if failure.is_of_later_milestone:
+        facts += f". This counts against milestone {failure.milestone}, {failure.milestone.name.lower()}"
     return Mistake(finding.rule, facts, harm=result, symptom=finding.symptom.name, advice=_advice(failure))
 
 
@@ -59,6 +62,10 @@ def _advice(failure: Failure) -> str:
         return WITHOUT_A_FAULT
     # The scene's question is more precise, but comes last: a symptom has many causes, and a scene aims at only one.
     is_aimed = scene.symptom in (symptom, symptom.leads_to) and failure.milestone is scene.milestone
-    if not (scene.symptom and scene.advice and is_aimed) or first.symptom in (COMMITS_DIFFER, LOGS_DIFFER):
+    if not (scene.symptom and scene.advice and is_aimed) or first.symptom in (
+        COMMITS_DIFFER,
+        LOGS_DIFFER,
+        LEADER_LACKS_ENTRY,
+    ):
         return advice
     return f"{advice} Also check what this scene aims at: {scene.advice}"

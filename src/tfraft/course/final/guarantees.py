@@ -102,7 +102,7 @@ class NodeGuarantees:
             expected, other = self._before.setdefault((index, term), (previous, name))
             if previous != expected:
                 facts = f"entry {index} of term {term} follows one of term {previous} on {name}"
-                yield Violation(LOGS_DIFFER, f"{facts}, and one of term {expected} on {other}")
+                yield Violation(LOGS_DIFFER, f"{facts}. Earlier, it followed one of term {expected} on {other}")
 
     def _of_commits(self, name: str, terms: list[int], turn: NodeTurn, moment: int) -> Iterator[Violation]:
         known = len(self._committed)

@@ -141,7 +141,7 @@ def _append_copies(world: DirectedNetwork, count: int) -> bool:
     call = _filler(world)
     world.run(SHORT_MS)
     saves = world.hosts["s1"].saves
-    world.tell("Tell", "s1", f"{call.client} sends {call} to s1 {count} more times")
+    world.tell("Tell", "s1", f"{call.client} sends {call} to s1 {count} more times, to make its log long")
     for _ in range(count):
         world.ask_again("s1", call, is_told=False)
     world.run(SHORT_MS + TICK_MS)

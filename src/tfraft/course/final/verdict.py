@@ -80,15 +80,24 @@ class NodeCheck:
         self._has_flooded = False
         self._never_compacts = False
 
-    def play_all(self, seeds: int, first_seed: int, on_result: OnResult = lambda title, passed: None) -> None:
-        """Play all scenes, and then random clusters."""
+    def play_all(
+        self,
+        seeds: int,
+        first_seed: int,
+        on_result: OnResult = lambda title, passed: None,
+        *,
+        stops_early: bool = False,
+    ) -> None:
+        """Play all scenes, and then random clusters. With `stops_early`, only until one fails."""
         for scene in self._scenes:
             self.play_scene(scene)
             on_result(scene.title, scene.title not in self._failures)
+            if stops_early and scene.title in self._failures:
+                return
         self._seeds = seeds
         for number in range(seeds):
             is_unsafe = any(one.finding.rule.is_safety for some in self._failures.values() for one in some)
-            if is_unsafe or self._is_mute or self._errors > 2 * _MAX_ERRORS:
+            if is_unsafe or self._is_mute or self._errors > 2 * _MAX_ERRORS or (stops_early and self._failures):
                 break
             scene, has_failed = random_play(number + 1, first_seed + number), bool(self._failures)
             self._errors += self._play(scene, first_seed + number, has_failed=has_failed)
@@ -140,10 +149,16 @@ class NodeCheck:
                 facts = f"{_KEEPS_MEMORY.facts}. The failure: {seen}"
                 return FailedRun(failure.scene.title, [], replace(_KEEPS_MEMORY, facts=facts))
             remark = _DOES_NOT_REPEAT
-        elif Milestone.LOG <= failure.milestone < Milestone.SNAPSHOTS <= self._scenes[-1].milestone:
-            remark = "" if self._never_compacts else _MAYBE_A_SNAPSHOT
+        elif Milestone.LOG <= failure.milestone <= Milestone.SNAPSHOTS <= self._scenes[-1].milestone:
+            remark = "" if self._never_compacts else self._about_snapshots(failure)
         run = explained(again or failure)
         return replace(run, mistake=replace(run.mistake, advice=f"{run.mistake.advice} {remark}".strip()))
+
+    def _about_snapshots(self, failure: Failure) -> str:
+        """A mistake in snapshots often shows first in a scene that aims at another one."""
+        failed = [one for one in self._scenes if one.milestone is Milestone.SNAPSHOTS and one.title in self._failed]
+        others = [f"“{one.title}” fails, too: {one.advice}" for one in failed if one is not failure.scene]
+        return " ".join([_MAYBE_A_SNAPSHOT] * (failure.milestone < Milestone.SNAPSHOTS) + others[:2])
 
     def _in_new_processes(self, failure: Failure) -> tuple[object, Failure | None]:
         """A fingerprint of the same run, and the same kind of failure if it has one."""

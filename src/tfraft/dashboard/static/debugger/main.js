@@ -25,6 +25,8 @@ class DebuggerPage {
   moves = new MovePanel(byId("moves"), this);
   #queue = Promise.resolve();
   #waiting = 0;
+  /** Where a rerun that passes opens. A node that cannot start, as after a typo, does not change it. */
+  #place = 1;
   #isChanging = false;
 
   /** @param {number} event */
@@ -54,9 +56,11 @@ class DebuggerPage {
 
   /** Build the node again, and play a scene: by default the same. @param {{scene?: string, run?: number}} choice */
   rerun(choice = {}) {
-    const place = Object.keys(choice).length ? 1 : (this.run?.left_at ?? this.at);
+    if (Object.keys(choice).length) this.#place = 1;
+    else if (this.events.slice(0, 2).every(({ result }) => result !== "fails"))
+      this.#place = this.run?.left_at ?? this.at;
     const body = { type: "play", ...this.run?.rerun, ...choice };
-    this.load(body, "Building and running…", (run) => firstSign(run) ?? place);
+    this.load(body, "Building and running…", (run) => firstSign(run) ?? this.#place);
   }
 
   /**

@@ -46,7 +46,7 @@ export function showEvent(place, { number, ms, title, result, received, error, p
     ),
     error && make("p", { class: "error" }, error),
     printed && part("Your prints", make("pre", { id: "printed" }, printed)),
-    input.length > 0 && part("Input", values(input)),
+    input.length > 0 && part("Input (now is its own clock, which a scene can stop)", values(input)),
     input.length > 0 && !error && part("Actions", actions.length ? make("ol", {}, ...actionRows) : hint("None.")),
   );
 }
@@ -67,7 +67,9 @@ export function showServer(
   const move = (/** @type {string} */ text, /** @type {string} */ action, number = 0) =>
     button(text, () => controls.move({ action, server: name, number }));
   const isUp = role !== "down";
-  const noVariables = isUp ? "To see them here, add `state` to your answers." : "None, because it is down.";
+  const noVariables = isUp
+    ? "To see them here, add `state` to your answers."
+    : "See the earlier events of this server.";
   const noLog = isPython ? "return it from on_inspect()" : "add `log` and `commit_index` to your answers";
   refill(
     place,
@@ -80,7 +82,10 @@ export function showServer(
       ...timers.map(([timer, ms], number) => move(`Fire ${timer} (in ${ms} ms)`, "fire", number)),
     ),
     isUp && !shows_log && hint(`To see the log, and to find mistakes closer to their cause, ${noLog}.`),
-    part("Your variables", variables.length ? values(variables) : hint(noVariables)),
+    part(
+      isUp ? "Your variables" : "Your variables before it stopped",
+      variables.length ? values(variables) : hint(noVariables),
+    ),
     part("Saved", saved.length ? values(saved) : hint("Nothing yet.")),
   );
 }
