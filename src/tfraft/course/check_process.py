@@ -20,7 +20,7 @@ import msgspec
 from tfraft.course.check import FailedRun, Report
 from tfraft.course.own_modules import allow_imports_beside
 from tfraft.course.student import ENDS, Mistake
-from tfraft.course.syllabus import NODE_WITH_SNAPSHOTS, SNAPSHOTS_TIME_FACTOR, AnyStep, check_step, seeds_of, step_named
+from tfraft.course.syllabus import NODE_WITH_SNAPSHOTS, AnyStep, check_step, seeds_of, step_named, time_factor_of
 from tfraft.course.time_limit import TIME_IS_UP, TimeLimit, is_stuck
 
 RUN_TIMEOUT_S: Final = 5.0
@@ -87,7 +87,8 @@ def main(
     step: str, path: str, seeds: str, directory: str, run_timeout_s: str, first_seed: str, snapshots: str = ""
 ) -> None:
     """Check the file, and write the report into the directory."""
-    chosen, factor = step_named(step, bool(snapshots)), SNAPSHOTS_TIME_FACTOR if snapshots else 1
+    chosen = step_named(step, bool(snapshots))
+    factor = time_factor_of(chosen)
     allow_imports_beside(Path(path))
     total_s = TIMEOUT_S * max(int(seeds) / seeds_of(chosen), 1)
     with Path(directory, "stacks").open("wb", buffering=0) as stacks:

@@ -40,8 +40,6 @@ NODE: Final = FinalStep(
     "node", "the whole server, on messages, timers and a disk, as clients see it (§6.3)", SCENES, HINTS
 )
 NODE_WITH_SNAPSHOTS: Final = replace(NODE, scenes=(*SCENES, *SNAPSHOT_SCENES, *COST_SCENES))
-SNAPSHOTS_TIME_FACTOR: Final = 20
-"""The time limits are this much longer with snapshots: a node may save a thousand entries for each write."""
 SYLLABUS: Final[dict[str, AnyStep]] = {**STEPS, NODE.name: NODE}
 
 
@@ -77,6 +75,11 @@ def milestones_of(step: AnyStep) -> dict[str, list[str]]:
 def seeds_of(step: AnyStep) -> int:
     """The number of random clusters with which a step is checked by default."""
     return NODE_SEEDS if isinstance(step, FinalStep) else SEEDS
+
+
+def time_factor_of(step: AnyStep) -> int:
+    """How much longer than usual the default time limits are. A whole node saves hundreds of entries for a write."""
+    return 20 if step is NODE_WITH_SNAPSHOTS else 2 if step is NODE else 1
 
 
 def first_seed_of(secret: str | None) -> int:

@@ -29,7 +29,6 @@ from tfraft.course.own_modules import allow_imports_beside
 from tfraft.course.source import source_of
 from tfraft.course.syllabus import (
     NODE,
-    SNAPSHOTS_TIME_FACTOR,
     SYLLABUS,
     AnyStep,
     files_to_run,
@@ -37,6 +36,7 @@ from tfraft.course.syllabus import (
     program_of,
     seeds_of,
     step_named,
+    time_factor_of,
 )
 from tfraft.errors import SettingError
 from tfraft.system import require_unix
@@ -119,10 +119,16 @@ ServerName = Annotated[
 ]
 Snapshots = Annotated[bool, _option("--snapshots", None, "For node: also judge snapshots and wasted messages.")]
 TimeLimit = Annotated[
-    int, _option("--time-limit", "S", "For grade: seconds of CPU time for each submission; times 20 with --snapshots.")
+    int | None,
+    _option(
+        "--time-limit",
+        "S",
+        "For grade: CPU seconds for each submission.  [default: 30; 60 for node, 600 with --snapshots]",
+    ),
 ]
 MemoryLimit = Annotated[int, _option("--memory-limit", "MB", "For grade: memory for each submission.")]
 
+_CPU_S = 30
 _MIN_MEMORY_MB = 128
 
 
@@ -137,7 +143,7 @@ def command(
     build: Build = None,
     secret: Secret = None,
     output: Output = None,
-    time_limit: TimeLimit = 30,
+    time_limit: TimeLimit = None,
     memory_limit: MemoryLimit = 512,
     scene: SceneName = None,
     verbose: Verbose = False,
@@ -191,13 +197,20 @@ def _require_valid(what: str, step: str | None, seeds: int | None) -> None:
 
 
 def grade(
-    step: AnyStep, code: StudentCode, seeds: int, options: CheckOptions, output: str | None, cpu_s: int, memory_mb: int
+    step: AnyStep,
+    code: StudentCode,
+    seeds: int,
+    options: CheckOptions,
+    output: str | None,
+    cpu_s: int | None,
+    memory_mb: int,
 ) -> int:
     """Grade the submissions in the folder or archive that `code` names."""
+    cpu_s = _CPU_S * time_factor_of(step) if cpu_s is None else cpu_s
     if not (1 <= cpu_s <= 3600 and _MIN_MEMORY_MB <= memory_mb <= 2**20):
         raise SettingError(f"--time-limit takes 1 to 3600 s, and --memory-limit {_MIN_MEMORY_MB} MB to 1 TB")
     secret = options.secret or secrets.token_hex(8)
-    limits = cpu_s * (SNAPSHOTS_TIME_FACTOR if options.snapshots else 1), memory_mb * 2**20
+    limits = cpu_s, memory_mb * 2**20
     settings = GradingSettings(
         step.name, seeds, first_seed_of(secret), *limits, code.command, code.build, options.snapshots
     )
