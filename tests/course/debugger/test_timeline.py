@@ -8,7 +8,7 @@ from tests.course.final.nodes import ANSWER, FIGURE_8, MISTAKES, SAFETY_MISTAKES
 from tfraft.course.debugger.changes import ValueRow, rows_of
 from tfraft.course.debugger.requests import OwnMove
 from tfraft.course.debugger.targets import DebugTarget, name_of
-from tfraft.course.debugger.timeline import Timeline
+from tfraft.course.debugger.timeline import RunTimeline
 from tfraft.course.debugger.views import TimelineView
 from tfraft.course.final.advice import mistake_of
 from tfraft.course.final.failures import NodeRun
@@ -44,7 +44,7 @@ def timeline_of(tmp_path):
     def recorded(code, name):
         (path := tmp_path / "node.py").write_text(code)
         scene, seed = DebugTarget("").scene_named(name)
-        return Timeline(Unwatched(path), NodeRun(scene, scene.plays[0], seed))
+        return RunTimeline(Unwatched(path), NodeRun(scene, scene.plays[0], seed))
 
     return recorded
 

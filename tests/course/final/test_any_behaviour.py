@@ -9,7 +9,7 @@ import pytest
 from tests.course.final.nodes import JAVASCRIPT, edited, needs_node
 from tests.course.final.test_snapshots import WITH_SNAPSHOTS
 from tfraft.course.check import Report, explanation
-from tfraft.course.debugger.timeline import Timeline
+from tfraft.course.debugger.timeline import RunTimeline
 from tfraft.course.debugger.views import TimelineView
 from tfraft.course.final.answers import wrong_answer
 from tfraft.course.final.command import CommandProgram
@@ -92,7 +92,7 @@ def test_generated_answers_get_a_verdict(tmp_path, seed):
     scene = replace(scene, plays=[rng.choice(scene.plays)])
     report = msgspec.json.decode(msgspec.json.encode(check_node(program, 0, scenes=[scene])), type=Report)
     assert report.failure is None or explanation(report.failure, path)
-    timeline = Timeline(program, NodeRun(scene, scene.plays[0], patience_ms=1000))
+    timeline = RunTimeline(program, NodeRun(scene, scene.plays[0], patience_ms=1000))
     view = TimelineView(timeline)
     numbers = [*rng.choices(range(1, len(timeline.events) + 1), k=10), *(number for _, number in view.marks())]
     assert msgspec.json.encode([view.details(number) for number in numbers])

@@ -28,7 +28,7 @@ _MAX_IN_FLIGHT: Final = 40
 
 
 @record
-class ServerState:
+class ServerAfterEvent:
     """A server after an event. `timers` have the milliseconds that are left."""
 
     role: str = "down"
@@ -48,7 +48,7 @@ class RunEvent:
     what: Step | Handled
     call: TapedCall | None
     now_ms: int
-    servers: dict[str, ServerState]
+    servers: dict[str, ServerAfterEvent]
     links: set[tuple[str, str]]
     in_flight: Sequence[Packet]
     count: int
@@ -61,7 +61,7 @@ class _Stop(Exception):
         self.world = world
 
 
-class Timeline:
+class RunTimeline:
     """Records a run. If it fails, `failure` has this symptom if possible, and `events` lead to that failure."""
 
     def __init__(self, program: DebuggedProgram, run: NodeRun, symptom: Symptom | None = None) -> None:
@@ -154,17 +154,17 @@ class Timeline:
         elif self._count == self._stops_at:
             raise _Stop(world)
 
-    def _state_of(self, world: DirectedNetwork, name: str, call: TapedCall | None) -> ServerState:
-        host, before = world.hosts[name], self.events[-1].servers[name] if self.events else ServerState()
+    def _state_of(self, world: DirectedNetwork, name: str, call: TapedCall | None) -> ServerAfterEvent:
+        host, before = world.hosts[name], self.events[-1].servers[name] if self.events else ServerAfterEvent()
         if not host.is_up:  # Its last log is still shown, unless this is a continuation with another disk.
-            before = ServerState(shown=before.shown if before.disk is host.disk else None)
+            before = ServerAfterEvent(shown=before.shown if before.disk is host.disk else None)
         if call is not None and call.server == name:
             shown = None if isinstance(call.result, Mistake) else call.result.shown
             variables = before.variables if call.variables == before.variables else call.variables  # Saves memory.
             before = replace(before, shown=shown or before.shown, variables=variables)
         timers = [(timer, at_ms - host.clock_ms) for timer, at_ms in host.timers.items()]
         role = host.role if host.is_up else "down"
-        return ServerState(role, host.term, host.disk, timers, before.shown, before.variables)
+        return ServerAfterEvent(role, host.term, host.disk, timers, before.shown, before.variables)
 
 
 def _make(world: DirectedNetwork, move: OwnMove) -> None:

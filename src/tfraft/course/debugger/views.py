@@ -7,7 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from tfraft.course.debugger.changes import rows_of, text_of_json
-from tfraft.course.debugger.timeline import RunEvent, ServerState, Timeline
+from tfraft.course.debugger.timeline import RunEvent, RunTimeline, ServerAfterEvent
 from tfraft.course.final.network import Handled, Packet
 from tfraft.course.final.picture import MessageLabels, message_text, show
 from tfraft.course.final.program import NodeEffect, NodeTurn
@@ -28,7 +28,7 @@ _MAX_ACTIONS: Final = 200
 class TimelineView:
     """Shows a timeline as it is now."""
 
-    def __init__(self, timeline: Timeline) -> None:
+    def __init__(self, timeline: RunTimeline) -> None:
         self._timeline = timeline
         self._sent_in: dict[int, int] = {}
         self._arrives_in: dict[int, list[int]] = {}
@@ -60,8 +60,8 @@ class TimelineView:
         row = {"server": _server_of(event), "ms": event.now_ms, "title": _title(event), "result": self._result(number)}
         return row | {"printed": printed.strip()[:200]}
 
-    def _before(self, number: int, name: str) -> ServerState:
-        return self._timeline.events[number - 2].servers[name] if number > 1 else ServerState()
+    def _before(self, number: int, name: str) -> ServerAfterEvent:
+        return self._timeline.events[number - 2].servers[name] if number > 1 else ServerAfterEvent()
 
     def _result(self, number: int) -> str:
         event = self._timeline.event(number)

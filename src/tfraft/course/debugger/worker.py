@@ -25,7 +25,7 @@ from tfraft.course.debugger.requests import (
 )
 from tfraft.course.debugger.tape import DebuggedProgram, WatchedProgram
 from tfraft.course.debugger.targets import DebugTarget, name_of
-from tfraft.course.debugger.timeline import Timeline
+from tfraft.course.debugger.timeline import RunTimeline
 from tfraft.course.debugger.views import Document, TimelineView
 from tfraft.course.final.advice import explained, mistake_of
 from tfraft.course.final.command import STARTS, CommandProgram
@@ -75,7 +75,7 @@ class Debugger:
     def _show(self, run: NodeRun, known: Failure | None) -> None:
         """Record a run. `known` is its failure, if it has been played before."""
         self._program.is_inspected = True
-        self._timeline = Timeline(self._program, run, known.finding.symptom if known else None)
+        self._timeline = RunTimeline(self._program, run, known.finding.symptom if known else None)
         self._view = TimelineView(self._timeline)
         self._failure = failure = known or self._timeline.failure
         if failure and not failure.is_of_later_milestone:

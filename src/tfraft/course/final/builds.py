@@ -38,7 +38,7 @@ class NodeCommands:
 
 
 @record
-class Declarations:
+class SourceOutline:
     """The `names` at the top level of a source file, and all its `words`.
 
     `main` is the name at which a program starts, and `public` the class after which a Java file must be named."""
@@ -58,7 +58,7 @@ def in_utf8(data: bytes) -> bytes:
         return data.decode("cp1252", "replace").encode()
 
 
-def declarations_in(language: Language, data: bytes) -> Declarations:
+def declarations_in(language: Language, data: bytes) -> SourceOutline:
     """What a file declares. It need not be valid."""
     text = in_utf8(data).decode()
     code = _NO_CODE.sub(" ", text)
@@ -66,7 +66,7 @@ def declarations_in(language: Language, data: bytes) -> Declarations:
     words = frozenset(re.findall(r"\w+", code))
     if language is GO:
         own = frozenset(f"{owner}.{name}".lstrip(".") for owner, name in _GO_NAME.findall(code)) - {"init", "_"}
-        return Declarations("" if _GO_IGNORED.search(text) else package, own, words, "main" * ("main" in own))
+        return SourceOutline("" if _GO_IGNORED.search(text) else package, own, words, "main" * ("main" in own))
     names: list[str] = []
     depth, main, public = 0, "", ""
     for token in _JAVA_TOKEN.finditer(code):
@@ -76,7 +76,7 @@ def declarations_in(language: Language, data: bytes) -> Declarations:
             public = token[2] if token[1] else public
         elif token[0].startswith("void") and depth == 1 and names:
             main = main or names[-1]
-    return Declarations(package, frozenset(names), words, main, public)
+    return SourceOutline(package, frozenset(names), words, main, public)
 
 
 def package_root(path: PurePath, package: str) -> PurePath:
@@ -102,7 +102,7 @@ def commands_for(language: Language, path: PurePath, folder: Mapping[str, bytes]
     return NodeCommands(build, ("java", *_QUICK_JAVA, "-cp", str(target), f"{package}.{main}".lstrip(".")), sources)
 
 
-def _program_of(language: Language, file: str, folder: Mapping[str, bytes]) -> dict[str, Declarations]:
+def _program_of(language: Language, file: str, folder: Mapping[str, bytes]) -> dict[str, SourceOutline]:
     chosen = {file: declarations_in(language, folder.get(file, b""))}
     others = {
         name: declarations_in(language, folder[name])
@@ -111,7 +111,7 @@ def _program_of(language: Language, file: str, folder: Mapping[str, bytes]) -> d
         if name != file and not name.startswith((".", "_")) and not name.endswith("_test.go")
     }
 
-    def belongs(other: Declarations) -> bool:
+    def belongs(other: SourceOutline) -> bool:
         parts = chosen.values()
         if other.package != chosen[file].package or any(one.names & other.names for one in parts):
             return False

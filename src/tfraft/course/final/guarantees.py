@@ -20,8 +20,8 @@ from tfraft.course.final.symptoms import (
     MINORITY_COMMIT,
     OLD_TERM_COMMIT,
     TWO_LEADERS,
+    SeenSymptom,
     Symptom,
-    Violation,
 )
 from tfraft.course.server import LEADER
 from tfraft.record import record
@@ -36,8 +36,10 @@ class _Commit:
     moment: int
     doubt: str
 
-    def violation(self, symptom: Symptom, facts: str, advice: str = "") -> Violation:
-        return Violation(symptom, facts, self.doubt, self.moment) if self.doubt else Violation(symptom, facts, advice)
+    def violation(self, symptom: Symptom, facts: str, advice: str = "") -> SeenSymptom:
+        return (
+            SeenSymptom(symptom, facts, self.doubt, self.moment) if self.doubt else SeenSymptom(symptom, facts, advice)
+        )
 
 
 class NodeGuarantees:
@@ -60,14 +62,14 @@ class NodeGuarantees:
         self._leading.pop(name, None)
         self._logs.pop(name, None)
 
-    def violations(self, name: str, turn: NodeTurn, moment: int = 0) -> list[Violation]:
+    def violations(self, name: str, turn: NodeTurn, moment: int = 0) -> list[SeenSymptom]:
         """What a call violates. Only needed for calls that change the role, the term or the shown log."""
         found = []
         was_leading = self._leading.pop(name, None) == turn.term
         if turn.role == LEADER and turn.term:
             self._leading[name] = turn.term
             if (first := self._leader_of.setdefault(turn.term, name)) != name:
-                found.append(Violation(TWO_LEADERS, f"{first} and {name} have both won term {turn.term}"))
+                found.append(SeenSymptom(TWO_LEADERS, f"{first} and {name} have both won term {turn.term}"))
         if turn.shown is not None:
             if (terms := self._whole_log(name, turn.shown)) is None:
                 self._logs.pop(name, None)
@@ -84,7 +86,7 @@ class NodeGuarantees:
         known = self._committed + self._logs.get(name, [])[len(self._committed) :]
         return known[: shown.snapshot_index] + shown.terms if shown.snapshot_index <= len(known) else None
 
-    def _of_log(self, name: str, terms: list[int], current_term: int, keeps_leading: bool) -> Iterator[Violation]:
+    def _of_log(self, name: str, terms: list[int], current_term: int, keeps_leading: bool) -> Iterator[SeenSymptom]:
         old = self._logs.get(name, [])
         self._logs[name] = self._last_logs[name] = terms
         same = len(old)
@@ -92,7 +94,7 @@ class NodeGuarantees:
             same = next((at for at, pair in enumerate(zip(old, terms, strict=False)) if pair[0] != pair[1]), len(terms))
             removal = f"has removed its entry {same + 1} of term {old[same]}"
             if keeps_leading:
-                yield Violation(LEADER_DELETES, f"{name} leads, and {removal}")
+                yield SeenSymptom(LEADER_DELETES, f"{name} leads, and {removal}")
             elif old[: same + 1] == self._committed[: same + 1]:
                 commit = self._commits[same]
                 if commit.term <= current_term:  # The leader of an earlier term may lack the entry, and replace it.
@@ -102,9 +104,9 @@ class NodeGuarantees:
             expected, other = self._before.setdefault((index, term), (previous, name))
             if previous != expected:
                 facts = f"entry {index} of term {term} follows one of term {previous} on {name}"
-                yield Violation(LOGS_DIFFER, f"{facts}. Earlier, it followed one of term {expected} on {other}")
+                yield SeenSymptom(LOGS_DIFFER, f"{facts}. Earlier, it followed one of term {expected} on {other}")
 
-    def _of_commits(self, name: str, terms: list[int], turn: NodeTurn, moment: int) -> Iterator[Violation]:
+    def _of_commits(self, name: str, terms: list[int], turn: NodeTurn, moment: int) -> Iterator[SeenSymptom]:
         known = len(self._committed)
         if terms[:known] != self._committed[: len(terms)]:
             for index, (term, expected, first) in enumerate(
@@ -126,7 +128,7 @@ class NodeGuarantees:
             return MINORITY_COMMIT
         return OLD_TERM_COMMIT if terms[-1] != turn.term else ""
 
-    def _of_leaders(self) -> Iterator[Violation]:
+    def _of_leaders(self) -> Iterator[SeenSymptom]:
         for name, leads in self._leading.items():
             if (log := self._logs.get(name)) is not None and log[: len(self._committed)] != self._committed:
                 for index, (term, commit) in enumerate(zip(self._committed, self._commits, strict=True), 1):

@@ -21,8 +21,8 @@ from tfraft.course.final.symptoms import (
     NO_SECOND_ANSWER,
     UNSTABLE,
     Milestone,
+    SeenSymptom,
     Stalled,
-    Violation,
 )
 from tfraft.course.server import CANDIDATE, LEADER
 from tfraft.record import record
@@ -301,7 +301,7 @@ class DirectedNetwork(NodeNetwork):
             world.restart(name)
         return world
 
-    def _found(self, violation: Violation, *calls: int) -> None:
+    def _found(self, violation: SeenSymptom, *calls: int) -> None:
         if violation.symptom.leads_to is LOST_WRITE and calls and violation.symptom not in self.findings:
             self.checkpoint()  # A crash at this moment shows the harm.
         super()._found(violation, *calls)

@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from tfraft.course.final.guarantees import NodeGuarantees
 from tfraft.course.final.program import CLIENTS, NodeProgram, NodeTurn
-from tfraft.course.final.symptoms import FLOOD, NO_ANSWER, Finding, Stalled, Symptom, Violation
+from tfraft.course.final.symptoms import FLOOD, NO_ANSWER, Finding, SeenSymptom, Stalled, Symptom
 from tfraft.course.final.witnesses import Witnesses
 from tfraft.course.printed import PRINTED
 from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER
@@ -426,7 +426,7 @@ class NodeNetwork:
         """The error to raise if the cluster shows this symptom now."""
         return Stalled(Finding(symptom, facts, len(self.events), len(self.events), advice=advice))
 
-    def _found(self, violation: Violation, *calls: int) -> None:
+    def _found(self, violation: SeenSymptom, *calls: int) -> None:
         if (symptom := violation.symptom) not in self.findings:
             now, advice = len(self.events), violation.advice
             self.findings[symptom] = Finding(symptom, violation.facts, now, now, calls, advice, origin=violation.origin)

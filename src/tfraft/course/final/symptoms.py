@@ -33,7 +33,7 @@ class Symptom:
 
 
 @record
-class Violation:
+class SeenSymptom:
     """A symptom that has just shown. The other fields are those of a `Finding`."""
 
     symptom: Symptom

@@ -18,7 +18,7 @@ from tfraft.course.final.symptoms import (
     FOLLOWER_DOES_NOT_SAVE,
     LEADER_DOES_NOT_SAVE,
     UNSAVED_WRITE,
-    Violation,
+    SeenSymptom,
 )
 from tfraft.course.progress import listed
 
@@ -47,17 +47,17 @@ class Witnesses:
         """What a server knows after a save."""
         return knows | (knows & self._requests) << self._saved[name]
 
-    def violation(self, server: str, place: int, knows: int, is_read: bool) -> Violation | None:
+    def violation(self, server: str, place: int, knows: int, is_read: bool) -> SeenSymptom | None:
         """What is wrong if a server with this knowledge answers a request."""
         bits = knows >> (self._width * place)
         heard, saved = ([name for name, bit in ones.items() if bits >> bit & 1] for ones in (self._heard, self._saved))
         # Exactly half is enough here, because the other half cannot elect a leader.
         if 2 * len(heard) < len(self._names):
             facts = f"as far as it can know, {_only(heard)} has heard of it"
-            return Violation(EARLY_READ if is_read else EARLY_WRITE, facts)
+            return SeenSymptom(EARLY_READ if is_read else EARLY_WRITE, facts)
         if not is_read and 2 * len(saved) < len(self._names):
             advice = FOLLOWER_DOES_NOT_SAVE if server in saved else LEADER_DOES_NOT_SAVE if saved else ""
-            return Violation(UNSAVED_WRITE, f"as far as it can know, {_only(saved)} has saved it", advice)
+            return SeenSymptom(UNSAVED_WRITE, f"as far as it can know, {_only(saved)} has saved it", advice)
         return None
 
 
