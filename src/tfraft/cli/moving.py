@@ -1,11 +1,10 @@
 """What the commands `import` and `export` share: their options, their progress, and their result."""
 
 import os
-import signal
 import sys
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable
+from contextlib import suppress
 from typing import Annotated, Any, Final
 
 import typer
@@ -13,6 +12,7 @@ import typer
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_result
 from tfraft.cli.passwords import password_of
+from tfraft.cli.signals import handling_signals
 from tfraft.errors import SettingError, TfRaftError
 from tfraft.migrate.directions import Moved
 from tfraft.migrate.transfer import ExistingData, MoveObserver
@@ -47,11 +47,6 @@ Exit codes:
   4 something was not carried, or differs    7 the target has data, or the source is incomplete
 """
 
-_SIGNALS: Final = {
-    signal.SIGINT: ExitCode.INTERRUPTED,
-    signal.SIGTERM: ExitCode.TERMINATED,
-    signal.SIGHUP: ExitCode.HANGUP,
-}
 _MAX_LISTED: Final = 1000
 _MAX_SHOWN_DIFFERENCES: Final = 20
 _REPEAT: Final = "run the command again with --flush or --replace"
@@ -130,20 +125,9 @@ class _Signalled(BaseException):
         self.code = code
 
 
-@contextmanager
-def _raising_at_signals() -> Iterator[None]:
-    """Let signals raise an exception, so that temporary files and processes are removed."""
-
-    def on_signal(number: int, frame: object) -> None:
-        raise _Signalled(_SIGNALS[signal.Signals(number)])
-
-    # A signal that is ignored, as under nohup, stays so.
-    before = {one: signal.signal(one, on_signal) for one in _SIGNALS if signal.getsignal(one) is not signal.SIG_IGN}
-    try:
-        yield
-    finally:
-        for number, handler in before.items():
-            signal.signal(number, handler)
+def _raise_signalled(code: ExitCode) -> None:
+    """An exception lets temporary files and processes be removed."""
+    raise _Signalled(code)
 
 
 def run_move(
@@ -153,7 +137,7 @@ def run_move(
     display, began_at = MoveDisplay(), time.monotonic()
     try:
         try:
-            with _raising_at_signals():
+            with handling_signals(_raise_signalled):
                 moved = move(display)
         finally:
             display.replace_line()

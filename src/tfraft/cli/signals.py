@@ -53,20 +53,26 @@ class Signals:
 
 
 @contextmanager
-def exiting_at_signals() -> Iterator[None]:
-    """Without an event loop: the first terminating signal raises SystemExit, so that the block ends its processes."""
+def handling_signals(handler: Callable[[ExitCode], None]) -> Iterator[None]:
+    """Without an event loop: during the block, a terminating signal calls `handler` with its exit code."""
 
-    def leave(number: int, _: object) -> None:
-        for one in before:
-            signal.signal(one, signal.SIG_IGN)
-        raise SystemExit(128 + number)
+    def on_signal(number: int, frame: object) -> None:
+        handler(_CODES[signal.Signals(number)])
 
-    before = {one: signal.signal(one, leave) for one in _CODES if signal.getsignal(one) is not signal.SIG_IGN}
+    # A signal that is ignored, as under nohup, stays so.
+    before = {one: signal.signal(one, on_signal) for one in _CODES if signal.getsignal(one) is not signal.SIG_IGN}
     try:
         yield
     finally:
-        for number, handler in before.items():
-            signal.signal(number, handler)
+        for number, earlier in before.items():
+            signal.signal(number, earlier)
+
+
+def exit_once(code: ExitCode) -> None:
+    """A handler that raises SystemExit, and ignores further signals while child processes are being ended."""
+    for number in _CODES:
+        signal.signal(number, signal.SIG_IGN)
+    raise SystemExit(int(code))
 
 
 async def run_until_signal(work: Callable[[Signals], Awaitable[ExitCode]]) -> ExitCode:

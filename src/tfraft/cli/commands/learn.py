@@ -20,7 +20,7 @@ from tfraft.cli.output.results import print_result
 from tfraft.cli.prompt import banner
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.cli.prompt.session_runner import SessionSettings, run_session
-from tfraft.cli.signals import Signals, exiting_at_signals, run_until_signal
+from tfraft.cli.signals import Signals, exit_once, handling_signals, run_until_signal
 from tfraft.clusters.cluster import Cluster
 from tfraft.course.carry import continued_by
 from tfraft.course.check import wrapped
@@ -214,7 +214,7 @@ def grade(
     settings = GradingSettings(
         step.name, seeds, first_seed_of(secret), *limits, code.command, code.build, options.snapshots
     )
-    with exiting_at_signals():
+    with handling_signals(exit_once):
         return learn_classroom.grade(
             code.path, settings, secret, output or f"grades-{step.name}", as_json=options.as_json
         )

@@ -9,7 +9,7 @@ from tfraft.cli.commands.learn_progress import remember
 from tfraft.cli.commands.learn_results import failure_lines, result_value, scene_lines
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_result
-from tfraft.cli.signals import exiting_at_signals
+from tfraft.cli.signals import exit_once, handling_signals
 from tfraft.course.check import Report
 from tfraft.course.check_process import check_apart
 from tfraft.course.debugger.requests import CheckScene, SceneResult
@@ -78,7 +78,7 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
 
     if what == "debug":
         return debug(find_target, scene)
-    with exiting_at_signals():
+    with handling_signals(exit_once):
         if scene or options.verbose or options.save_input is not None:
             server = None if options.save_input is None else (options.server or "").lower()
             result = check_scene(find_target(), CheckScene(scene, options.verbose, server), options.save_input)
