@@ -64,7 +64,7 @@ class CheckScene(_Request, tag="check", frozen=True):
     is_verbose: bool = False
     server: str | None = None
     stops_early: bool = False
-    """Whether to leave out the scenes after the first that fails. The report then has only that failure right."""
+    """Whether to leave out the scenes after the first that fails. Then use only the `failure` of the report."""
 
 
 PageRequest = PlayScene | TryNextRun | ShowRun | ShowEvent | OwnMove

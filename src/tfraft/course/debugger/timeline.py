@@ -43,7 +43,8 @@ class ServerAfterEvent:
 class RunEvent:
     """An event and the cluster after it.
 
-    It has been the observer's call number `count`. By then the tape had `calls` calls, and the network `end` events."""
+    Its position is kept in three units: `count` in calls of the observer, `calls` in calls on the tape, and `end` in
+    events of the network."""
 
     what: Step | Handled
     call: TapedCall | None
@@ -94,7 +95,7 @@ class RunTimeline:
         return self.events[number - 1]
 
     def number_at(self, moment: int) -> int:
-        """The number of the event in which the network has reached this number of its own, finer events."""
+        """The number of the event that contains this moment of a finding or a request."""
         return min(bisect_left(self.events, moment, key=lambda event: event.end) + 1, len(self.events))
 
     def discard_moves(self) -> None:

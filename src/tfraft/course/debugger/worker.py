@@ -85,7 +85,8 @@ class Debugger:
             self._rerun = PlayScene()
 
     def _try_next_run(self) -> None:
-        run, self._program.is_inspected = self._untried.pop(0), False
+        run = self._untried.pop(0)
+        self._program.is_inspected = False
         failures = failures_of(run.scene, run.played(self._program))
         failure = min(failures, key=lambda one: one.is_of_later_milestone, default=None)
         self._program.is_inspected = True
@@ -157,9 +158,9 @@ class Debugger:
 
     def _result(self, request: CheckScene) -> SceneResult:
         assert self._report is not None
-        events = list(self._view.lines()) if request.is_verbose else []
         run, notes = self._timeline.run, list[str]()
-        events[:0] = [f"Run {self._rerun.run} of {len(run.scene.plays)} of “{run.scene.title}”:"] * bool(events)
+        heading = f"Run {self._rerun.run} of {len(run.scene.plays)} of “{run.scene.title}”:"
+        events = [heading, *self._view.lines()] if request.is_verbose else []
         if request.server is None:
             return SceneResult(self._report, events, notes)
         if request.server and request.server not in self._timeline.world.names:

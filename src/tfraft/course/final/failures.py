@@ -67,7 +67,7 @@ class Failure:
 
     @property
     def is_of_later_milestone(self) -> bool:
-        """Whether its scene passes nevertheless."""
+        """Whether it counts against a later milestone than that of its scene."""
         return self.milestone > self.scene.milestone
 
     @property
