@@ -6,9 +6,10 @@ from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from functools import cache
-from itertools import groupby
+from importlib import import_module
+from itertools import groupby, pairwise
 from textwrap import dedent
-from typing import Any
+from typing import Any, get_args
 
 import tfraft
 
@@ -29,6 +30,8 @@ def public_names() -> Iterator[str]:
                 yield from class_section(value, described)
             elif inspect.isfunction(value):
                 yield from (f"`{signature(value)}`", "", docstring(value), "")
+            elif get_args(value):
+                yield from alias_section(name)
             else:
                 yield from (f"A constant of the type `{type(value).__name__}`.", "")
 
@@ -58,6 +61,14 @@ def class_section(kind: type, described: dict[object, str]) -> Iterator[str]:
             text = " ".join(docstring(method).split())
             yield f"* `{name if is_property else signature(method, name)}`" + (f": {text}" if text else "")
     yield ""
+
+
+def alias_section(name: str) -> Iterator[str]:
+    """A type alias as written in the source, and the docstring below it."""
+    module = ast.parse(inspect.getsource(import_module(tfraft._MODULE_OF[name])))
+    for statement, following in pairwise(module.body):
+        if isinstance(statement, ast.Assign) and ast.unparse(statement.targets[0]) == name:
+            yield from (f"The type `{ast.unparse(statement.value)}`.", "", ast.literal_eval(following.value), "")
 
 
 def methods_of(kind: type) -> Iterator[tuple[str, Any]]:

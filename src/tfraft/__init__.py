@@ -13,11 +13,16 @@ from typing import TYPE_CHECKING
 from tfraft.version import __version__
 
 if TYPE_CHECKING:
+    from tfraft.adapters.checksum import crc32c
+    from tfraft.adapters.encoding import from_bytes, to_bytes
     from tfraft.adapters.network.grpc.server import GrpcServer
     from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
     from tfraft.adapters.network.tcp.server import TcpServer
+    from tfraft.adapters.network.wire.entries import MalformedMessage
     from tfraft.adapters.state.json import LocalStateManager
-    from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
+    from tfraft.adapters.state.memory import MemoryDisk, MemorySnapshotStore, MemoryStateManager
+    from tfraft.adapters.state.snapshots import FileSnapshotStore
+    from tfraft.adapters.state.wal import WalStateManager
     from tfraft.client.asynchronous import AsyncClient
     from tfraft.client.blocking import Client
     from tfraft.client.changes import ChangeKind, KeyChange
@@ -32,8 +37,12 @@ if TYPE_CHECKING:
     from tfraft.clusters.local.processes import GrpcCluster, TcpCluster
     from tfraft.clusters.remote.connect import aconnect, connect
     from tfraft.clusters.trace.recording import Recording
+    from tfraft.core.base import Base, Snapshot
     from tfraft.core.config import IN_PROCESS, RaftConfig
     from tfraft.core.configuration import Configuration
+    from tfraft.core.effects import Save, Saved
+    from tfraft.core.entry import Entries, Entry, EntryKind
+    from tfraft.core.messages import Message, Reply
     from tfraft.core.requests import (
         AddServer,
         Answer,
@@ -41,14 +50,17 @@ if TYPE_CHECKING:
         ClientQuery,
         ClientRequest,
         Consistency,
+        NodeRequest,
         RemoveServer,
         TransferLeadership,
+        UpdateServer,
     )
     from tfraft.dashboard.page_server import Dashboard
     from tfraft.embedded.node import EmbeddedNode
     from tfraft.embedded.replicated import Replicated
     from tfraft.errors import (
         CommandError,
+        CorruptSnapshot,
         CorruptState,
         DataError,
         DataLocked,
@@ -64,6 +76,7 @@ if TYPE_CHECKING:
         ResultUnknown,
         SessionExpired,
         SettingError,
+        SnapshotNotWritten,
         StorageFailed,
         TfRaftError,
         TypeMismatch,
@@ -71,9 +84,25 @@ if TYPE_CHECKING:
         WatchedKeyChanged,
     )
     from tfraft.node.node import RaftNode
+    from tfraft.node.settings import NodeSettings
     from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus
     from tfraft.objects.definition import OldData, command, query
-    from tfraft.ports import PeerConnection, Server, StateMachine, StateManager
+    from tfraft.ports import (
+        Handler,
+        OnAnswer,
+        OnRead,
+        OnReply,
+        OnSaved,
+        OnSnapshot,
+        PeerConnection,
+        PeerFactory,
+        Server,
+        SnapshotStore,
+        SnapshotWriter,
+        StateMachine,
+        StateManager,
+    )
+    from tfraft.server.durable_node import start_node
     from tfraft.server.node_storage import STORE_CODEC
     from tfraft.server.transports import peer_factory
     from tfraft.store.store import Store
@@ -89,6 +118,7 @@ __all__ = [
     "AsyncLease",
     "AsyncLock",
     "AsyncWatcher",
+    "Base",
     "BlockingElection",
     "BlockingLock",
     "ChangeKind",
@@ -101,17 +131,23 @@ __all__ = [
     "CommandError",
     "Configuration",
     "Consistency",
+    "CorruptSnapshot",
     "CorruptState",
     "Dashboard",
     "DataError",
     "DataLocked",
     "EmbeddedNode",
+    "Entries",
+    "Entry",
+    "EntryKind",
     "Event",
     "EventKind",
     "ExecutionFailed",
+    "FileSnapshotStore",
     "ForeignData",
     "GrpcCluster",
     "GrpcServer",
+    "Handler",
     "KeyChange",
     "Lease",
     "LeaseLost",
@@ -119,30 +155,48 @@ __all__ = [
     "LockNotAcquired",
     "LockOwner",
     "LogEntry",
+    "MalformedMessage",
     "Member",
     "MemoryCluster",
     "MemoryDisk",
     "MemoryNetwork",
     "MemoryServer",
+    "MemorySnapshotStore",
     "MemoryStateManager",
+    "Message",
     "MethodFailed",
+    "NodeRequest",
+    "NodeSettings",
     "NodeState",
     "NodeStatus",
     "NotLeader",
     "OldData",
+    "OnAnswer",
+    "OnRead",
+    "OnReply",
+    "OnSaved",
+    "OnSnapshot",
     "OutcomeUnknown",
     "Overloaded",
     "PeerConnection",
+    "PeerFactory",
     "RaftConfig",
     "RaftNode",
     "Recording",
     "Refused",
     "RemoveServer",
     "Replicated",
+    "Reply",
     "ResultUnknown",
+    "Save",
+    "Saved",
     "Server",
     "SessionExpired",
     "SettingError",
+    "Snapshot",
+    "SnapshotNotWritten",
+    "SnapshotStore",
+    "SnapshotWriter",
     "StateMachine",
     "StateManager",
     "StorageFailed",
@@ -153,23 +207,34 @@ __all__ = [
     "TransferLeadership",
     "TypeMismatch",
     "Unavailable",
+    "UpdateServer",
+    "WalStateManager",
     "WatchedKeyChanged",
     "Watcher",
     "__version__",
     "aconnect",
     "command",
     "connect",
+    "crc32c",
+    "from_bytes",
     "open_cluster",
     "peer_factory",
     "query",
+    "start_node",
+    "to_bytes",
 ]
 
 _MODULES = {
+    "tfraft.adapters.checksum": ["crc32c"],
+    "tfraft.adapters.encoding": ["from_bytes", "to_bytes"],
     "tfraft.adapters.network.grpc.server": ["GrpcServer"],
     "tfraft.adapters.network.memory": ["MemoryNetwork", "MemoryServer"],
     "tfraft.adapters.network.tcp.server": ["TcpServer"],
+    "tfraft.adapters.network.wire.entries": ["MalformedMessage"],
     "tfraft.adapters.state.json": ["LocalStateManager"],
-    "tfraft.adapters.state.memory": ["MemoryDisk", "MemoryStateManager"],
+    "tfraft.adapters.state.memory": ["MemoryDisk", "MemorySnapshotStore", "MemoryStateManager"],
+    "tfraft.adapters.state.snapshots": ["FileSnapshotStore"],
+    "tfraft.adapters.state.wal": ["WalStateManager"],
     "tfraft.client.asynchronous": ["AsyncClient"],
     "tfraft.client.blocking": ["Client"],
     "tfraft.client.changes": ["ChangeKind", "KeyChange"],
@@ -179,15 +244,17 @@ _MODULES = {
     "tfraft.client.sending.routing": ["ClusterClient"],
     "tfraft.client.watchers": ["AsyncWatcher", "Watcher"],
     "tfraft.clusters.cluster": ["Cluster", "ClusterInfo", "Member", "NodeState"],
-    "tfraft.clusters.remote.connect": ["aconnect", "connect"],
-    "tfraft.clusters.local.processes": ["GrpcCluster", "TcpCluster"],
     "tfraft.clusters.local.memory": ["MemoryCluster"],
     "tfraft.clusters.local.open": ["open_cluster"],
-    "tfraft.server.transports": ["peer_factory"],
+    "tfraft.clusters.local.processes": ["GrpcCluster", "TcpCluster"],
+    "tfraft.clusters.remote.connect": ["aconnect", "connect"],
     "tfraft.clusters.trace.recording": ["Recording"],
-    "tfraft.server.node_storage": ["STORE_CODEC"],
+    "tfraft.core.base": ["Base", "Snapshot"],
     "tfraft.core.config": ["IN_PROCESS", "RaftConfig"],
     "tfraft.core.configuration": ["Configuration"],
+    "tfraft.core.effects": ["Save", "Saved"],
+    "tfraft.core.entry": ["Entries", "Entry", "EntryKind"],
+    "tfraft.core.messages": ["Message", "Reply"],
     "tfraft.core.requests": [
         "AddServer",
         "Answer",
@@ -195,23 +262,25 @@ _MODULES = {
         "ClientQuery",
         "ClientRequest",
         "Consistency",
+        "NodeRequest",
         "RemoveServer",
         "TransferLeadership",
+        "UpdateServer",
     ],
     "tfraft.dashboard.page_server": ["Dashboard"],
     "tfraft.embedded.node": ["EmbeddedNode"],
     "tfraft.embedded.replicated": ["Replicated"],
     "tfraft.errors": [
         "CommandError",
+        "CorruptSnapshot",
         "CorruptState",
         "DataError",
         "DataLocked",
         "ExecutionFailed",
-        "ExecutionFailed",
         "ForeignData",
-        "MethodFailed",
         "LeaseLost",
         "LockNotAcquired",
+        "MethodFailed",
         "NotLeader",
         "OutcomeUnknown",
         "Overloaded",
@@ -219,6 +288,7 @@ _MODULES = {
         "ResultUnknown",
         "SessionExpired",
         "SettingError",
+        "SnapshotNotWritten",
         "StorageFailed",
         "TfRaftError",
         "TypeMismatch",
@@ -226,9 +296,27 @@ _MODULES = {
         "WatchedKeyChanged",
     ],
     "tfraft.node.node": ["RaftNode"],
+    "tfraft.node.settings": ["NodeSettings"],
     "tfraft.node.status": ["Event", "EventKind", "LogEntry", "NodeStatus"],
     "tfraft.objects.definition": ["OldData", "command", "query"],
-    "tfraft.ports": ["PeerConnection", "Server", "StateMachine", "StateManager"],
+    "tfraft.ports": [
+        "Handler",
+        "OnAnswer",
+        "OnRead",
+        "OnReply",
+        "OnSaved",
+        "OnSnapshot",
+        "PeerConnection",
+        "PeerFactory",
+        "Server",
+        "SnapshotStore",
+        "SnapshotWriter",
+        "StateMachine",
+        "StateManager",
+    ],
+    "tfraft.server.durable_node": ["start_node"],
+    "tfraft.server.node_storage": ["STORE_CODEC"],
+    "tfraft.server.transports": ["peer_factory"],
     "tfraft.store.store": ["Store"],
 }
 _MODULE_OF = {name: module for module, names in _MODULES.items() for name in names}

@@ -1,4 +1,4 @@
-"""The interfaces between a node and its environment. Adapters implement them, and `tests/contracts/` tests them.
+"""The interfaces between a node and its environment. Adapters implement them; `testing/contracts/` tests them.
 
     Server          receives messages and requests for this node
     PeerConnection  sends messages and requests to another node
@@ -7,8 +7,9 @@
     StateMachine    the application that the cluster replicates
     Scheduler       tells the time and runs callbacks
 
-All methods are called on the node's event loop, and all callbacks must be called there, exactly once. That may be
-before the method that accepts the callback returns.
+Methods that may block, such as `load` and `close`, are called on any thread, and all others on the node's event loop.
+All callbacks must be called on that loop, exactly once. That may be before the method that accepts the callback
+returns.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -23,8 +24,11 @@ from tfraft.core.requests import Answer, NodeRequest
 from tfraft.errors import TfRaftError
 
 OnAnswer = Callable[[Answer], None]
+"""Receives the answer to a request."""
 OnReply = Callable[[Reply], None]
+"""Receives the reply to a message."""
 OnSaved = Callable[[TfRaftError | None], None]
+"""Receives None after a write, or the error, usually `StorageFailed`."""
 
 
 class ScheduledCall(Protocol):
@@ -83,7 +87,9 @@ class PeerConnection(Protocol):
     """A connection to another node. Connects automatically, and reconnects when the connection is lost."""
 
     def send(self, message: Message) -> None:
-        """Send a message without waiting. It may be lost, for example if the queue is full, but never altered."""
+        """Send a message without waiting. It may be lost, for example if the queue is full, but never altered.
+
+        Messages of one connection arrive in order, and never before this method has returned."""
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
         """Send a request to this node, without following leader hints. Raises only asyncio.CancelledError.
@@ -107,25 +113,26 @@ PeerFactory = Callable[[ServerId, str], PeerConnection]
 
 
 class StateManager(Protocol):
-    """Stores the persistent state of Figure 3.1 for one server."""
+    """Stores the persistent state of Figure 3.1 for one server. Terms and indexes are unsigned 64-bit numbers."""
 
     def load(self) -> Saved | None:
-        """Read the state from disk; None if this server has never run. May block. Called once, before `save`.
+        """Read the state from disk; None if this server has never run. Called once, before `save`.
 
-        Acquires exclusive use of the files. Raises `DataError`, without changing anything, if they are damaged, locked
-        or foreign."""
+        Runs on another thread, and may block. Acquires exclusive use of the files. Raises `DataError`, without changing
+        anything, if they are damaged, locked or foreign."""
 
     def save(self, save: Save, on_saved: OnSaved) -> None:
         """Make `save` durable, then call `on_saved(None)`. Must not block the event loop while writing.
 
         Only one save is in progress at a time. After a crash, the disk contains either the complete old state or the
         complete new one. If the save fails, `on_saved` receives the error, the save is not repeated, and the state on
-        disk is undefined until the next `load`."""
+        disk is undefined until the next `load`. A save after `close` fails with `StorageFailed`, and so does one whose
+        entries would start before the base or leave a gap."""
 
     def wait(self) -> None:
         """Called while others are waiting for the save in progress. May block for up to a millisecond to let it finish.
 
-        If it finishes, its `on_saved` is called before this method returns."""
+        If it finishes, its `on_saved` is called before this method returns. Doing nothing is also correct."""
 
     def trim(self, base: Base, on_trimmed: OnSaved) -> None:
         """Remove the log up to `base`, whose state is in a durable snapshot. Executed in order with the saves.
@@ -141,7 +148,7 @@ class StateManager(Protocol):
         after the next `load`."""
 
     def close(self) -> None:
-        """Wait for the save in progress, then release the files. Further calls have no effect."""
+        """Wait for the save in progress, then release the files. Runs on any thread. Further calls have no effect."""
 
 
 @runtime_checkable
@@ -219,7 +226,9 @@ class SnapshotStore(Protocol):
 
 
 OnSnapshot = Callable[[Snapshot | TfRaftError], None]
+"""Receives a durable snapshot, or the error."""
 OnRead = Callable[[bytes | None], None]
+"""Receives a part of a snapshot, or None."""
 
 
 @runtime_checkable
@@ -228,7 +237,8 @@ class StateMachine(Protocol):
 
     It must be deterministic: the same commands in the same order must lead to the same state on every server. It should
     accept any bytes, and report errors in the result instead of raising. If `apply` raises nevertheless, the client
-    gets `ExecutionFailed`, and the changes made so far remain; so it must raise at the same point on all servers."""
+    gets `ExecutionFailed`, and the changes made so far remain; so it must raise at the same point on all servers. The
+    same applies to a result that is not bytes. No method may be `async`."""
 
     def apply(self, command: bytes) -> bytes:
         """Execute a committed command and return its result."""
@@ -240,7 +250,7 @@ class StateMachine(Protocol):
         """The whole state, as pieces of bytes from which `restore` creates an equal state.
 
         The result must be the state at the moment when the first piece is requested, although commands are applied
-        between the pieces. To avoid long delays, divide a large state into pieces of about `PIECE_BYTES`. Only one
+        between the pieces. To avoid long delays, divide a large state into pieces of about 64 KiB. Only one
         snapshot is created at a time. Closing the iterator abandons it."""
 
     def restore(self, pieces: Iterable[bytes]) -> None:

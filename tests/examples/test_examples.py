@@ -20,6 +20,7 @@ PRINTED = {
         "NODE.json NODE0.json NODE1.json",
     ],
     "client_async.py": ["apples: b'1'", "pears: b'4'", "colours: [b'green', b'red']"],
+    "durable_account.py": ["durable_account.py serve n1"],
     "safe_retries.py": ["jobs: 1000", "orders: 1", "orders: 1"],
     "client_sync.py": [
         "b'hello world' {b'name': b'Ada', b'born': b'1815'}",

@@ -170,7 +170,9 @@ class Busy:
 
 Request = RequestVote | PreVote | AppendEntries | InstallSnapshot | TimeoutNow | ReadIndex | Busy
 Reply = RequestVoteReply | PreVoteReply | AppendEntriesReply | InstallSnapshotReply | ReadIndexReply
+"""The messages that reply to another one."""
 Message = Request | Reply
+"""A message between two servers. A network does not need to look inside."""
 
 
 def address_in(message: Message) -> str:

@@ -180,3 +180,4 @@ class TransferLeadership:
 
 MembershipChange = AddServer | RemoveServer | UpdateServer | ChangeServers
 NodeRequest = ClientCall | ClientBatch | PubSub | MembershipChange | TransferLeadership
+"""A request from a client or an operator, which gets one `Answer`."""

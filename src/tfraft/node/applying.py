@@ -20,7 +20,7 @@ from tfraft.ports import OnAnswer, Scheduler
 from tfraft.record import record
 from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.session import RAISED, Outcome, OutcomeKind
-from tfraft.store.sessions import Sessions
+from tfraft.store.sessions import Sessions, text_of
 
 logger = logging.getLogger(__name__)
 
@@ -217,11 +217,11 @@ class Applier:
                 continue
             try:
                 response = query_at(query, now_ms)
-            except MemoryError:
+            except (MemoryError, KeyboardInterrupt, SystemExit):
                 raise
-            except Exception as error:
+            except BaseException as error:
                 logger.exception("exception in the state machine while executing a query")
-                on_answer(Answer(AnswerStatus.REFUSED, reason=f"{RAISED}{error!r}"))
+                on_answer(Answer(AnswerStatus.REFUSED, reason=f"{RAISED}{text_of(error)}"))
                 continue
             if response is None:
                 early.append((query, on_answer))

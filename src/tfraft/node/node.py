@@ -48,6 +48,7 @@ from tfraft.core.requests import (
 )
 from tfraft.core.state import Role
 from tfraft.errors import ForeignData, StorageFailed, TfRaftError, Unavailable
+from tfraft.node import arguments
 from tfraft.node.applying import Applier, Read, ReadBatch
 from tfraft.node.batch import BatchChains
 from tfraft.node.busy import BusyWatch
@@ -59,12 +60,13 @@ from tfraft.node.event_reporter import EventReporter
 from tfraft.node.lag import Lag
 from tfraft.node.log_time import LogTime
 from tfraft.node.opening import ListeningServer, close, open_state
+from tfraft.node.own_machine import OwnMachine
 from tfraft.node.pacing import LogPace
 from tfraft.node.peers import Peers
 from tfraft.node.repair_monitor import RepairMonitor
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.plain import NodeParts
-from tfraft.node.service.store_service import DEFAULT_MACHINE, service_for
+from tfraft.node.service.store_service import service_for
 from tfraft.node.settings import NodeSettings
 from tfraft.node.shutdown import HAND_OVER_TIMEOUTS, GracefulShutdown
 from tfraft.node.snapshots import SnapshotTaker
@@ -209,22 +211,19 @@ class RaftNode:
         Without `snapshots`, the log grows without limit. With `repair`, a damaged log is set aside, and the server
         restores its data from the others before it votes again; this is impossible for the only server of a cluster.
 
-        Raises DataError if the data cannot be used, TfRaftError if the server cannot listen."""
-        loop = loop or asyncio.get_running_loop()
-        sessions, listener = Sessions(machine or DEFAULT_MACHINE()), ListeningServer(server)
+        Raises SettingError for an argument of the wrong kind or an address in use, DataError for unusable data."""
+        arguments.check_membership(server_id, leader, configuration)
+        arguments.check_adapters(server, state, peers, snapshots)
+        arguments.check_settings(config, settings)
+        arguments.check_options(rng, observe, repair, loop, equipment, metrics)
+        sessions = arguments.sessions_for(machine, has_snapshots=snapshots is not None)
+        loop, listener = loop or asyncio.get_running_loop(), ListeningServer(server)
         try:
             initial = await listener.bootstrap(server_id) if leader else configuration
             opened = await open_state(state, snapshots, sessions, initial, repair=repair)
+            config, rng = config or RaftConfig(), rng or Random(SystemRandom().getrandbits(64))
             node = cls(
-                server_id,
-                opened.saved,
-                state,
-                peers,
-                sessions,
-                config or RaftConfig(),
-                rng or Random(SystemRandom().getrandbits(64)),
-                loop,
-                observe,
+                *(server_id, opened.saved, state, peers, sessions, config, rng, loop, observe),
                 settings=settings,
                 snapshots=snapshots,
                 latest=opened.latest,
@@ -244,7 +243,8 @@ class RaftNode:
     @property
     def machine(self) -> StateMachine:
         """The state machine."""
-        return self._machine.machine
+        machine = self._machine.machine
+        return machine.machine if isinstance(machine, OwnMachine) else machine
 
     def connection_to(self, server: ServerId) -> PeerConnection:
         """The connection to another member, for requests."""
@@ -460,6 +460,7 @@ class RaftNode:
     def _fail(self, error: TfRaftError) -> None:
         """Stop at once, as the disk has failed. Only durable data have been acknowledged, and this remains so."""
         self._events.report(EventKind.STORAGE_FAILED, f"{self.server_id} stops: {error}", "§3.8")
+        self._shutdown.failure = self._shutdown.failure or error
         self.halt()
 
     def _fail_after_exception(self, error: BaseException) -> None:
@@ -495,6 +496,13 @@ class RaftNode:
         self.service.end_queries()
         self._stale_reads.release()
         self._shutdown.end()
+        self._shutdown.halted.set()
+
+    async def wait_stopped(self) -> None:
+        """Return when the node has been stopped, or removed from its cluster. Raises the error that has stopped it."""
+        await self._shutdown.halted.wait()
+        if self._shutdown.failure is not None:
+            raise self._shutdown.failure
 
     async def drain(self, *, hand_over: bool = False) -> None:
         """Answer the requests in progress, for at most 1 s, and reject new ones. Replication continues until `stop`."""

@@ -7,10 +7,12 @@ from typing import Final
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.effects import Save, Saved
+from tfraft.core.entry import NO_ENTRIES, Entries
 from tfraft.core.messages import Message
 from tfraft.core.requests import AddServer, Answer, AnswerStatus, ChangeServers, NodeRequest, UpdateServer
 from tfraft.core.state import RaftState, Role
-from tfraft.errors import CorruptState, TfRaftError
+from tfraft.errors import CorruptState, SettingError, TfRaftError
+from tfraft.node.methods import described
 from tfraft.ports import (
     Handler,
     HasSnapshotFiles,
@@ -143,11 +145,23 @@ class ListeningServer:
 def load(state: StateManager, snapshots: SnapshotStore | None, sessions: Sessions) -> LoadedState:
     """Load the log and the latest snapshot, and restore `sessions` from it. Blocks."""
     saved = state.load()
+    _check_loaded(state, saved, Saved)
     latest = None if snapshots is None else snapshots.load()
+    _check_loaded(snapshots, latest, Snapshot)
     check_consistency(saved, latest)
     if latest is not None and snapshots is not None:
         sessions.restore(snapshots.pieces(latest))
     return LoadedState(saved or Saved(), latest)
+
+
+def _check_loaded(adapter: object, loaded: object, kind: type) -> None:
+    """Raise SettingError if the `load` of a user's adapter has returned the wrong type."""
+    method = f"{type(adapter).__name__}.load"
+    if loaded is not None and not isinstance(loaded, kind):
+        raise SettingError(f"{method} must return a {kind.__name__} or None, not {described(loaded)}")
+    entries: object = getattr(loaded, "entries", NO_ENTRIES)
+    if not isinstance(entries, Entries):
+        raise SettingError(f"{method} must return Entries, not {described(entries)}: write Entries.from_rows(entries)")
 
 
 def set_aside(state: Repairable, snapshots: object) -> None:

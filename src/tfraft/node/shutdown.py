@@ -11,6 +11,7 @@ from typing import Final
 from tfraft.core.raft import Raft
 from tfraft.core.requests import TransferLeadership
 from tfraft.core.state import RaftState, Role
+from tfraft.errors import TfRaftError
 from tfraft.ports import Scheduler, Server
 
 HAND_OVER_TIMEOUTS: Final = 2
@@ -35,6 +36,9 @@ class GracefulShutdown:
         """Whether this server shuts down because the cluster has removed it."""
         self.is_drained = False
         """Whether no more requests are accepted."""
+        self.halted = asyncio.Event()
+        self.failure: TfRaftError | None = None
+        """The error that has halted the node, if any."""
 
     async def run(self, patience_s: float) -> None:
         """Transfer leadership, and wait for up to `patience_s` until all proposals of this server are decided.

@@ -54,10 +54,10 @@ def peer_factory(protocol: str, network: MemoryNetwork | None = None) -> PeerFac
 
     Over a MemoryNetwork the address may be empty: then the identifier is the address.
     Raises SettingError for any other protocol, and if `network` is missing or does not apply."""
-    match protocol.lower(), network:
+    match str(protocol).lower(), network:
         case "memory", MemoryNetwork():
             return network.connect
-        case "memory", None:
+        case "memory", _:
             raise SettingError('the peers of "memory" need a network: peer_factory("memory", network)')
         case "tcp", None:
             return client_of(Transport.TCP)

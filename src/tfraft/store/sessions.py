@@ -14,7 +14,7 @@ server that does not support it refuses the snapshot before it reads anything el
 
 import hashlib
 from collections import OrderedDict, deque
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator
 from typing import Final, Protocol, runtime_checkable
 
 import msgspec
@@ -34,6 +34,9 @@ _HEAD = msgspec.msgpack.Decoder(int | tuple[int, int])
 _ROWS = msgspec.msgpack.Decoder(list[SessionRow] | int)
 _ENCODER = msgspec.msgpack.Encoder()
 _SHOWN_CHARACTERS: Final = 1000  # Maximum length of an error message.
+
+FATAL: Final = (MemoryError, PackageMissing, KeyboardInterrupt, SystemExit)
+"""The exceptions in a state machine that affect only one server, and stop it."""
 
 
 class Machine(Protocol):
@@ -259,15 +262,16 @@ class Sessions:
 
     def _execute(self, command: bytes) -> Outcome:
         try:
-            return Outcome(OutcomeKind.DONE, self._machine.apply(command))
-        except (MemoryError, PackageMissing, KeyboardInterrupt, SystemExit):
-            # These errors affect only this server: the others execute the whole command. Returning a result would hide
-            # that.
-            raise
+            response = self._machine.apply(command)
+            if type(response) is not bytes:
+                response = as_bytes(response, self._machine, "apply")
+            return Outcome(OutcomeKind.DONE, response)
+        except FATAL:
+            raise  # The other servers execute the whole command. Returning a result would hide that.
         except BaseException as error:
             # All servers raise at the same point of the command, so they all keep the same partial changes.
             self.error = error
-            return Outcome(OutcomeKind.FAILED, reason=f"{RAISED}{_text_of(error)}")
+            return Outcome(OutcomeKind.FAILED, reason=f"{RAISED}{text_of(error)}")
 
     def _apply_in_session(self, command: CommandEnvelope) -> Outcome:
         session = self._use(command.client_id)
@@ -407,7 +411,17 @@ def _rows(sessions: list[tuple[int, Session]]) -> Iterator[tuple[int, SessionRow
     return (session.to_row(client_id) for client_id, session in sessions)
 
 
-def _text_of(error: BaseException) -> str:
+def as_bytes(result: object, machine: object, method: str) -> bytes:
+    """The result of a method of `machine`, copied if it could change. Raises TypeError unless it consists of bytes."""
+    if isinstance(result, bytes | bytearray | memoryview):
+        return bytes(result)
+    if isinstance(result, Coroutine):
+        result.close()  # Otherwise, Python warns that it was never awaited.
+    found = "None" if result is None else type(result).__name__
+    raise TypeError(f"{type(machine).__name__}.{method} must return bytes, not {found}")
+
+
+def text_of(error: BaseException) -> str:
     """A short text that can be stored in a snapshot, whatever the state machine raised."""
     try:
         return repr(error)[:_SHOWN_CHARACTERS].encode(errors="backslashreplace").decode()

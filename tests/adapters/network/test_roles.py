@@ -84,7 +84,7 @@ def test_each_call_is_in_the_role_table() -> None:
 
 
 def test_each_tcp_request_corresponds_to_a_call_in_the_role_table() -> None:
-    assert {call_of(message) for message in requests._KINDS.values()} <= MINIMUM_RANKS.keys()
+    assert {call_of(message) for message in requests.REQUEST_KINDS.values()} <= MINIMUM_RANKS.keys()
 
 
 def test_batch_needs_the_highest_role_of_its_requests() -> None:

@@ -16,6 +16,9 @@ class BaseServer:
     names."""
 
     def __init__(self, host: str, port: int, advertise: str, cluster_id: str, server_id: ServerId) -> None:
+        if not isinstance(host, str) or host.count(":") == 1 or not isinstance(port, int):  # type: ignore[redundant-expr]
+            example = f'{type(self).__name__}("127.0.0.1", 7001)'
+            raise SettingError(f"expected a host and a port, as in {example}, not {host!r} and {port!r}")
         errors = [
             name_fault("a cluster id", cluster_id),
             name_fault("a server id", server_id),

@@ -11,7 +11,7 @@ from tfraft.adapters.state.replay import Replay
 from tfraft.adapters.state.snapshot_file import mismatch_error
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.effects import Save, Saved
-from tfraft.errors import CorruptSnapshot, StorageFailed
+from tfraft.errors import CorruptSnapshot, SettingError, StorageFailed
 from tfraft.ports import PIECE_BYTES, OnRead, OnSaved, OnSnapshot
 
 
@@ -43,13 +43,19 @@ class MemoryDisk:
         self._state.trim(base)
 
 
+def _given_or_new(disk: object) -> MemoryDisk:
+    if disk is not None and not isinstance(disk, MemoryDisk):
+        raise SettingError(f"disk must be a MemoryDisk, or be left out, not {disk!r}")
+    return disk or MemoryDisk()
+
+
 class MemoryStateManager:
     """A StateManager in memory. Pass a `disk` to keep the state after this manager is closed.
 
     `load` takes over the disk: the manager of an earlier run, whose node was killed, can no longer save."""
 
     def __init__(self, disk: MemoryDisk | None = None) -> None:
-        self._disk = MemoryDisk() if disk is None else disk
+        self._disk = _given_or_new(disk)
 
     def load(self) -> Saved | None:
         """The saved state; None if nothing was ever saved."""
@@ -90,7 +96,7 @@ class MemorySnapshotStore:
     """A SnapshotStore on a `MemoryDisk`. `load` takes over the disk."""
 
     def __init__(self, disk: MemoryDisk | None = None) -> None:
-        self._disk = MemoryDisk() if disk is None else disk
+        self._disk = _given_or_new(disk)
 
     def load(self) -> Snapshot | None:
         """The latest snapshot; None if there is none."""

@@ -21,7 +21,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from random import Random, SystemRandom
-from typing import Any, Final
+from typing import Any, Final, Self
 from weakref import WeakValueDictionary
 
 from tfraft.client.encoded_command import EncodedCommand, prepare
@@ -62,6 +62,7 @@ from tfraft.core.requests import (
     RegisterClient,
 )
 from tfraft.errors import REQUIRES_ROLE, OutcomeUnknown, Unavailable
+from tfraft.node.methods import check_peers
 from tfraft.ports import PeerConnection, PeerFactory
 from tfraft.system import elapsed_s
 
@@ -76,6 +77,13 @@ _OK, _LINEARIZABLE, _STALE = AnswerStatus.OK, Consistency.LINEARIZABLE, Consiste
 """Looking up a member of an enum is slow."""
 
 
+def _as_bytes(what: str, value: object) -> bytes:
+    """Anything else would fail in the network or on the leader, and look like a timeout."""
+    if not isinstance(value, bytes | bytearray | memoryview):
+        raise TypeError(f"{what} must be bytes, not {type(value).__name__}")
+    return bytes(value)
+
+
 class ClusterClient:
     """A client of the servers in `members`, a mapping of id to address. Any number of requests may run concurrently.
 
@@ -84,6 +92,7 @@ class ClusterClient:
     def __init__(
         self, connect: PeerFactory, members: Mapping[ServerId, str], reachability: Callable[[], str] | None = None
     ) -> None:
+        check_peers("connect", connect)
         self.clock: Callable[[], float] = elapsed_s
         self.random: Random = SystemRandom()
         """The simulator replaces these two. The clock also runs while the machine sleeps."""
@@ -243,6 +252,8 @@ class ClusterClient:
         `guard` is called before it is first sent in a session, and may raise an error instead. With `revise`, each
         attempt sends its result instead of `command`."""
         self._check_process()
+        if type(command) is not bytes:
+            command = _as_bytes("a command", command)
         return await self._sessions.apply(command, Deadline(timeout_s), guard, revise)
 
     async def apply_all(self, commands: Sequence[bytes], timeout_s: float = 10.0) -> list[Result]:
@@ -250,8 +261,9 @@ class ClusterClient:
 
         At most `MAX_UNANSWERED` commands."""
         self._check_process()
+        writes = [Write(_as_bytes("a command", command)) for command in commands]
         await self._let_batches_pass()
-        return await self._sessions.results([*map(Write, commands)], Deadline(timeout_s))
+        return await self._sessions.results(writes, Deadline(timeout_s))
 
     async def send_writes(self, writes: Sequence[Write], deadline: Deadline, *, is_retry: bool = False) -> None:
         """Send `writes` in order, until all are settled or one has an unknown outcome; with `is_retry`, continue."""
@@ -342,6 +354,8 @@ class ClusterClient:
 
         Raises `Refused` or `Unavailable`."""
         self._check_process()
+        if type(query) is not bytes:
+            query = _as_bytes("a query", query)
         if consistency is _STALE and asyncio.get_running_loop().time() < self.fresh_until:
             consistency = _LINEARIZABLE
         request, deadline, leader = ClientQuery(query, consistency, max_staleness_s), Deadline(timeout_s), self._leader
@@ -365,6 +379,7 @@ class ClusterClient:
         max_staleness_s: float = 0.0,
     ) -> list[Result]:
         """Send several queries at once, with the rules of `query`. Returns the results, including errors."""
+        queries = [_as_bytes("a query", query) for query in queries]
         return await self.send_reads(queries, Deadline(timeout_s), consistency, max_staleness_s)
 
     async def send_reads(
@@ -496,6 +511,12 @@ class ClusterClient:
         """Wait briefly for the writes in the background."""
         if self._background:
             await asyncio.wait(self._background, timeout=LAST_WRITES_S)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        await self.close()
 
     async def close(self) -> None:
         """Close all connections. Active requests end with an unknown outcome, later ones raise `Unavailable`."""

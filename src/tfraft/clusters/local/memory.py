@@ -34,6 +34,8 @@ from tfraft.core.base import Snapshot
 from tfraft.core.config import IN_PROCESS, RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import SettingError
+from tfraft.node.arguments import check_settings
+from tfraft.node.methods import call_fault
 from tfraft.node.node import RaftNode
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.settings import NodeSettings
@@ -80,6 +82,10 @@ class MemoryCluster(ManagedCluster):
         slow_motion: bool = False,
         objects: Sequence[type[ReplicatedBase]] = (),
     ) -> None:
+        check_settings(config, settings)
+        if fault := call_fault(machine, ()):
+            example = "machine=Account, or machine=lambda: Account(100)"
+            raise SettingError(f"machine creates the state machine of each node, so it {fault}: write {example}")
         self._network = MemoryNetwork()
         super().__init__(
             DirectorySettings.of(ClusterKind.MEMORY, nodes, data, state, fresh),

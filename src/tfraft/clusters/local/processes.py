@@ -28,6 +28,7 @@ from tfraft.core.base import Snapshot
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import SettingError, Unavailable
+from tfraft.node.arguments import check_settings
 from tfraft.node.settings import NodeSettings
 from tfraft.node.status import Event, LogEntry, NodeStatus
 from tfraft.objects.definition import ReplicatedBase
@@ -71,6 +72,7 @@ class ProcessCluster(ManagedCluster):
         redis_port: int | None = None,
         objects: Sequence[type[ReplicatedBase]] = (),
     ) -> None:
+        check_settings(config, settings)
         super().__init__(
             DirectorySettings.of(self.kind, nodes, data, state, fresh),
             self.kind.upper(),

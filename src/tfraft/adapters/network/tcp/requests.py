@@ -1,6 +1,6 @@
 """The bodies of REQUEST and ANSWER frames: messages of raft.proto after a short header. No I/O here.
 
-    REQUEST   number (8 bytes) · kind (1 byte, see _KINDS) · the message of the request
+    REQUEST   number (8 bytes) · kind (1 byte, see REQUEST_KINDS) · the message of the request
     ANSWER    number of the request (8 bytes) · 1 with the last part, else 0 (1 byte) · an Answers message
 
 A REQUEST of kind 11 asks the server to identify itself; the response in its answer is an Identification message. It
@@ -24,7 +24,7 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, NodeRequest
 
 _NUMBER_AND_KIND: Final = Struct("<QB")
 
-_KINDS: Final[dict[int, type[RequestMessage]]] = {
+REQUEST_KINDS: Final[dict[int, type[RequestMessage]]] = {
     1: pb.ClientRequest,
     2: pb.ClientQuery,
     3: pb.ClientBatch,
@@ -36,8 +36,8 @@ _KINDS: Final[dict[int, type[RequestMessage]]] = {
     9: pb.TransferLeadership,
     10: pb.PubSub,
 }
-_KIND_OF: Final = {message: kind for kind, message in _KINDS.items()}
-_QUERY: Final = _KIND_OF[pb.ClientQuery]
+KIND_OF_REQUEST: Final = {message: kind for kind, message in REQUEST_KINDS.items()}
+_QUERY: Final = KIND_OF_REQUEST[pb.ClientQuery]
 _IDENTIFY: Final = 11
 
 
@@ -47,7 +47,7 @@ def write_request(number: int, request: NodeRequest) -> bytes:
         # The usual read has only its first field. Building a message would add a tenth to the cost of a call.
         return _NUMBER_AND_KIND.pack(number, _QUERY) + _first_field(request.query)
     message = protobuf_requests.write_request(request)
-    return _NUMBER_AND_KIND.pack(number, _KIND_OF[type(message)]) + message.SerializeToString()
+    return _NUMBER_AND_KIND.pack(number, KIND_OF_REQUEST[type(message)]) + message.SerializeToString()
 
 
 def _first_field(data: bytes) -> bytes:
@@ -62,9 +62,9 @@ def read_number(body: bytes) -> int:
 def read_request(body: bytes) -> NodeRequest:
     """The request in a REQUEST. Raises `UnfitRequest` if it must be refused, and `MalformedMessage`."""
     _, kind = _numbers_of(body)
-    if kind not in _KINDS:
+    if kind not in REQUEST_KINDS:
         raise UnfitRequest(f"unknown request kind {kind}")
-    message = _KINDS[kind]()
+    message = REQUEST_KINDS[kind]()
     _parse(message, body)
     return protobuf_requests.read_request(message)
 

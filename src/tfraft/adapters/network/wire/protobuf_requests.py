@@ -72,19 +72,19 @@ class UnfitRequest(ValueError):
     """A request that this network cannot carry; the message is the reason for the client."""
 
 
-def write_request(request: NodeRequest) -> RequestMessage:
-    """Encode a request. Raises `UnfitRequest`."""
-    _check(request)
+def write_request(request: NodeRequest, *, has_ports: bool = True) -> RequestMessage:
+    """Encode a request. If the network `has_ports`, addresses must be `host:port`. Raises `UnfitRequest`."""
+    _check(request, has_ports)
     try:
         return _written(request)
     except ValueError as error:  # A negative number, or one of more than 64 bits.
         raise UnfitRequest(str(error)) from None
 
 
-def read_request(message: RequestMessage) -> NodeRequest:
+def read_request(message: RequestMessage, *, has_ports: bool = True) -> NodeRequest:
     """Decode a request. Raises `UnfitRequest`."""
     request = _read(message)
-    _check(request)
+    _check(request, has_ports)
     return request
 
 
@@ -296,7 +296,7 @@ def _read_consistency(written: "pb.Consistency.ValueType") -> Consistency:
     return _READ_CONSISTENCY[written]
 
 
-def _check(request: NodeRequest) -> None:
+def _check(request: NodeRequest, has_ports: bool) -> None:
     """Reject invalid names and addresses, which would otherwise stay in the log."""
     if type(request) is ClientRequest or (type(request) is ClientQuery and request.max_staleness_s == 0):
         return  # Most requests. The rest would add 4 % to the cost of a call.
@@ -307,7 +307,8 @@ def _check(request: NodeRequest) -> None:
                 f"max_staleness_s must be a number of seconds of at least 0, not {query.max_staleness_s}"
             )
     for server, address in _members_in(request):
-        if fault := name_fault("an id", server) or (address and address_fault(address)):
+        in_address = address_fault(address) if has_ports and address else name_fault("an address", address)
+        if fault := name_fault("an id", server) or in_address:
             raise UnfitRequest(fault)
 
 

@@ -1,0 +1,106 @@
+"""Checks the arguments of `RaftNode.create`. Many are first used in an election or a snapshot, long after the start."""
+
+from collections.abc import Iterable
+from typing import Final
+
+from tfraft.core.config import RaftConfig
+from tfraft.core.configuration import Configuration, name_fault
+from tfraft.errors import SettingError
+from tfraft.node.methods import Methods, call_fault, check_methods, check_peers, described
+from tfraft.node.own_machine import OwnMachine, check_machine
+from tfraft.node.service.equipment import Equipment
+from tfraft.node.service.store_service import DEFAULT_MACHINE
+from tfraft.node.settings import NodeSettings
+from tfraft.ports import StateMachine
+from tfraft.store.sessions import Sessions
+
+_SERVER: Final[Methods] = {"start": ("handler",), "stop": ()}
+_STATE: Final[Methods] = {"load": (), "save": ("save", "on_saved"), "wait": (), "close": ()}
+_TRIM: Final[Methods] = {"trim": ("base", "on_trimmed")}
+_SNAPSHOTS: Final[Methods] = {
+    "load": (),
+    "create": ("base",),
+    "read": ("snapshot", "offset", "size_bytes", "on_read"),
+    "pieces": ("snapshot",),
+    "close": (),
+}
+_SCHEDULER: Final[Methods] = {"time": (), "call_soon": ("callback",), "call_at": ("when", "callback")}
+_WHOLE_NUMBERS: Final = ("max_batch_entries", "keep_entries", "snapshot_piece_bytes", "priority", "max_sessions")
+"""These settings become indexes, or fields of messages. The other limits are only compared, so 1e6 works for them."""
+
+
+def check_adapters(server: object, state: object, peers: object, snapshots: object) -> None:
+    """Raise SettingError unless these are a Server, a StateManager, a PeerFactory, and a SnapshotStore or None."""
+    check_methods("server", server, "Server", _SERVER, may_be_async=True)
+    if not isinstance(address := getattr(server, "address", None), str):
+        raise SettingError(f"{type(server).__name__}.address must be a string, not {described(address)}")
+    check_methods("state", state, "StateManager", _STATE)
+    check_peers("peers", peers)
+    if snapshots is not None:
+        check_methods("snapshots", snapshots, "SnapshotStore", _SNAPSHOTS)
+        check_methods("state", state, "StateManager", _TRIM)
+
+
+def check_membership(server_id: object, leader: object, configuration: object) -> None:
+    """Raise SettingError unless these say who the server is, and how it finds its cluster."""
+    if not isinstance(server_id, str) or not server_id:
+        raise SettingError(f'server_id must be a string such as "n1", not {described(server_id)}')
+    if fault := name_fault("a server id", server_id):
+        raise SettingError(fault)
+    _check_flag("leader", leader)
+    _check_type("configuration", configuration, Configuration, 'Configuration.of({"n1": address, ...})')
+    if isinstance(configuration, Configuration):
+        for member in configuration.voters + configuration.learners + configuration.old_voters:
+            if not all(isinstance(part, str) for part in member):
+                raise SettingError(f"the ids and addresses of a configuration must be strings, not {member!r}")
+        if leader and configuration.members not in ((), (server_id,)):
+            raise SettingError("leader=True starts a cluster of one server: leave it out to use the configuration")
+
+
+def check_settings(config: object, settings: object) -> None:
+    """Raise SettingError unless these are a RaftConfig and NodeSettings that a node can use, or None."""
+    _check_type("config", config, RaftConfig, "RaftConfig(...)")
+    _check_type("settings", settings, NodeSettings, "NodeSettings(...)")
+    for name in _WHOLE_NUMBERS:
+        if not isinstance(value := getattr(config, name, getattr(settings, name, 0)), int):
+            raise SettingError(f"{name} must be an integer, not {described(value)}")
+
+
+def check_options(
+    rng: object, observe: object, repair: object, loop: object, equipment: object, metrics: object
+) -> None:
+    """Raise SettingError unless these other arguments of `RaftNode.create` have their types."""
+    if rng is not None and (isinstance(rng, type) or not hasattr(rng, "getrandbits")):
+        raise SettingError(f"rng must be a Random, not {described(rng)}: write random.Random(seed)")
+    if observe is not None and (fault := call_fault(observe, ("event",))):
+        raise SettingError(f"observe {fault}")
+    _check_flag("repair", repair)
+    if loop is not None:
+        check_methods("loop", loop, "Scheduler", _SCHEDULER)
+    _check_type("equipment", equipment, Equipment, "Equipment(...)")
+    if not isinstance(metrics, Iterable):
+        raise SettingError(f"metrics must be a list, not {described(metrics)}")
+
+
+def sessions_for(machine: StateMachine | None, *, has_snapshots: bool) -> Sessions:
+    """The sessions around `machine`, by default a store. Raises SettingError if a node cannot use it."""
+    if machine is None:
+        return Sessions(DEFAULT_MACHINE())
+    check_machine(machine, has_snapshots=has_snapshots)
+    if DEFAULT_MACHINE in type(machine).__mro__:
+        return Sessions(machine)
+    own = OwnMachine(machine)
+    if has_snapshots:
+        own.try_snapshot()
+    return Sessions(own)
+
+
+def _check_type(argument: str, value: object, kind: type, write: str) -> None:
+    if value is not None and not isinstance(value, kind):
+        raise SettingError(f"{argument} must be of type {kind.__name__}, not {described(value)}: write {write}")
+
+
+def _check_flag(argument: str, value: object) -> None:
+    """A string such as "false" from the environment would count as true."""
+    if value not in (True, False, None):
+        raise SettingError(f"{argument} must be True or False, not {described(value)}")

@@ -1,0 +1,253 @@
+"""Protects a node from the mistakes in a user's state machine.
+
+All servers run the same code on the same log. So a mistake that stops one node stops them all, and again after each
+restart. What can be seen in advance is therefore refused at the start, and all else fails only one request, snapshot or
+metric. The exception is `restore`: a node cannot run without its state.
+
+The store has further methods, for expiry, fingerprints and metrics (see `store/sessions.py`). A state machine that
+wraps a store may have them, too. But any class may have a `fingerprint` or `samples` for its own purposes, so such a
+method is only used if its signature fits.
+"""
+
+import inspect
+import logging
+from collections.abc import Callable, Iterable, Iterator, Mapping, Set
+from contextlib import contextmanager
+from typing import Any, Final
+
+from tfraft.errors import DataError, SettingError, TfRaftError
+from tfraft.node.counters import HasMetrics, Sample
+from tfraft.node.methods import Methods, call_fault, check_methods, described
+from tfraft.ports import StateMachine
+from tfraft.store.sessions import (
+    FATAL,
+    AdvancesInSteps,
+    AnswersAtTime,
+    HasFingerprint,
+    HasTime,
+    HasVersions,
+    RestoresInSteps,
+    as_bytes,
+    text_of,
+)
+from tfraft.store.snapshot_pieces import SnapshotGivenUp
+
+logger = logging.getLogger(__name__)
+
+_ALWAYS: Final[Methods] = {"apply": ("command",), "query": ("query",)}
+_FOR_SNAPSHOTS: Final[Methods] = {"snapshot": (), "restore": ("pieces",)}
+_FOR_TIME: Final[Methods] = {"next_deadline_ms": (), "advance": ("time_ms",), "needs_time": ("query", "now_ms")}
+_NO_SNAPSHOT: Final = "exception in %s.snapshot; the log grows until a snapshot succeeds"
+
+
+class _WrongResult(TypeError):
+    """`snapshot` has returned or yielded something that is not bytes."""
+
+
+def check_machine(machine: object, *, has_snapshots: bool) -> None:
+    """Raise SettingError, which names the method, unless `machine` has the methods that its node will call."""
+    check_methods("machine", machine, "StateMachine", _ALWAYS)
+    if has_snapshots:
+        check_methods("machine", machine, "StateMachine", _FOR_SNAPSHOTS)
+    for name in ("apply", "query", "restore"):
+        if inspect.isgeneratorfunction(getattr(machine, name, None)):
+            raise SettingError(f"{type(machine).__name__}.{name} must not contain yield: its body would never run")
+    if isinstance(machine, HasTime):
+        check_methods("machine", machine, "StateMachine", _FOR_TIME)
+
+
+class OwnMachine:
+    """Has all the methods that a node may call, and passes them on to `machine` as far as it has them."""
+
+    def __init__(self, machine: StateMachine) -> None:
+        self.machine = machine
+        self._name = type(machine).__name__
+        self._reported: set[str] = set()
+        self._timed = machine if isinstance(machine, HasTime) else None
+        has_time = self._timed is not None
+        self._advance_some = self._optional(
+            has_time and isinstance(machine, AdvancesInSteps), "advance_some", "time_ms"
+        )
+        self._query_at = self._optional(has_time and isinstance(machine, AnswersAtTime), "query_at", "query", "now_ms")
+        self._query_locally = self._optional(has_time, "query_locally", "query", "now_ms")
+        self._restoring = self._optional(isinstance(machine, RestoresInSteps), "restoring", "pieces")
+        self._fingerprint = self._optional(isinstance(machine, HasFingerprint), "fingerprint", "fingerprint")
+        self._samples = self._optional(isinstance(machine, HasMetrics), "samples")
+        has_versions = isinstance(machine, HasVersions) and type(machine.newest_version) is int
+        self._versioned: Any = machine if has_versions else None
+
+    def _optional(self, may_have: bool, name: str, *parameters: str) -> Callable[..., Any] | None:
+        method: object = getattr(self.machine, name, None) if may_have else None
+        if not callable(method):
+            return None
+        if fault := call_fault(method, parameters):
+            logger.warning("the node does not call %s.%s: for that, it %s", self._name, name, fault)
+            return None
+        return method
+
+    @contextmanager
+    def _only_logged(self, method: str) -> Iterator[None]:
+        """Continue after an exception. Only the first of each method is logged, as it may recur in every turn."""
+        try:
+            yield
+        except (*FATAL, GeneratorExit):
+            raise
+        except BaseException:
+            if method not in self._reported:
+                self._reported.add(method)
+                logger.exception("exception in %s.%s; the node continues without its result", self._name, method)
+
+    # --- Commands and queries ---
+
+    def apply(self, command: bytes) -> bytes:
+        """See `StateMachine`. Raises TypeError if the result is not bytes."""
+        return as_bytes(self.machine.apply(command), self.machine, "apply")
+
+    def query(self, query: bytes) -> bytes:
+        """See `StateMachine`. Raises TypeError if the answer is not bytes."""
+        return as_bytes(self.machine.query(query), self.machine, "query")
+
+    def query_at(self, query: bytes, now_ms: int) -> bytes | None:
+        """See `AnswersAtTime`."""
+        if self._query_at is None:
+            return None if self.needs_time(query, now_ms) else self.query(query)
+        response = self._query_at(query, now_ms)
+        return None if response is None else as_bytes(response, self.machine, "query_at")
+
+    def query_locally(self, query: bytes, now_ms: int) -> bytes:
+        """Answer a query without waiting for log time."""
+        if self._query_locally is None:
+            return self.query(query)
+        return as_bytes(self._query_locally(query, now_ms), self.machine, "query_locally")
+
+    # --- Snapshots ---
+
+    def try_snapshot(self) -> None:
+        """Request the first piece of a snapshot, so that a mistake shows now and not days later.
+
+        Raises SettingError if it is not bytes. An exception is only logged: it may depend on the state."""
+        try:
+            next(self._pieces(), None)
+        except _WrongResult as error:
+            raise SettingError(str(error)) from None
+        except FATAL:
+            raise
+        except BaseException:
+            logger.exception(_NO_SNAPSHOT, self._name)
+
+    def snapshot(self) -> Iterator[bytes]:
+        """See `StateMachine`. Raises only an `Exception`, after which the node keeps its log and continues."""
+        try:
+            yield from self._pieces()
+        except (*FATAL, GeneratorExit, SnapshotGivenUp):
+            raise
+        except BaseException as error:
+            logger.exception(_NO_SNAPSHOT, self._name)
+            raise RuntimeError(f"{self._name}.snapshot has failed: {text_of(error)}") from error
+
+    def _pieces(self) -> Iterator[bytes]:
+        pieces: object = self.machine.snapshot()
+        if isinstance(pieces, bytes | bytearray | memoryview):
+            pieces = [pieces]
+        if isinstance(pieces, str | Mapping | Set) or not isinstance(pieces, Iterable):
+            _discard(pieces)
+            raise _WrongResult(f"{self._name}.snapshot must yield bytes, but has returned {described(pieces)}")
+        for piece in pieces:
+            if not isinstance(piece, bytes | bytearray | memoryview):
+                raise _WrongResult(f"{self._name}.snapshot must yield bytes, not {type(piece).__name__}")
+            yield bytes(piece)
+
+    def restore(self, pieces: Iterable[bytes]) -> None:
+        """See `StateMachine`. Raises only TfRaftError."""
+        for _ in self.restoring(pieces):
+            pass
+
+    def restoring(self, pieces: Iterable[bytes]) -> Iterator[None]:
+        """See `RestoresInSteps`. A mistake in the code is not `CorruptState`: a repair would set good data aside."""
+        try:
+            if self._restoring is not None:
+                yield from self._restoring(pieces)
+                return
+            restore: Callable[..., object] = self.machine.restore
+            unread = (piece for piece in pieces)
+            if _discard(restore(unread)):
+                raise TypeError("it must do its work before it returns, without async or yield")
+            if inspect.getgeneratorstate(unread) == inspect.GEN_CREATED and any(unread):
+                raise TypeError("it has not read the pieces of the snapshot")
+        except (*FATAL, GeneratorExit, TfRaftError):
+            raise
+        except BaseException as error:
+            method = f"{self._name}.{'restore' if self._restoring is None else 'restoring'}"
+            remedy = "The snapshot is unchanged: correct the method, and start the node again"
+            raise DataError(f"{method} has failed: {text_of(error)}. {remedy}") from error
+
+    # --- Time ---
+
+    def next_deadline_ms(self) -> int | None:
+        """See `HasTime`."""
+        if self._timed is not None:
+            with self._only_logged("next_deadline_ms"):
+                deadline_ms = self._timed.next_deadline_ms()
+                return None if deadline_ms is None else int(deadline_ms)
+        return None
+
+    def needs_time(self, query: bytes, now_ms: int) -> bool:
+        """See `HasTime`."""
+        return self._timed is not None and self._timed.needs_time(query, now_ms)
+
+    def advance(self, time_ms: int) -> None:
+        """See `HasTime`."""
+        if self._timed is not None:
+            with self._only_logged("advance"):
+                self._timed.advance(time_ms)
+
+    def advance_some(self, time_ms: int) -> bool:
+        """See `AdvancesInSteps`."""
+        if self._advance_some is not None:
+            with self._only_logged("advance_some"):
+                return self._advance_some(time_ms) is True
+        self.advance(time_ms)
+        return False
+
+    # --- Versions, fingerprints and metrics ---
+
+    @property
+    def newest_version(self) -> int:
+        """See `HasVersions`; 0 if the state machine has none."""
+        return 0 if self._versioned is None else int(self._versioned.newest_version)
+
+    @property
+    def version(self) -> int:
+        """See `HasVersions`."""
+        return 0 if self._versioned is None else int(self._versioned.version)
+
+    @version.setter
+    def version(self, version: int) -> None:
+        if self._versioned is not None:
+            self._versioned.version = version
+
+    def fingerprint(self, fingerprint: object) -> Iterator[None]:
+        """See `HasFingerprint`."""
+        if self._fingerprint is not None:
+            with self._only_logged("fingerprint"):
+                try:
+                    yield from self._fingerprint(fingerprint)
+                    return
+                except SnapshotGivenUp:
+                    pass
+        raise SnapshotGivenUp("the state machine has no fingerprint now")
+
+    def samples(self) -> list[Sample]:
+        """See `HasMetrics`."""
+        if self._samples is not None:
+            with self._only_logged("samples"):
+                return [(str(name), dict(labels), float(value)) for name, labels, value in self._samples()]
+        return []
+
+
+def _discard(result: object) -> bool:
+    """Close `result` if it is a coroutine or a generator, whose body has not run. Returns whether it is."""
+    if inspect.iscoroutine(result) or inspect.isgenerator(result):
+        result.close()
+        return True
+    return False

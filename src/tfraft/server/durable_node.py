@@ -1,0 +1,106 @@
+"""start_node: a node for a user's own state machine, with the write-ahead log, snapshot files and TCP."""
+
+import logging
+import os
+from collections.abc import Callable, Mapping
+from pathlib import Path
+
+from tfraft.adapters.network.tcp.server import TcpServer, connector
+from tfraft.adapters.network.wire.names import address_fault
+from tfraft.adapters.state.snapshots import FileSnapshotStore
+from tfraft.adapters.state.wal import WalStateManager
+from tfraft.core.config import RaftConfig
+from tfraft.core.configuration import Configuration, ServerId
+from tfraft.errors import SettingError
+from tfraft.node.methods import described
+from tfraft.node.node import RaftNode
+from tfraft.node.settings import NodeSettings
+from tfraft.node.status import Event, EventKind
+from tfraft.ports import StateMachine
+from tfraft.server.addresses import host_of, is_loopback, port_of
+
+logger = logging.getLogger(__name__)
+
+_LEVELS = {EventKind.STORAGE_FAILED: logging.ERROR, EventKind.DAMAGED: logging.WARNING}
+
+
+async def start_node(
+    server_id: ServerId,
+    members: Mapping[ServerId, str],
+    data: str | Path,
+    machine: StateMachine,
+    *,
+    join: bool = False,
+    repair: bool = False,
+    listen: str = "",
+    insecure: bool = False,
+    config: RaftConfig | None = None,
+    settings: NodeSettings | None = None,
+    observe: Callable[[Event], None] | None = None,
+) -> RaftNode:
+    """Start one server of a durable cluster that replicates `machine`, a new object. Use the node with `async with`.
+
+    `members` maps ids to `host:port`. The servers of a new cluster all need the same ones; after that, the log says who
+    is a member. With `join`, a new server instead waits for `AddServer`. `data` is the directory of this server alone.
+    With `repair`, damaged data are set aside and fetched from the other servers. Events are logged, or passed to
+    `observe`.
+
+    The node listens at its address in `members`, or at `listen`. It has no TLS and no passwords, so any address other
+    than loopback needs `insecure=True`.
+
+    Raises SettingError for invalid arguments or an address in use, and DataError if `data` cannot be used."""
+    _check_members(server_id, members)
+    _check_directory(data)
+    for name, flag in (("join", join), ("insecure", insecure)):
+        if flag not in (True, False):
+            raise SettingError(f"{name} must be True or False, not {described(flag)}")
+    listen = _checked_address(listen or members[server_id])
+    if not (insecure or is_loopback(host_of(listen))):
+        raise SettingError(
+            f"{listen} accepts other machines, and anyone who can connect to the port controls the cluster. "
+            "In a network that you trust, pass insecure=True"
+        )
+    node = await RaftNode.create(
+        server_id,
+        TcpServer(host_of(listen), port_of(listen), advertise=members[server_id], server_id=server_id),
+        WalStateManager(server_id, data),
+        connector("", server_id),
+        snapshots=FileSnapshotStore(data),
+        configuration=None if join else Configuration.of(members),
+        machine=machine,
+        config=config,
+        settings=settings,
+        observe=_log if observe is None else observe,
+        repair=repair,
+    )
+    known = node.raft.state.configuration.address_of(server_id)
+    if known not in ("", members[server_id]):
+        text = "%s runs at %s, but the other servers look for it at %s: send UpdateServer, or use that address"
+        logger.warning(text, server_id, members[server_id], known)
+    return node
+
+
+def _check_members(server_id: object, members: object) -> None:
+    if not isinstance(members, Mapping):
+        raise SettingError(f'members must be a dict such as {{"n1": "127.0.0.1:7001"}}, not {described(members)}')
+    if not isinstance(server_id, str) or server_id not in members:
+        raise SettingError(f"server_id must be one of the members {list(members)}, not {described(server_id)}")
+    if len({*map(_checked_address, members.values())}) < len(members):
+        raise SettingError(f"each member needs an address of its own: {dict(members)}")
+
+
+def _check_directory(data: object) -> None:
+    if not isinstance(data, str | os.PathLike) or data == "":
+        raise SettingError(f"data must be the path of a directory, not {described(data)}")
+
+
+def _checked_address(address: object) -> str:
+    if not isinstance(address, str):
+        raise SettingError(f'an address must be a string such as "127.0.0.1:7001", not {described(address)}')
+    if fault := address_fault(address):
+        raise SettingError(fault)
+    return address
+
+
+def _log(event: Event) -> None:
+    logger.log(_LEVELS.get(event.kind, logging.INFO), "%s", event.text)
