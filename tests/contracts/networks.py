@@ -2,21 +2,20 @@
 
 import asyncio
 from abc import ABC, abstractmethod
-from collections.abc import AsyncIterator, Callable, Coroutine
-from contextlib import asynccontextmanager
+from collections.abc import Callable, Coroutine
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
 from tests.support.certificates import of_server
-from tests.support.recorder import Recorder, run
+from tests.support.recorder import run
 from tests.support.steady_uvloop import SteadyUvloop
 from tfraft.adapters.network import memory
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.grpc import server as grpc
 from tfraft.adapters.network.tcp import server as tcp
-from tfraft.ports import PeerConnection, PeerFactory, Server
+from tfraft.ports import PeerFactory, Server
 
 
 class Network(ABC):
@@ -129,28 +128,3 @@ NETWORKS: list[Callable[[], Network]] = [
     GrpcToTcpServerWithUvloop,
     Tls,
 ]
-
-
-async def started(network: Network, handler: Recorder, address: str = "") -> Server:
-    server = network.server(address) if address else network.server()
-    await server.start(handler)
-    return server
-
-
-async def unused_address(network: Network) -> str:
-    """An address without a server: one has just stopped there."""
-    server = await started(network, Recorder())
-    await server.stop()
-    return server.address
-
-
-@asynccontextmanager
-async def connected(network: Network, handler: Recorder) -> AsyncIterator[tuple[Server, PeerConnection]]:
-    """A running server and a connection to it; both are closed at the end."""
-    server = await started(network, handler)
-    peer = network.connect("n2", server.address)
-    try:
-        yield server, peer
-    finally:
-        await peer.close()
-        await server.stop()

@@ -1,126 +1,120 @@
-"""Contract tests for every network: start, stop and reconnection (`Server` and `PeerConnection` in ports.py)."""
+"""The contract of Server and PeerConnection, for each of our networks, and what only ours promise."""
 
-from functools import partial
+import asyncio
 
 import pytest
 
-from tests.contracts.networks import Network, connected, started, unused_address
-from tests.contracts.traffic import ANSWERS, REQUESTS, heartbeat
+from tests.contracts.networks import NETWORKS
 from tests.support.recorder import Recorder, eventually
-from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.adapters.network.links import Links
+from tfraft.core.requests import Answer, AnswerStatus, ClientQuery
 from tfraft.errors import TfRaftError
+from tfraft.ports import PeerConnection
+from tfraft.testing.contracts import NetworkContract
+from tfraft.testing.contracts.network import connected, started, unused_address
+from tfraft.testing.contracts.traffic import ANSWERS, REQUESTS, heartbeat
+from tfraft.trace import step
 
 
-def test_a_connection_reconnects_after_the_server_has_restarted_at_the_same_address(network: Network) -> None:
-    async def scenario() -> None:
-        first = Recorder()
-        server = await started(network, first)
-        peer = network.connect("n2", server.address)
-        peer.send(heartbeat(1))
-        await first.until(lambda: first.messages)
-        await server.stop()
-        peer.send(heartbeat(2))
+class TestOurs(NetworkContract):
+    @pytest.fixture(params=NETWORKS, autouse=True)
+    def network(self, request):
+        self._network = request.param()
+        yield self._network
+        self._network.end()
 
-        second = Recorder(answer=lambda _: ANSWERS[0])
-        server = await started(network, second, server.address)
-        await eventually(lambda: second.messages, meanwhile=lambda: peer.send(heartbeat(3)))
-        assert (await peer.request(REQUESTS[0], 20)) == ANSWERS[0]
-        assert first.messages == [heartbeat(1)]
-        await peer.close()
-        await server.stop()
+    def server(self, address):
+        return self._network.server(address) if address else self._network.server()
 
-    network.run(scenario())
+    def connect(self, server_id, address):
+        return self._network.connect(server_id, address)
 
+    def run(self, scenario):
+        self._network.run(scenario)
 
-def test_a_stopped_server_can_start_again(network: Network) -> None:
-    async def scenario() -> None:
-        received = Recorder()
-        server = await started(network, Recorder())
-        address = server.address
-        await server.stop()
-        await server.start(received)
-        assert server.address == address
-        peer = network.connect("n2", address)
-        peer.send(heartbeat())
-        await received.until(lambda: received.messages)
-        await peer.close()
-        await server.stop()
-
-    network.run(scenario())
-
-
-def test_a_connection_can_be_closed_twice_and_sends_nothing_afterwards(network: Network) -> None:
-    async def scenario() -> None:
-        received = Recorder(answer=lambda _: ANSWERS[0])
-        server = await started(network, received)
-        peer, other = network.connect("n2", server.address), network.connect("n2", server.address)
-        peer.send(heartbeat(1))
-        await received.until(lambda: received.messages)
-        await peer.close()
-        await peer.close()
-        peer.send(heartbeat(2))
-        assert await peer.request(REQUESTS[0], 20) == Answer(AnswerStatus.NOT_LEADER)
-        other.send(heartbeat(3))
-        await received.until(lambda: heartbeat(3) in received.messages)
-        assert received.messages == [heartbeat(1), heartbeat(3)]
-        assert received.requests == []
-        await other.close()
-        await server.stop()
-
-    network.run(scenario())
-
-
-def test_an_unused_connection_can_be_closed_and_sends_nothing_afterwards(network: Network) -> None:
-    async def scenario() -> None:
-        peer = network.connect("n2", await unused_address(network))
-        await peer.close()
-        peer.send(heartbeat())
-
-    network.run(scenario())
-
-
-def test_a_server_can_be_stopped_twice_and_receives_nothing_afterwards(network: Network) -> None:
-    async def scenario() -> None:
-        received = Recorder()
-        async with connected(network, received) as (server, peer):
+    def test_a_message_to_a_stopped_server_is_dropped(self) -> None:
+        async def scenario() -> None:
+            address = await unused_address(self)
+            peer = self.connect("n2", address)
             peer.send(heartbeat(1))
-            await received.until(lambda: received.messages)
-            await server.stop()
-            await server.stop()
+            assert (await peer.request(ClientQuery(b"now it was dropped"), 20)).status is AnswerStatus.NOT_LEADER
+            await asyncio.sleep(0.02)
             peer.send(heartbeat(2))
-            assert (await peer.request(REQUESTS[0], 20)).status in (AnswerStatus.NOT_LEADER, AnswerStatus.TIMEOUT)
-            assert received.messages == [heartbeat(1)]
-            assert received.requests == []
+            received = Recorder()
+            server = await started(self, received, address)
+            await eventually(lambda: received.messages, meanwhile=lambda: peer.send(heartbeat(3)))
+            assert received.messages[0] == heartbeat(3)
+            await peer.close()
+            await server.stop()
 
-    network.run(scenario())
+        self.run(scenario())
 
+    def test_the_error_for_an_address_in_use_says_so(self):
+        async def scenario():
+            server = await started(self, Recorder())
+            with pytest.raises(TfRaftError, match=r"already|in use"):
+                await started(self, Recorder(), server.address)
+            await server.stop()
 
-def test_a_server_that_never_started_can_be_stopped(network: Network) -> None:
-    network.run(network.server().stop())
+        self.run(scenario())
 
+    @pytest.mark.ci
+    def test_a_full_queue_drops_new_messages(self, network):
+        async def scenario() -> None:
+            received = Recorder()
+            async with connected(self, received) as (_, peer):
+                for number in range(network.max_waiting_messages + 1_000):
+                    peer.send(heartbeat(number))
+                last = heartbeat(10**9)
+                await eventually(lambda: last in received.messages[-1:], meanwhile=lambda: peer.send(last))
+                kept = [message for message in received.messages if message != last]
+                assert kept == [heartbeat(number) for number in range(network.max_waiting_messages)]
 
-def test_an_address_is_in_use_while_its_server_runs_and_free_afterwards(network: Network) -> None:
-    async def scenario() -> None:
-        server = await started(network, Recorder())
-        with pytest.raises(TfRaftError, match=r"already|in use"):
-            await started(network, Recorder(), server.address)
-        await server.stop()
-        await (await started(network, Recorder(), server.address)).stop()
+        network.run(scenario())
 
-    network.run(scenario())
+    def test_a_blocked_link_loses_messages_in_one_direction_only_until_it_is_cleared(self, network):
+        async def scenario() -> None:
+            links = Links("n1")
+            blocked, open_ = Recorder(answer=lambda _: ANSWERS[0]), Recorder()
+            servers = [await started(self, blocked), await started(self, open_)]
+            connect = links.wrap(network.connect)
+            peers = [connect("n2", servers[0].address), connect("n3", servers[1].address)]
+            links.set_faults(step.Network(cuts=[("n1", "n2")]))
+            for peer in peers:
+                peer.send(heartbeat(1))
+            assert await peers[0].request(REQUESTS[0], 0.05) == Answer(AnswerStatus.NOT_LEADER)
+            await open_.until(lambda: open_.messages)
+            links.set_faults(step.Network())
+            peers[0].send(heartbeat(2))
+            await blocked.until(lambda: blocked.messages)
+            assert blocked.messages == [heartbeat(2)]
+            assert await peers[0].request(REQUESTS[0], 20) == ANSWERS[0]
+            assert blocked.requests == REQUESTS[:1]
+            for closing in [*(peer.close() for peer in peers), *(server.stop() for server in servers)]:
+                await closing
 
+        network.run(scenario())
 
-def test_each_server_in_a_process_receives_only_its_own_messages(network: Network) -> None:
-    async def scenario() -> None:
-        handlers = [Recorder() for _ in range(3)]
-        servers = [await started(network, handler) for handler in handlers]
-        peers = [network.connect(f"n{number}", server.address) for number, server in enumerate(servers)]
-        for number, peer in enumerate(peers):
-            peer.send(heartbeat(number))
-        for number, handler in enumerate(handlers):
-            await handler.until(partial(len, handler.messages))
-            assert handler.messages == [heartbeat(number)]
-        for closing in [*(peer.close() for peer in peers), *(server.stop() for server in servers)]:
-            await closing
+    @pytest.mark.ci
+    def test_a_delayed_link_is_slow_and_keeps_the_order(self, network):
+        async def scenario() -> None:
+            links = Links("n1")
+            received = Recorder(answer=lambda _: ANSWERS[0])
+            server = await started(self, received)
+            peer: PeerConnection = links.wrap(network.connect)("n2", server.address)
+            now = asyncio.get_running_loop().time
+            begin = now()
+            links.set_faults(step.Network(injected=[step.InjectedFault("slow", ("n2",), 0.2)]))
+            sent = [heartbeat(number) for number in range(5)]
+            for message in sent:
+                peer.send(message)
+            await received.until(lambda: len(received.messages) == 5)
+            assert round(now() - begin, 3) >= 0.2
+            assert received.messages == sent
+            begin = now()
+            assert await peer.request(REQUESTS[0], 20) == ANSWERS[0]
+            assert round(now() - begin, 3) >= 0.2
+            await peer.close()
+            await server.stop()
 
-    network.run(scenario())
+        network.run(scenario())

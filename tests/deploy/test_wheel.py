@@ -129,3 +129,10 @@ def test_commands_of_the_readme_install_the_program(tmp_path):
     script = f"{script}\ncommand -v tf-raft".replace("python3", sys.executable)
     printed = subprocess.check_output(["sh", "-c", script], cwd=ROOT, env=environ, text=True, timeout=PATIENCE_S)
     assert printed.splitlines()[-2:] == [f"tf-raft {__version__}", f"{tmp_path}/tf-raft-env/bin/tf-raft"]
+
+
+@pytest.mark.ci
+def test_wheel_contains_the_contracts_and_does_not_install_pytest(program, environ, tmp_path):
+    script = "from importlib.util import find_spec as f; print(bool(f('tfraft.testing.contracts')), f('pytest'))"
+    printed = subprocess.check_output([program.with_name("python"), "-c", script], cwd=tmp_path, env=environ)
+    assert printed == b"True None\n"

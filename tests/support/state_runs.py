@@ -1,10 +1,8 @@
 """Runs of one server on its disk, for the tests of state managers."""
 
 import asyncio
-from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration
@@ -12,8 +10,7 @@ from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import TfRaftError
 from tfraft.ports import StateManager
-
-T = TypeVar("T")
+from tfraft.testing.recorder import answer_of
 
 
 def entry(data: bytes, term: int = 1, kind: EntryKind = EntryKind.COMMAND) -> Entry:
@@ -27,13 +24,6 @@ def entries(term: int, *data: bytes) -> Entries:
 BASE = Base(0, 0, Configuration.of({"n1": ":1"}))
 SMALL = Save(1, "n1", 1, Entries.of(entry(b"", kind=EntryKind.NO_OP), entry(b"hello")), BASE)
 STORED = Saved(SMALL.current_term, SMALL.voted_for, BASE, SMALL.entries)
-
-
-async def answer_of(ask: Callable[[Callable[[T], None]], None]) -> T:
-    """The argument of the callback that is passed to `ask`."""
-    answer: asyncio.Future[T] = asyncio.get_running_loop().create_future()
-    ask(answer.set_result)
-    return await asyncio.wait_for(answer, 60)
 
 
 async def acknowledged(manager: StateManager, save: Save) -> TfRaftError | None:

@@ -6,7 +6,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.contracts.traffic import ANSWERS, REQUESTS
 from tests.properties.test_requests_wire import REQUESTS as STRATEGIES
 from tests.properties.test_requests_wire import plain_answers
 from tfraft.adapters.network.tcp.frames import MAX_FRAME_BYTES, FrameKind, FrameReader, frame
@@ -15,6 +14,7 @@ from tfraft.adapters.network.wire import protobuf_requests
 from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.protobuf_requests import PIECE_BYTES, UnfitRequest
 from tfraft.core.requests import AddServer, Answer, AnswerStatus, ClientQuery, ClientRequest, NodeRequest
+from tfraft.testing.contracts.traffic import ANSWERS, REQUESTS
 
 MIB = 1024 * 1024
 

@@ -1,50 +1,14 @@
 """Writing and reading snapshots, for the tests of snapshot stores."""
 
 import asyncio
-from functools import partial
 from pathlib import Path
 
-from tests.support.state_runs import answer_of
-from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.state.segments_on_disk import LogFiles
 from tfraft.adapters.state.snapshots import FileSnapshotStore
-from tfraft.core.base import Base, Snapshot
-from tfraft.core.configuration import Configuration
-from tfraft.errors import TfRaftError
-from tfraft.ports import SnapshotStore, SnapshotWriter
+from tfraft.core.base import Snapshot
+from tfraft.testing.contracts.snapshot_store import VOTERS, base_at, finish, made, read, snapshot_of, write
 
-VOTERS = Configuration.of({"n1": "h:1", "n2": "h:2"}, ["n3"], removed=["n0"])
-
-
-def base_at(index: int, term: int = 2) -> Base:
-    return Base(index, term, VOTERS, index // 2)
-
-
-def snapshot_of(index: int, data: bytes) -> Snapshot:
-    return Snapshot(base_at(index), len(data), crc32c(data))
-
-
-async def write(writer: SnapshotWriter, *pieces: bytes) -> None:
-    for piece in pieces:
-        assert await answer_of(partial(writer.write, piece)) is None
-
-
-async def finish(writer: SnapshotWriter, expected: Snapshot | None = None) -> Snapshot | TfRaftError:
-    return await answer_of(partial(writer.finish, expected))
-
-
-async def made(store: SnapshotStore, index: int, *pieces: bytes) -> Snapshot:
-    """Write a snapshot of these pieces."""
-    writer = store.create(base_at(index))
-    await write(writer, *pieces)
-    snapshot = await finish(writer)
-    assert isinstance(snapshot, Snapshot)
-    return snapshot
-
-
-async def read(store: SnapshotStore, snapshot: Snapshot, offset: int, size: int) -> bytes | None:
-    return await answer_of(partial(store.read, snapshot, offset, size))
-
+__all__ = ["NAME", "VOTERS", "base_at", "finish", "found", "made", "make", "names_in", "read", "snapshot_of", "write"]
 
 # --- Snapshots in files ---
 
