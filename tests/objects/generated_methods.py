@@ -55,6 +55,26 @@ class Order(pydantic.BaseModel):
 
 
 @dataclass
+class Booked:
+    count: int
+    at: datetime
+
+
+@dataclass
+class Cancelled(Booked):
+    def __eq__(self, other):
+        return isinstance(other, Booked) and self.count == other.count
+
+
+class Reorder(Order):
+    pass
+
+
+class Ticket(pydantic.BaseModel):
+    order: Order | Reorder
+
+
+@dataclass
 class Fields:
     number: int = 0
     text: str = "x"
@@ -82,6 +102,8 @@ class Fields:
     prices: MutableSet[Price] = field(default_factory=set)
     queue: MutableSequence[int] = field(default_factory=list)
     history: MutableSequence[Item] = field(default_factory=list)
+    events: list[Booked | Cancelled | Item | Ticket | int | None] = field(default_factory=list)
+    last_events: dict[str, Booked | Cancelled | Item | Ticket | int | None] = field(default_factory=dict)
 
     def execute(self, body, given):
         """The values that the body shows. It has the argument `given`."""
@@ -137,7 +159,10 @@ PLACES = {
     "pair": "self.pair",
     "cart": "self.cart; self.cart; self.other_cart; self.carts[<str>]",
     "history": "self.history",
+    "event": "self.events[<index>]; self.last_events[<str>]",
     **{name: f"self.{name}" for name in "carts lists items orders by_price by_amount by_time loose".split()},  # noqa: SIM905
+    "events": "self.events",
+    "last_events": "self.last_events",
 }
 VALUES = {
     "int": "0; 1; 2; -1",
@@ -166,6 +191,9 @@ VALUES = {
     "cart": "{}; {<str>: <int>, 'b': 2}; dict(<cart>); {**<cart>}; (<cart> | <cart>); Counter('aab'); "
     "defaultdict(int, <cart>); OrderedDict(<cart>)",
     "history": "[<item>, <item>]; (self.history)[<slice>]",
+    "event": "Booked(<int>, <time>); Cancelled(<int>, <time>); <item>; <int>; None; Ticket(order=<order>); "
+    "Ticket(order=Reorder(at=<time>))",
+    "events": "[<event>, <event>]; list(self.last_events.values())",
     "lists": "defaultdict(list); dict.fromkeys([0, 1], <ints>); dict(enumerate(self.grid))",
 }
 MAPPINGS = {
@@ -178,6 +206,7 @@ MAPPINGS = {
     "by_amount": ("amount", "int"),
     "by_time": ("time", "job"),
     "loose": ("key", "any"),
+    "last_events": ("str", "event"),
 }
 OF_MAPPINGS = (
     "@[<K>] = <V>; @[<K>] = <V>; @[<K>] = <V>; @.setdefault(<K>, <V>); del @[<K>]; show(@.pop(<K>, 0)); @.clear(); "
@@ -202,6 +231,7 @@ OPERATIONS = {
     **{name: OF_MAPPINGS.replace("<K>", f"<{k}>").replace("<V>", f"<{v}>") for name, (k, v) in MAPPINGS.items()},
     **{name: OF_LISTS.replace("<V>", f"<{v}>") for name, v in [("ints", "int"), ("grid", "ints"), ("history", "item")]},
     **{name: OF_SETS.replace("<V>", f"<{v}>") for name, v in [("set", "int"), ("times", "time"), ("prices", "price")]},
+    "events": OF_LISTS.replace("<V>", "<event>"),
     "int": "@ += 1; raise LookupError(@); @ = 'text'",
     "item": "@.count += 1; @.marks.append(<int>); @.undeclared = 1",
     "any": "@.append(<any>); @['k'] = <any>",

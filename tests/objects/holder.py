@@ -1,6 +1,7 @@
 """Objects in memory whose methods are given as functions."""
 
 from tfraft import Replicated, command, query
+from tfraft.objects.definition import type_of
 from tfraft.store import registry
 
 
@@ -43,3 +44,22 @@ def holder(annotation, **default):
     """`change` and `look` of an object whose field `x` has this type."""
     one = Holder({"x": annotation}, **default)
     return one.change, one.look
+
+
+def echoing(annotation, *, result=None):
+    """An object whose `echo` returns its argument. `from_json` does the same for the JSON of a Redis client."""
+    received = []
+
+    class Echo(Replicated):
+        @query
+        def echo(self, value: annotation) -> result or annotation:
+            received.append(value)
+            return value
+
+        def from_json(self, text):
+            caller = self._backing
+            with caller._errors_decoded(type_of(Echo).methods["echo"]):
+                caller.channel.execute([b"EVALMETHOD", b"Echo", b"echo", b'{"value": %b}' % text.encode()])
+            return received[-1]
+
+    return Echo.in_memory()

@@ -8,7 +8,8 @@ from collections.abc import MutableSequence, MutableSet
 from dataclasses import dataclass, field, make_dataclass
 from datetime import datetime
 from decimal import Decimal
-from enum import Enum
+from enum import Enum, Flag
+from functools import cached_property
 from types import SimpleNamespace
 from typing import ClassVar, Final
 from uuid import UUID, uuid4
@@ -66,6 +67,59 @@ def test_constants_of_the_class_can_be_used_and_the_application_can_change_them(
     one.change(lambda self: self.log.debug(self.RATES))
     one.cls.RATES["USD"] = 2
     assert one.change(lambda self: self.RATES["USD"]) == 2
+
+
+class Access(Flag):
+    READ, WRITE = 1, 2
+
+
+class Table:
+    def __init__(self):
+        self.rows = [1, 2]
+
+    @cached_property
+    def total(self):
+        return sum(self.rows)
+
+
+@dataclass
+class Rates:
+    rows: list[int]
+    total = cached_property(lambda self: sum(self.rows))
+
+
+@pytest.mark.parametrize(
+    ("value", "use", "expected"),
+    [
+        (Access.READ, lambda x: ~x, Access.WRITE),
+        (Table(), lambda x: x.total, 3),
+        (Rates([1, 2]), lambda x: x.total, 3),
+        ({"a": Rates([1, 2])}, lambda x: x["a"].total, 3),
+    ],
+)
+def test_a_constant_may_cache_a_result(value, use, expected):
+    assert Holder({}, x=value, __module__=__name__).change(lambda self: use(self.x)) == expected
+
+
+def test_a_cached_result_does_not_hide_a_change_of_a_constant():
+    with pytest.raises(CommandError, match="is an attribute of the class"):
+        Holder({}, x=Table(), __module__=__name__).change(lambda self: setattr(self.x, "last", self.x.total))
+
+
+@dataclass(slots=True)
+class Anyone:
+    count: int = 0
+
+    def __eq__(self, other):
+        return True
+
+
+@pytest.mark.parametrize("change", [lambda x: setattr(x[0], "count", 1), lambda x: x.__setitem__(0, Anyone(1))])
+def test_a_change_of_a_constant_is_undone_whatever_its_equality_says(change):
+    one = Holder({}, x=[Anyone()])
+    with pytest.raises(CommandError, match="is an attribute of the class"):
+        one.change(lambda self: change(self.x))
+    assert one.cls.x[0].count == 0
 
 
 @pytest.mark.parametrize("value", [itertools.count(), field(default_factory=list)])

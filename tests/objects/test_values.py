@@ -2,13 +2,14 @@
 
 import operator
 import threading
-from collections import Counter, OrderedDict, UserString, defaultdict, deque
+from collections import ChainMap, Counter, OrderedDict, UserString, defaultdict, deque
 from collections.abc import Iterable, MutableSequence, MutableSet
-from dataclasses import dataclass, field
+from dataclasses import asdict, astuple, dataclass, field
 from datetime import UTC, datetime, time, timedelta, timezone, tzinfo
 from decimal import Decimal
 from enum import Enum, EnumType
 from functools import cached_property
+from types import MappingProxyType
 from typing import Any, TypedDict
 from zoneinfo import ZoneInfo
 
@@ -18,7 +19,7 @@ import pydantic
 import pytest
 
 from tests.objects.holder import Holder, holder
-from tfraft import Refused, Replicated, TypeMismatch, command, query
+from tfraft import CommandError, Refused, Replicated, TypeMismatch, command, query
 from tfraft.objects.calls import Caller
 from tfraft.objects.definition import type_of
 from tfraft.objects.values import SEPARATOR
@@ -141,7 +142,7 @@ def with_extra(record):
         (Row, {"name": "a", "age": 1}, "would be read back as {'name': 'a'}"),
         (Job, with_extra(Job(NINE)), "Job has no field 'note'"),
         (datetime, datetime(2026, 1, 1, tzinfo=Seasonal()), "use zoneinfo.ZoneInfo"),
-        (list[str], {"a": 1}.keys(), "`dict_keys` would be read back as a `list`"),
+        (list[str], type("Names", (list,), {})(), "`Names` would be read back as a `list`"),
         (list[dict[tuple[int, int], int]], [{(1, 2): 3}], "use a list of pairs"),
         (list[dict[str | None, int]], [{None: 3}], "use a list of pairs"),
         (MutableSequence[int], deque(maxlen=3), "Expected `list`, got `deque`"),
@@ -151,6 +152,51 @@ def with_extra(record):
 def test_a_value_that_would_lose_something_is_refused(annotation, value, message):
     with pytest.raises(TypeMismatch, match=message):
         Holder({"x": annotation}).assign(x=value)
+
+
+@pytest.mark.parametrize(
+    ("annotation", "view", "expected"),
+    [
+        (set[str], lambda entries: entries.keys(), {"a", "b"}),
+        (list[str], lambda entries: entries.keys(), ["a", "b"]),
+        (list[int], lambda entries: entries.values(), [1, 2]),
+        (list[tuple[str, int]], lambda entries: entries.items(), [("a", 1), ("b", 2)]),
+        (dict[str, int] | None, MappingProxyType, {"a": 1, "b": 2}),
+        (dict[str, int] | None, ChainMap, {"a": 1, "b": 2}),
+        (list[int], lambda entries: range(2), [0, 1]),
+    ],
+)
+@pytest.mark.parametrize("source", [lambda self: self.d, lambda self: {}])
+def test_a_view_is_stored_with_the_contents_that_it_has_at_the_end_of_the_call(annotation, view, expected, source):
+    def assign(self):
+        self.x = view(entries := source(self))
+        entries.update(a=1, b=2)
+
+    one = Holder({"x": annotation, "d": dict[str, int]})
+    one.change(assign)
+    assert one.look(lambda self: self.x) == expected
+
+
+def test_the_records_in_a_view_are_stored_in_two_places():
+    one = Holder({"x": list[Job], "d": dict[str, Job]})
+    one.change(lambda self: (self.d.update(a=Job(NINE)), setattr(self, "x", self.d.values())))
+    with pytest.raises(CommandError, match="the same object in another place"):
+        one.change(lambda self: setattr(self.d["a"], "at", NINE + timedelta(1)))
+
+
+@dataclass
+class Report:
+    data: Any
+
+
+@pytest.mark.parametrize("convert", [asdict, astuple, lambda report: type(report.data)(report.data)])
+@pytest.mark.parametrize(
+    ("annotation", "value"), [(dict[str, int], {"a": 1}), (MutableSequence[int], [1]), (MutableSet[int], {1})]
+)
+def test_generic_code_can_copy_a_field_that_is_stored_entry_by_entry(convert, annotation, value):
+    one = Holder({"x": annotation})
+    one.assign(x=value)
+    assert one.look(lambda self: repr(convert(Report(self.x)))) == repr(convert(Report(value)))
 
 
 @pytest.mark.parametrize("cls", [Text, UserString])

@@ -8,6 +8,7 @@ A key is stored when its entry is added. If it has parts that can be changed in 
 """
 
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Final
 from zlib import crc32
 
@@ -68,6 +69,8 @@ class Entries:
 
     def reopen(self, database: Keyspace) -> None:
         """Forget the values of a call, whose writes `database` now has."""
+        if not self.has_only_atoms:
+            self._sharing.originals.clear()
         self.held, self.held_keys, self.version, self.has_only_atoms = {}, {}, 0, True
         if self.data.is_changed:
             self.data.reopen(database)
@@ -102,6 +105,8 @@ class Entries:
         if type(value) not in ATOMS and has_parts(value):
             self.held[name], self.has_only_atoms = Held(value, codec, data, form), False
             self.release(name)
+            if codec.has_hooks:
+                self._sharing.originals.add(partial(codec.decode, data, form))
         return value
 
     def put(self, name: bytes, codec: ValueCodec, value: Any, key: str = "") -> None:
@@ -135,6 +140,9 @@ class Entries:
 
     def hold_key(self, name: bytes, codec: ValueCodec, key: Any) -> None:
         """Note the key of an entry, which the method has just read or added."""
+        if codec.has_hooks:
+            self.has_only_atoms = False
+            self._sharing.originals.add(lambda: codec.decode(*codec.encode(key)))
         if has_parts(key) and mutables_in(key):
             self.held_keys[name], self.has_only_atoms = Held(key, codec, *codec.encode(key)), False
             self._release_key(name)
@@ -180,8 +188,10 @@ class Entries:
                 )
         for name, held in list(self.held.items()):
             if not held.is_settled:
-                data, form = held.codec.encode(held.value)
+                data, form, needs_judging = held.codec.encode_for_field(held.value)
                 if (data != held.data or form != held.form) and _has_changed(held, data, form):
+                    if needs_judging:
+                        held.codec.judge(data, form, self._sharing.originals)
                     held.data, held.form = data, form
                     self._write(name, held)
 

@@ -4,22 +4,35 @@ A value is encoded, decoded again, and compared with the result, part by part. A
 a `Form`, which is kept beside the JSON. Any other raises `Altered`. Most values have no form.
 """
 
-from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Collection, Iterable, Mapping, Set
+from array import array
+from collections import ChainMap, Counter, OrderedDict, UserDict, UserList, defaultdict, deque
+from collections.abc import Collection, Iterable, Mapping, MappingView, Set
 from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from enum import Enum, auto
 from itertools import chain
+from types import MappingProxyType
 from typing import Any, Final
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
 import msgspec
 
-from tfraft.objects.records import declared_names, fields_of, is_model, other_attributes_of, reader_of, set_attribute
+from tfraft.objects.records import (
+    declared_names,
+    fields_of,
+    is_model,
+    is_same_class,
+    other_attributes_of,
+    reader_of,
+    set_attribute,
+)
 
 ATOMS: Final = frozenset({int, float, str, bytes, bool, type(None), Decimal, UUID, date, timedelta})
 """Types whose values have no parts, cannot be changed, and have no form."""
+
+STAND_INS: Final = (MappingProxyType, ChainMap, UserDict, UserList, range, array)
+"""Like the views of a mapping, these are stored as their contents, and read back as the declared type."""
 
 _FEW: Final = 8
 _CONTAINERS: Final[dict[str, Any]] = {
@@ -30,11 +43,16 @@ _FACTORIES: Final[dict[str, Any]] = _CONTAINERS | {cls.__name__: cls for cls in 
 
 
 class Form(msgspec.Struct, omit_defaults=True):
-    """How a decoded value becomes the original one: its `parts` are restored, and then it is converted to `type`."""
+    """How a decoded value becomes the original one: its `parts` are restored, and then it is converted to `type`.
+
+    Only the form of a whole value has the last two, which are needed to decode it. By the place of a record in the
+    JSON, they have its label (see `type_parts.labels_in`), and the attributes that its hooks have derived."""
 
     type: str = ""
     detail: Any = None
     parts: "dict[str, Form]" = {}
+    classes: dict[str, list[str]] = {}
+    derived: dict[str, dict[str, tuple[str, str]]] = {}
 
 
 class Containers(Enum):
@@ -57,7 +75,9 @@ def form_of(value: Any, read: Any, containers: Containers) -> Form | None:
         return None
     if isinstance(read, datetime | time) and type(value) is type(read):
         return _form_of_time(value, read)
-    if declared_names(read.__class__) is not None and type(value) is type(read):
+    if declared_names(read.__class__) is not None or declared_names(value.__class__) is not None:
+        if not is_same_class(value, read):  # Their `__eq__` may say otherwise.
+            raise _of_other_class(value, read)
         return _form_of_record(value, read, containers)
     if type(value) is OrderedDict and type(read) is dict and value.keys() == read.keys() and [*value] != [*read]:
         return _form_of_order(value, read, containers)
@@ -99,7 +119,7 @@ def _is_plainly_same(value: Any, read: Any) -> bool:
     if len(value) > _FEW and ATOMS.issuperset(map(type, value)):
         return [*value] == [*read]
     for part, other in zip(value, read):  # noqa: B905 -- the lengths were compared
-        is_same = part == other if type(part) in ATOMS else _is_plainly_same(part, other)
+        is_same = type(other) in ATOMS and part == other if type(part) in ATOMS else _is_plainly_same(part, other)
         if not is_same:
             return False
     return True
@@ -118,8 +138,10 @@ def container_form(value: Any, read: type, containers: Containers = Containers.K
     if cls in _CONTAINERS.values():
         return Form(cls.__name__, getattr(value, "maxlen", None))
     if hasattr(cls, "_fields") and issubclass(cls, tuple):
+        if hasattr(read, "_fields") and issubclass(cls, read):
+            raise Altered(f"a `{cls.__name__}` would be read back as a `{read.__name__}`: convert it first")
         return None if read is tuple else Form("tuple")
-    if containers is Containers.KEPT_OR_REFUSED:
+    if containers is Containers.KEPT_OR_REFUSED and cls not in STAND_INS and not isinstance(value, MappingView):
         raise Altered(f"a `{cls.__name__}` would be read back as a `{read.__name__}`: convert it first")
     return None
 
@@ -197,6 +219,8 @@ def _is_rebuilt(value: Any, read: Any) -> bool:
     equality: object = type(value).__eq__
     if type(value) is type(read) and equality is object.__eq__:
         return getattr(value, "__dict__", None) == getattr(read, "__dict__", None)
+    if declared_names(value.__class__) is not None:
+        return type(value) is type(read) and fields_of(value) == fields_of(read)
     return bool(value == read)
 
 
@@ -216,6 +240,13 @@ def _form_of_time(value: Any, read: Any) -> Form | None:
 
 def _altered(value: object, read: object) -> Altered:
     return Altered(f"{value!r:.100} would be read back as {read!r:.100}")
+
+
+def _of_other_class(value: Any, read: Any) -> Altered:
+    name, other = value.__class__.__name__, read.__class__.__name__
+    if declared_names(value.__class__) is None or declared_names(read.__class__) is None:
+        return _altered(value, read)
+    return Altered(f"a `{name}` would be read back as a `{other}`: declare the type as `{other} | {name}`")
 
 
 def restored(read: Any, form: Form | None) -> Any:

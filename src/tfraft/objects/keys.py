@@ -20,7 +20,7 @@ from itertools import chain, islice
 from typing import Any, Final
 from zlib import crc32
 
-from msgspec import inspect
+from msgspec import inspect, structs
 
 from tfraft.errors import TypeMismatch
 from tfraft.objects.entries import Entries
@@ -49,7 +49,8 @@ class KeyCodec(ValueCodec):
         self.is_text = isinstance(self.info, inspect.StrType)
         types = list(types_in(self.info))
         records = [one.cls for one in types if isinstance(one, _RECORDS)]
-        self.has_records = any(isinstance(one, (*_RECORDS, inspect.CustomType)) for one in types)
+        self.has_records = bool(self.records) or any(isinstance(one, inspect.CustomType) for one in types)
+        self.has_union_of_records = self._decode_at_once is None
         loose = (*_WITH_MANY_NAMES, *_WITH_ONE_FORM) if records else _WITH_MANY_NAMES
         self.has_many_names = any(isinstance(one, loose) for one in types) or any(
             compared_names(cls) != declared_names(cls) for cls in records
@@ -67,6 +68,8 @@ class KeyCodec(ValueCodec):
         if mark := _mark_of(key) if form else b"":
             data = encode_unchecked(self.decode(data, form and _with_first_folds(form)))
         read = self.decode(data)
+        if not self.has_its_classes(read, form):
+            raise TypeMismatch(f"{self.name}: the records of a union in a key need attributes that tell them apart")
         if self.has_records:
             _set_defaults(read)
         return encode_unchecked(_in_one_form(read)) + mark
@@ -121,7 +124,7 @@ def _mark_in(name: bytes) -> bytes:
 
 def _with_first_folds(form: Form) -> Form:
     parts = {label: _with_first_folds(part) for label, part in form.parts.items()}
-    return Form(form.type, [form.detail[0], 0] if form.type == "zone" else form.detail, parts)
+    return structs.replace(form, detail=[form.detail[0], 0] if form.type == "zone" else form.detail, parts=parts)
 
 
 def _is_by_identity(record: Any) -> bool:
@@ -243,7 +246,14 @@ class KeyFinder:
                 yield self._by_equality.get(key, name)
 
     def _identity(self, name: bytes) -> bytes:
-        return encode_unchecked(_in_one_form(self._codec.key_of(name), _compared)) + _mark_in(name)
+        key = self._codec.key_of(name)
+        identity = _in_one_form(key, _compared)
+        if self._codec.has_union_of_records:
+            classes = sorted(
+                type(part).__name__ for part in _parts_of(key) if declared_names(part.__class__) is not None
+            )
+            identity = [identity, *classes] if classes else identity
+        return encode_unchecked(identity) + _mark_in(name)
 
     def _add_to(self, index: ChangedHash, name: bytes) -> None:
         identity = self._identity(name)

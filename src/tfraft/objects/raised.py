@@ -3,6 +3,8 @@
 The caller imports nothing for it. It looks for the class among those that it has loaded, which include all that its
 `except` clauses name, and otherwise takes the nearest base class. Arguments and attributes arrive as JSON has them,
 except for the exceptions in them, and arguments that are bytes: without these, many classes would not work.
+
+pydantic's `ValidationError` has neither, and is rebuilt from its list of errors (see `validation_errors`).
 """
 
 from base64 import b64decode
@@ -14,6 +16,7 @@ from typing import Any, Final
 import msgspec
 
 from tfraft.errors import MethodFailed
+from tfraft.objects.validation_errors import Invalid, describe_invalid, recreate_invalid
 from tfraft.objects.values import encode_unchecked
 from tfraft.record import inspected
 
@@ -37,6 +40,7 @@ class Raised(msgspec.Struct):
     frames: list[str]
     binary: list[int] = []
     """The places of the arguments that are bytes."""
+    invalid: Invalid | None = None
 
 
 def encode_error(error: BaseException, home: str) -> bytes:
@@ -66,7 +70,9 @@ def _described(error: BaseException, home: str, frames: list[str], outer: tuple[
     args, attributes = [*map(as_json, given)], _mapped(as_json, vars(error))
     binary = [place for place, one in enumerate(args) if type(given[place]) is bytes and type(one) is not str]
     classes = [_name_of(cls, home) for cls in type(error).__mro__]
-    return Raised(classes, _printable(_text_of(error)), args, attributes, frames, binary)
+    return Raised(
+        classes, _printable(_text_of(error)), args, attributes, frames, binary, describe_invalid(error, as_json)
+    )
 
 
 def _mapped(function: Callable[[Any], Any], value: Any) -> Any:
@@ -96,6 +102,8 @@ def _recreated(raised: Raised, home: str) -> Exception:
         if attempts:
             error = min(attempts, key=lambda one: _text_of(one) != raised.text)
             break
+    if raised.invalid is not None:
+        error = recreate_invalid(raised.invalid, with_inner) or error
     error.__cause__ = MethodFailed("\n  ".join([f"the leader raised {summary}", *raised.frames]))
     return error
 

@@ -5,7 +5,7 @@ Neither attrs nor pydantic is imported. Their classes are recognized by their me
 
 import dataclasses
 import inspect
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, MappingView
 from contextlib import suppress
 from functools import lru_cache
 from typing import Any, Final, get_type_hints
@@ -21,19 +21,23 @@ def is_model(cls: Any) -> bool:
     return hasattr(cls, "__pydantic_validator__") and hasattr(cls, "model_validate_json")
 
 
-def model_as_json(model: Any) -> str:
+def model_as_json(model: Any, *, exclude_unset: bool = False) -> str:
     """The JSON of a model, from which `model_from_json` builds it again."""
     options = {"by_alias": False, "fallback": _without_view} if _reads_names(model.__class__) else {"by_alias": True}
+    if exclude_unset:
+        options["exclude_unset"] = True
     return str(model.model_dump_json(round_trip=True, warnings=False, **options))
 
 
 def _without_view(value: Any) -> Any:
+    if isinstance(value, MappingView):
+        return list(value)  # type: ignore[call-overload]
     if type(value) is value.__class__:
         raise TypeError(f"Cannot store a `{type(value).__name__}`")
     return value.copy()
 
 
-def model_from_json(cls: Any, data: bytes) -> Any:
+def model_from_json(cls: Any, data: bytes | str) -> Any:
     """A validated model. Raises ValueError."""
     return cls.model_validate_json(data, **({"by_alias": False, "by_name": True} if _reads_names(cls) else {}))
 
@@ -54,6 +58,21 @@ def declared_names(cls: Any) -> tuple[str, ...] | None:
     if hasattr(cls, "__attrs_attrs__"):
         return tuple(field.name for field in cls.__attrs_attrs__)
     return getattr(cls, "__struct_fields__", None)
+
+
+@lru_cache(1024)
+def json_names(cls: Any) -> dict[str, str]:
+    """The names that the fields of a record class have in its JSON."""
+    names = declared_names(cls) or ()
+    if is_model(cls) and not _reads_names(cls):
+        return {name: field.serialization_alias or name for name, field in cls.model_fields.items()}
+    return dict(zip(names, getattr(cls, "__struct_encode_fields__", names), strict=True))
+
+
+def is_same_class(record: Any, other: Any) -> bool:
+    """For pydantic, a `Box` and a `Box[int]` are the same."""
+    origins = (getattr(one.__class__, "__pydantic_generic_metadata__", {}).get("origin") for one in (record, other))
+    return type(record) is type(other) or (next(origins) or type(record)) is (next(origins) or type(other))
 
 
 @lru_cache(1024)
@@ -100,6 +119,31 @@ def other_attributes_of(record: Any) -> dict[str, Any]:
     others = (name for name in own if name not in names and not name.endswith("__") and not is_cached(cls, name))
     private = record.__pydantic_private__ if hasattr(cls, "__pydantic_private__") else None
     return {name: own[name] for name in others} | (private or {})
+
+
+def derived_of(record: Any) -> dict[str, Any]:
+    """The attributes of a record that its JSON does not have."""
+    return other_attributes_of(record) | {
+        name: getattr(record, name, None) for name in _unstored_names(record.__class__)
+    }
+
+
+@lru_cache(1024)
+def _unstored_names(cls: Any) -> list[str]:
+    if is_model(cls):
+        return [name for name, field in cls.model_fields.items() if field.exclude]
+    return [field.name for field in getattr(cls, "__attrs_attrs__", ()) if field.name.startswith("_")]
+
+
+def set_derived(record: Any, name: str, value: Any) -> None:
+    """Assign one of `derived_of`, unless the class no longer has a place for it."""
+    cls = record.__class__
+    if name in getattr(cls, "__private_attributes__", ()):
+        record.__pydantic_private__[name] = value
+    elif name in _unstored_names(cls):
+        set_attribute(record, name, value)
+    elif hasattr(record, "__dict__") and name not in (declared_names(cls) or ()):
+        vars(record)[name] = value
 
 
 def is_cached(cls: type, name: str) -> bool:

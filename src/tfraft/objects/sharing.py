@@ -10,17 +10,28 @@ value there are members of groups (see `entries`), and one hash has the number o
 
 import os
 from collections import Counter, deque
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping
+from collections.abc import (
+    Callable,
+    Collection,
+    Hashable,
+    ItemsView,
+    Iterable,
+    Iterator,
+    Mapping,
+    MappingView,
+    ValuesView,
+)
 from itertools import chain
 from typing import Any, Final
 
 from tfraft.errors import CommandError
-from tfraft.objects.forms import ATOMS
+from tfraft.objects.forms import ATOMS, STAND_INS
 from tfraft.objects.hashes import ChangedHash
+from tfraft.objects.hooks import Originals
 from tfraft.objects.records import declared_names, fields_of, is_frozen, other_attributes_of, reader_of
 
 MUTABLE: Final = (list, dict, set, deque, bytearray)
-_CONTAINERS: Final = (*MUTABLE, tuple, frozenset)
+_CONTAINERS: Final = (*MUTABLE, tuple, frozenset, *STAND_INS, MappingView)
 
 
 def has_parts(value: Any) -> bool:
@@ -51,7 +62,11 @@ def mutables_in(value: Any, found: list[Any] | None = None) -> list[Any]:
 def _parts_of(container: Any) -> Collection[Any]:
     if isinstance(container, dict):
         return container.values()
-    return container if isinstance(container, (list, tuple, deque)) else ()
+    if isinstance(container, (list, tuple, deque, ValuesView, ItemsView)):
+        return container
+    if type(container) in STAND_INS:
+        return list(container.values() if isinstance(container, Mapping) else container)
+    return ()
 
 
 def paths_in(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
@@ -69,7 +84,7 @@ def contents_of(value: Any) -> list[Any]:
         others = [(name, id(one), [one]) for name, one in other_attributes_of(value).items()]
         return [*contents_of(fields_of(value)), *others, *sorted(getattr(value, "__pydantic_fields_set__", ()))]
     if isinstance(value, set):
-        return [frozenset(value)]
+        return [frozenset(value), sorted(id(member) for member in value if type(member) not in ATOMS)]
     parts = chain.from_iterable(value.items()) if isinstance(value, Mapping) else value
     return [(id(part), [part]) if mutables_in(part) else repr(part) for part in parts]
 
@@ -88,6 +103,8 @@ class Sharing:
         """For each group, the member that the method got first."""
         self.is_used = False
         """Whether the call has met a group, or has made one."""
+        self.originals = Originals()
+        """What the call has read, which it may store in any of its fields."""
 
     def release(self, place: Hashable, groups: Iterable[str]) -> None:
         """Note that the entry at `place`, which has members of these groups, is read, replaced or removed."""

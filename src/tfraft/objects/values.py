@@ -2,24 +2,33 @@
 
 A value has its type if decoding it as that type gives the same value again, with the help of its form (see `forms`).
 This also refuses what JSON would silently change, such as bytes in a field for text, or NaN.
+
+msgspec and pydantic decode most values in one step. If their result is not what was stored, `rebuilding` takes over.
 """
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
-from functools import lru_cache
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
+from datetime import datetime, time
+from functools import cached_property, partial
 from typing import Any, Final, get_args, get_origin
 
 import msgspec
 from msgspec import inspect
 
 from tfraft.errors import SettingError, TypeMismatch
-from tfraft.objects.forms import Containers, Form, form_of, restored
-from tfraft.objects.hooks import as_stored, has_hooks
-from tfraft.objects.records import annotations_of, declared_names, is_model, model_as_json, model_from_json
+from tfraft.objects.forms import ATOMS, Altered, Containers, Form, form_of, restored
+from tfraft.objects.hooks import Originals, complaints_about, has_hooks, may_derive, parts_in
+from tfraft.objects.models import Reading
+from tfraft.objects.rebuilding import Rebuilder
+from tfraft.objects.records import derived_of, is_model, model_as_json, model_from_json
+from tfraft.objects.type_parts import annotations_in, is_union, labels_in, records_in
 
 SEPARATOR: Final = b"\r\t"
 """Separates JSON from what is said about it, such as its form. With nothing after it, it is only white space."""
 _SURELY_READ_BYTES: Final = 600
 """Text and integers up to this size need not be decoded for the check. Python limits the digits of an integer."""
+_MAX_SIMPLE_BYTES: Final = 1_000
+_UNDECIDED: Final = object()
 _OTHER_KEYS: Final = "only a field itself can have tuples, records or None as keys: use a list of pairs here"
 
 
@@ -40,48 +49,154 @@ def _as_custom(cls: Any, value: object) -> object:
 
 encode_unchecked: Final = msgspec.json.Encoder(enc_hook=_as_builtin).encode
 _decode_form: Final = msgspec.json.Decoder(Form).decode
+_check_syntax: Final = msgspec.json.Decoder(msgspec.Raw).decode
+
+
+def _decode_model(cls: Any, data: bytes | msgspec.Raw) -> Any:
+    """Saves msgspec's parsing of a value that is one model. Unlike msgspec, pydantic would accept `NaN`."""
+    _check_syntax(data)
+    return model_from_json(cls, bytes(data))
 
 
 class ValueCodec:
     """The values of one type. `name` says in errors what they are, as in `Ledger.accounts`.
 
-    The hooks of records (see `hooks`) change what is decoded only if it `is_input`, which any client may have written.
-    Raises SettingError if msgspec does not support the type."""
+    The hooks of records (see `hooks`) refuse or change what is decoded only if it `is_input`, which any client may have
+    written. Raises SettingError if the type is not supported."""
 
     def __init__(
         self, name: str, annotation: Any, containers: Containers = Containers.KEPT_OR_REFUSED, *, is_input: bool = False
     ) -> None:
-        self.name, self.annotation, self.containers = name, annotation, containers
+        self.name, self.annotation, self.containers, self._is_input = name, annotation, containers, is_input
         if get_origin(annotation) is Iterable and get_args(annotation) not in ((), (str,), (Any,)):
             annotation = Collection[get_args(annotation)]  # type: ignore[misc]  # msgspec would ignore the items' type.
-        self._plain_type = annotation if annotation in (str, int) else None
+        self._decoded_type, self._plain_type = annotation, annotation if annotation in (str, int) else None
         try:
-            self._decode_with_hooks = msgspec.json.Decoder(annotation, dec_hook=_as_custom).decode
-            self.info = inspect.type_info(annotation)
+            self._decode_at_once, self.info = self._inspect(annotation)
         except (TypeError, NameError) as error:
             raise SettingError(f"{name} has a type that cannot be stored: {error}") from None
-        self.records = _records_in(self.info)
+        self.records = records_in(annotation)
         """The classes of the records that a value may contain."""
-        undoes_hooks = not is_input and any(map(has_hooks, self.records))
-        self._decode = self._decode_as_stored if undoes_hooks else self._decode_with_hooks
+        self.has_hooks = any(map(has_hooks, self.records))
+        self._labels = labels_in(annotation) if self.records else {}
+        self._deriving = {cls for cls in self.records if not is_input and may_derive(cls)}
+        self._is_simple = not self.has_hooks and not self._labels
+        """Whether msgspec has the last word, if it supports the type."""
+
+    def _inspect(self, annotation: Any) -> tuple[Callable[[Any], Any] | None, inspect.Type]:
+        try:
+            decode, info = msgspec.json.Decoder(annotation, dec_hook=_as_custom).decode, inspect.type_info(annotation)
+        except TypeError:
+            if not any(is_union(one) and records_in(one) for one in annotations_in(annotation)):
+                raise
+            return None, inspect.UnionType(inspect.multi_type_info(self._rebuilder.plain_types))
+        return partial(_decode_model, annotation) if isinstance(annotation, type) and is_model(
+            annotation
+        ) else decode, info
+
+    @cached_property
+    def _rebuilder(self) -> Rebuilder:
+        return Rebuilder(self._decoded_type)
 
     def encode(self, value: object) -> tuple[bytes, Form | None]:
-        """The JSON and the form of a value. Raises TypeMismatch."""
+        """The JSON and the form of a value. Hooks judge it only if it is input. Raises TypeMismatch."""
+        data, form, _ = self.encode_for_field(value)
+        return data, form
+
+    def encode_for_field(self, value: object) -> tuple[bytes, Form | None, bool]:
+        """Like `encode`, and whether `judge` may have something against the value."""
         try:
             data = encode_unchecked(value)
             if type(value) is self._plain_type and len(data) < _SURELY_READ_BYTES:
-                return data, None
-            return data, form_of(value, self._decode(data), self.containers)
+                return data, None, False
+            if self._is_simple and self._decode_at_once:
+                return data, form_of(value, self._decode_at_once(data), self.containers), False
+            return data, *self._checked_form(value, data)
         except (TypeError, ValueError, RecursionError) as error:
             is_key = not isinstance(error, ValueError) and any(map(_has_other_keys, types_in(self.info)))
             raise TypeMismatch(f"{self.name}: {_OTHER_KEYS if is_key else error}") from None
 
+    def judge(self, data: bytes, form: Form | None, originals: Originals) -> None:
+        """Let hooks judge a value that a method has built or changed. Raises TypeMismatch, or their own exception."""
+        try:
+            originals.check(complaints_about(self.decode(data, form)))
+        except (TypeError, ValueError) as error:
+            raise TypeMismatch(f"{self.name}: {error}") from None
+
     def decode(self, data: bytes | msgspec.Raw, form: Form | None = None) -> Any:
         """Raises TypeMismatch."""
         try:
-            return self._decode(data) if form is None else restored(self._decode(data), form)
-        except (TypeError, ValueError, LookupError, OSError, RecursionError) as error:  # A time zone may be missing.
+            if form is None and self._is_simple and self._decode_at_once:
+                return self._decode_at_once(data)
+            if self._is_input:
+                return self._decode_input(data, form)
+            read = self._validated(data, form)
+            if read is _UNDECIDED or (self.has_hooks and encode_unchecked(read) != data):
+                read = self._rebuilt(data, form)
+            return restored(read, form)
+        except Exception as error:  # A hook may raise anything, and a time zone may be missing.
             raise TypeMismatch(f"{self.name}: {error}") from None
+
+    def has_its_classes(self, value: Any, form: Form | None) -> bool:
+        """Whether the records in a value have the classes that a form says."""
+        return form is None or not form.classes or Reading(form.classes).fits(value)
+
+    def _checked_form(self, value: Any, data: bytes) -> tuple[Form | None, bool]:
+        hints = self._hints_for(value) if self._labels or self._deriving else None
+        read, form = self._validated(data, hints), None
+        if read is not _UNDECIDED and self._is_input:  # Hooks must not change an argument on its way.
+            form = form_of(value, read, self.containers)
+        elif read is not _UNDECIDED:
+            try:
+                form = form_of(value, read, self.containers)
+            except Altered:
+                read = _UNDECIDED
+        if read is _UNDECIDED:
+            form = form_of(value, self._rebuilt(data, hints), self.containers)
+        if hints is not None:
+            form = msgspec.structs.replace(form or hints, classes=hints.classes, derived=hints.derived)
+        if read is _UNDECIDED and self._is_input:
+            form_of(value, self._decode_input(data, form), Containers.CONVERTED)
+        return form, read is _UNDECIDED and self.has_hooks
+
+    def _hints_for(self, value: Any) -> Form | None:
+        classes, derived = {}, {}
+        for path, part in parts_in(value):
+            if type(part) in self._labels:
+                classes[path] = self._labels[type(part)]
+            if type(part) in self._deriving and (attributes := _packed_derived(part)):
+                derived[path] = attributes
+        return Form(classes=classes, derived=derived) if classes or derived else None
+
+    def _validated(self, data: bytes | msgspec.Raw, form: Form | None) -> Any:
+        """What msgspec and pydantic make of JSON, unless they refuse it or choose other classes."""
+        if self._decode_at_once is None:
+            return _UNDECIDED
+        try:
+            read = self._decode_at_once(data)
+        except Exception:
+            if not self.has_hooks and not (form and form.classes):
+                raise
+            return _UNDECIDED
+        return read if self.has_its_classes(read, form) else _UNDECIDED
+
+    def _rebuilt(self, data: bytes | msgspec.Raw, form: Form | None, *, is_input: bool = False) -> Any:
+        classes, derived = ({}, {}) if form is None else (form.classes, {} if self._is_input else form.derived)
+        reading = Reading(classes, partial(_unpacked_derived, derived), is_input)
+        return self._rebuilder.read(msgspec.json.decode(data), "$", reading)
+
+    def _decode_input(self, data: bytes | msgspec.Raw, form: Form | None) -> Any:
+        try:
+            read = self._decode_at_once(data) if self._decode_at_once else self._rebuilt(data, form, is_input=True)
+            if self.has_its_classes(read, form):
+                return restored(read, form)
+        except Exception:
+            if form is None:
+                raise
+        # Only the form says which members of unions are meant, and which attributes were not set.
+        for error in complaints_about(restored(self._rebuilt(data, form), form), is_input=True).values():
+            raise error
+        return restored(self._rebuilt(data, form), form)
 
     def pack(self, value: object) -> bytes:
         """The JSON of a value, followed by its form if it has one. Raises TypeMismatch."""
@@ -92,13 +207,6 @@ class ValueCodec:
         """The reverse of `pack`. Raises TypeMismatch."""
         data, _, form = packed.partition(SEPARATOR)
         return self.decode(data, _decode_form(form) if form else None)
-
-    def _decode_as_stored(self, data: bytes | msgspec.Raw) -> Any:
-        value = self._decode_with_hooks(data)
-        again = encode_unchecked(value)
-        if again == data:
-            return value
-        return as_stored(value, msgspec.json.decode(data), msgspec.json.decode(again), _read)
 
 
 class PlainArguments:
@@ -136,13 +244,31 @@ class PlainArguments:
             return None
 
 
-def _read(annotation: Any, parsed: Any) -> Any:
-    return _codec_of(annotation).decode(encode_unchecked(parsed))
+_SIMPLE_TYPES: Final[list[Any]] = [*ATOMS, datetime, time, list, tuple, set, frozenset, dict]
+_SIMPLE: Final = {cls.__name__: ValueCodec("a simple value", cls) for cls in _SIMPLE_TYPES}
 
 
-@lru_cache(1024)
-def _codec_of(annotation: Any) -> ValueCodec:
-    return ValueCodec("an attribute of a record", annotation)
+def pack_simple(value: object) -> tuple[str, str] | None:
+    """A small value of a common type together with that type, for places that declare none. None for other values."""
+    with suppress(KeyError, TypeMismatch):
+        codec = _SIMPLE[type(value).__name__]
+        if type(value) is codec.annotation and len(packed := codec.pack(value)) <= _MAX_SIMPLE_BYTES:
+            return type(value).__name__, packed.decode()
+    return None
+
+
+def unpack_simple(kind: str, packed: str) -> Any:
+    """The reverse of `pack_simple`."""
+    return _SIMPLE[kind].unpack(packed.encode())
+
+
+def _packed_derived(record: Any) -> dict[str, tuple[str, str]]:
+    """The simple ones among the derived attributes of a record. A hook that raises later would not get to set them."""
+    return {name: packed for name, value in derived_of(record).items() if (packed := pack_simple(value))}
+
+
+def _unpacked_derived(derived: dict[str, dict[str, tuple[str, str]]], path: str) -> dict[str, Any]:
+    return {name: unpack_simple(*packed) for name, packed in derived.get(path, {}).items()}
 
 
 def _has_other_keys(info: inspect.Type) -> bool:
@@ -151,20 +277,6 @@ def _has_other_keys(info: inspect.Type) -> bool:
         return False
     others = inspect.CollectionType | inspect.TupleType | inspect.NoneType
     return any(isinstance(one, others) or hasattr(one, "fields") for one in types_in(info.key_type))
-
-
-def _records_in(info: inspect.Type) -> list[type]:
-    """msgspec's inspection does not look into pydantic's models, so their annotations are followed here."""
-    found: list[type] = []
-    remaining: list[Any] = [getattr(one, "cls", None) for one in types_in(info)]
-    while remaining:
-        annotation = remaining.pop()
-        remaining += get_args(annotation)
-        cls = get_origin(annotation) or annotation
-        if isinstance(cls, type) and cls not in found and declared_names(cls) is not None:
-            found.append(cls)
-            remaining += annotations_of(cls).values()
-    return found
 
 
 def types_in(info: inspect.Type) -> Iterator[inspect.Type]:

@@ -38,6 +38,12 @@ class _View:
     __slots__ = ()
     _empty: Any
 
+    def __new__(cls, *args: Any, **named: Any) -> Any:
+        """`type(view)(items)` makes a real collection. `dataclasses.asdict` and other generic code rely on that."""
+        if args and type(args[0]) is (StoredMapping if cls is StoredSet else Entries):
+            return object.__new__(cls)
+        return (dict if cls is StoredMapping else type(cls._empty))(*args, **named)
+
     @property  # type: ignore[misc]
     def __class__(self) -> type:
         """For `isinstance`."""
