@@ -7,7 +7,7 @@ a `Form`, which is kept beside the JSON. Any other raises `Altered`. Most values
 from array import array
 from collections import ChainMap, Counter, OrderedDict, UserDict, UserList, defaultdict, deque
 from collections.abc import Collection, Iterable, Mapping, MappingView, Set
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from enum import Enum, auto
 from itertools import chain
@@ -106,12 +106,16 @@ def _is_plainly_same(value: Any, read: Any) -> bool:
             return False
         value, read = value.values(), read.values()
     elif cls is datetime:
-        return bool(value.tzinfo is read.tzinfo and not value.fold and value == read)
+        zone, other = value.tzinfo, read.tzinfo  # pydantic makes a new `TzInfo` for each time.
+        is_same_zone = zone is other or (
+            type(zone) is type(other) and type(zone).__name__ == "TzInfo" and zone == other
+        )
+        return bool(is_same_zone and not value.fold and value == read)
     elif cls is set:
         return bool(ATOMS.issuperset(map(type, value)) and value == read)
     elif cls is not list and cls is not tuple:
         values_of = reader_of(cls)
-        if values_of is None or (is_model(cls) and value.model_fields_set != read.model_fields_set):
+        if values_of is None or (is_model(cls) and value.__pydantic_fields_set__ != read.__pydantic_fields_set__):
             return value is read
         value, read = values_of(value), values_of(read)
     if value is None or read is None or len(value) != len(read):
@@ -195,23 +199,34 @@ def _flat(container: Any) -> list[Any]:
 def _forms_of_parts(
     values: list[Any], reads: list[Any], labels: Iterable[Any], containers: Containers
 ) -> dict[str, Form]:
-    each = zip(labels, values, reads, strict=True)
-    return {str(label): form for label, value, read in each if (form := form_of(value, read, containers))}
+    return {
+        str(label): form
+        for label, value, read in zip(labels, values, reads, strict=True)
+        if not (type(value) is type(read) and type(value) in ATOMS and value == read)
+        and (form := form_of(value, read, containers))
+    }
 
 
 def _form_of_record(value: Any, read: Any, containers: Containers) -> Form | None:
-    values, reads, cls = fields_of(value), fields_of(read), value.__class__
-    others, rebuilt = other_attributes_of(value), other_attributes_of(read)
-    lost = values.keys() ^ reads.keys()
-    if others or rebuilt:
-        lost |= others.keys() ^ rebuilt.keys()
-        lost |= {name for name in rebuilt.keys() & others if not _is_rebuilt(others[name], rebuilt[name])}
-    if lost:
-        raise Altered(f"{cls.__name__} has no field {min(lost)!r}: declare it in that class")
-    parts = _forms_of_parts([*values.values()], [*map(reads.get, values)], values, containers)
-    if is_model(cls) and value.model_fields_set != read.model_fields_set:
+    cls = value.__class__
+    values_of: Any = reader_of(cls)
+    names, values, reads = declared_names(cls) or (), values_of(value), values_of(read)
+    if values is None or reads is None:
+        _check_attributes(value, read)
+        names = tuple(fields := fields_of(value))
+        values, reads = fields.values(), [*map(fields_of(read).get, names)]
+    parts = _forms_of_parts(values, reads, names, containers)
+    if is_model(cls) and value.__pydantic_fields_set__ != read.__pydantic_fields_set__:
         return Form("model", sorted(value.model_fields_set), parts)
     return Form(parts=parts) if parts else None
+
+
+def _check_attributes(value: Any, read: Any) -> None:
+    others, rebuilt = other_attributes_of(value), other_attributes_of(read)
+    lost = (fields_of(value).keys() ^ fields_of(read).keys()) | (others.keys() ^ rebuilt.keys())
+    lost |= {name for name in rebuilt.keys() & others if not _is_rebuilt(others[name], rebuilt[name])}
+    if lost:
+        raise Altered(f"{value.__class__.__name__} has no field {min(lost)!r}: declare it in that class")
 
 
 def _is_rebuilt(value: Any, read: Any) -> bool:
@@ -233,7 +248,11 @@ def _form_of_time(value: Any, read: Any) -> Form | None:
     if value != read:
         raise _altered(value, read)
     is_fixed = type(zone) is timezone
-    name = value.tzname() if is_fixed and value.tzname() != timezone(value.utcoffset()).tzname(None) else None
+    name = (
+        value.tzname()
+        if is_fixed and zone is not UTC and value.tzname() != timezone(value.utcoffset()).tzname(None)
+        else None
+    )
     is_same = not name and not value.fold and (not is_fixed or type(read.tzinfo) is timezone)  # pydantic has its own.
     return None if is_same else Form("offset", [name, value.fold])
 
@@ -277,9 +296,9 @@ def restored(read: Any, form: Form | None) -> Any:
 
 def _with_parts(read: Any, parts: dict[str, Form]) -> Any:
     if declared_names(read.__class__) is not None:
-        for name, value in list(fields_of(read).items()):
-            if name in parts:
-                set_attribute(read, name, restored(value, parts[name]))
+        fields = fields_of(read)
+        for name in parts.keys() & fields:
+            set_attribute(read, name, restored(fields[name], parts[name]))
         return read
     if isinstance(read, set | frozenset):
         return type(read)(restored(member, parts.get(repr(member))) for member in read)

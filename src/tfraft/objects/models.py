@@ -109,7 +109,9 @@ def _read_model(cls: Any, readers: dict[str, Read], parsed: Any, path: str, read
         except LookupError:
             raise refusal from None
     names = {*readers, *(validated.__pydantic_extra__ or ())}
-    stored = {name: part for name, part in _by_name(cls, parsed).items() if name in names}
+    stored = _by_name(cls, parsed)
+    if not names.issuperset(stored):
+        stored = {name: part for name, part in stored.items() if name in names}
     same = _same_names(validated, stored)
     if len(same) == len(stored) and reading.fits(validated, path):
         return validated
@@ -122,8 +124,15 @@ def _read_model(cls: Any, readers: dict[str, Read], parsed: Any, path: str, read
 def _by_name(cls: Any, parsed: Any) -> dict[str, Any]:
     if cls.__pydantic_root_model__:
         return {"root": parsed}
-    names: dict[Any, Any] = {key: name for name, key in json_names(cls).items()}
-    return {names.get(key, key): part for key, part in parsed.items()} if isinstance(parsed, dict) else {}
+    if not isinstance(parsed, dict):
+        return {}
+    names = _names_by_alias(cls)
+    return {str(names.get(key, key)): part for key, part in parsed.items()} if names else parsed
+
+
+@lru_cache(1024)
+def _names_by_alias(cls: Any) -> dict[Any, Any]:
+    return {key: name for name, key in json_names(cls).items() if key != name}
 
 
 def _same_names(model: Any, stored: dict[str, Any], agree: Callable[[Any, Any], bool] = eq) -> set[str]:

@@ -197,10 +197,9 @@ def _read_union(
             except Exception as error:
                 errors.append(f"as `{cls.__name__}`: {error}" if cls else str(error))
         if len(found) > 1 and not is_in_model:
-            raise ValueError(
-                f"This may be a {' or a '.join(f'`{type(one).__name__}`' for one in found)}: give them an attribute "
-                f"that tells them apart, or take stored data with their old type in migrate() - at `{path}`"
-            )
+            names = " or a ".join(f"`{type(one).__name__}`" for one in found)
+            remedy = "give an attribute that tells them apart" if reading.is_input else "convert it in migrate()"
+            raise ValueError(f"This may be a {names}: {remedy} - at `{path}`")
         if found:
             return found[0]
     raise ValueError("; ".join(errors) or f"Unexpected record - at `{path}`")

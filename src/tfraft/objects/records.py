@@ -7,7 +7,7 @@ import dataclasses
 import inspect
 from collections.abc import Callable, Collection, MappingView
 from contextlib import suppress
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any, Final, get_type_hints
 
 import msgspec
@@ -21,12 +21,25 @@ def is_model(cls: Any) -> bool:
     return hasattr(cls, "__pydantic_validator__") and hasattr(cls, "model_validate_json")
 
 
-def model_as_json(model: Any, *, exclude_unset: bool = False) -> str:
+def model_as_json(model: Any, *, exclude_unset: bool = False) -> bytes:
     """The JSON of a model, from which `model_from_json` builds it again."""
-    options = {"by_alias": False, "fallback": _without_view} if _reads_names(model.__class__) else {"by_alias": True}
-    if exclude_unset:
-        options["exclude_unset"] = True
-    return str(model.model_dump_json(round_trip=True, warnings=False, **options))
+    dump = _dumper_of(model.__class__)
+    return dump(model, exclude_unset=True) if exclude_unset else dump(model)
+
+
+@lru_cache(1024)
+def _dumper_of(cls: Any) -> Callable[..., bytes]:
+    options: dict[str, Any] = (
+        {"by_alias": False, "fallback": _without_view} if _reads_names(cls) else {"by_alias": True}
+    )
+    options |= {"round_trip": True, "warnings": False}
+    if _is_inherited(cls.model_dump_json) and cls.__pydantic_complete__:  # Without its wrapper, it takes half as long.
+        return partial(cls.__pydantic_serializer__.to_json, **options)
+    return lambda model, **more: model.model_dump_json(**options, **more).encode()
+
+
+def _is_inherited(method: Any) -> bool:
+    return bool(method.__module__ == "pydantic.main")
 
 
 def _without_view(value: Any) -> Any:
@@ -37,9 +50,11 @@ def _without_view(value: Any) -> Any:
     return value.copy()
 
 
-def model_from_json(cls: Any, data: bytes | str) -> Any:
+def model_from_json(cls: Any, data: bytes) -> Any:
     """A validated model. Raises ValueError."""
-    return cls.model_validate_json(data, **({"by_alias": False, "by_name": True} if _reads_names(cls) else {}))
+    if _reads_names(cls):
+        return cls.model_validate_json(data, by_alias=False, by_name=True)
+    return cls.model_validate_json(data)
 
 
 @lru_cache(1024)
@@ -90,7 +105,7 @@ def fields_of(record: Any) -> dict[str, Any]:
     """What JSON has of a record. Do not change the result."""
     names, own = declared_names(record.__class__) or (), getattr(record, "__dict__", {})
     fields = own if tuple(own) == names else {name: getattr(record, name, _MISSING) for name in names}
-    extra = getattr(record, "__pydantic_extra__", None) if hasattr(record.__class__, "__pydantic_extra__") else None
+    extra = getattr(record, "__pydantic_extra__", None) if is_model(record.__class__) else None
     return fields | extra if extra else fields
 
 
@@ -123,9 +138,10 @@ def other_attributes_of(record: Any) -> dict[str, Any]:
 
 def derived_of(record: Any) -> dict[str, Any]:
     """The attributes of a record that its JSON does not have."""
-    return other_attributes_of(record) | {
-        name: getattr(record, name, None) for name in _unstored_names(record.__class__)
-    }
+    values_of, unstored = reader_of(record.__class__), _unstored_names(record.__class__)
+    if values_of and not unstored and values_of(record) is not None:
+        return {}
+    return other_attributes_of(record) | {name: getattr(record, name, None) for name in unstored}
 
 
 @lru_cache(1024)

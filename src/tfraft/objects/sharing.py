@@ -21,6 +21,7 @@ from collections.abc import (
     MappingView,
     ValuesView,
 )
+from functools import cached_property
 from itertools import chain
 from typing import Any, Final
 
@@ -103,8 +104,11 @@ class Sharing:
         """For each group, the member that the method got first."""
         self.is_used = False
         """Whether the call has met a group, or has made one."""
-        self.originals = Originals()
+
+    @cached_property
+    def originals(self) -> Originals:
         """What the call has read, which it may store in any of its fields."""
+        return Originals()
 
     def release(self, place: Hashable, groups: Iterable[str]) -> None:
         """Note that the entry at `place`, which has members of these groups, is read, replaced or removed."""

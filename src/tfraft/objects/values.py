@@ -20,8 +20,8 @@ from tfraft.objects.forms import ATOMS, Altered, Containers, Form, form_of, rest
 from tfraft.objects.hooks import Originals, complaints_about, has_hooks, may_derive, parts_in
 from tfraft.objects.models import Reading
 from tfraft.objects.rebuilding import Rebuilder
-from tfraft.objects.records import derived_of, is_model, model_as_json, model_from_json
-from tfraft.objects.type_parts import annotations_in, is_union, labels_in, records_in
+from tfraft.objects.records import declared_names, derived_of, is_model, model_as_json, model_from_json
+from tfraft.objects.type_parts import annotations_in, attribute_types, is_union, labels_in, records_in
 
 SEPARATOR: Final = b"\r\t"
 """Separates JSON from what is said about it, such as its form. With nothing after it, it is only white space."""
@@ -58,6 +58,15 @@ def _decode_model(cls: Any, data: bytes | msgspec.Raw) -> Any:
     return model_from_json(cls, bytes(data))
 
 
+def _is_as_stored(read: Any, data: bytes | msgspec.Raw) -> bool:
+    """False says nothing. A record may have got further attributes since it was stored."""
+    again, stored = encode_unchecked(read), bytes(data)
+    if again == stored:
+        return True
+    is_object = declared_names(read.__class__) not in (None, ("root",)) and stored.endswith(b"}")
+    return is_object and again.startswith(stored[:-1] + b',"')
+
+
 class ValueCodec:
     """The values of one type. `name` says in errors what they are, as in `Ledger.accounts`.
 
@@ -80,8 +89,11 @@ class ValueCodec:
         self.has_hooks = any(map(has_hooks, self.records))
         self._labels = labels_in(annotation) if self.records else {}
         self._deriving = {cls for cls in self.records if not is_input and may_derive(cls)}
-        self._is_simple = not self.has_hooks and not self._labels
-        """Whether msgspec has the last word, if it supports the type."""
+        self._is_one_record = self.records == [annotation] and not any(
+            map(records_in, attribute_types(annotation).values())
+        )
+        self._decode_simply = None if self.has_hooks or self._labels else self._decode_at_once
+        """For the usual types, which need nothing but msgspec."""
 
     def _inspect(self, annotation: Any) -> tuple[Callable[[Any], Any] | None, inspect.Type]:
         try:
@@ -100,6 +112,8 @@ class ValueCodec:
 
     def encode(self, value: object) -> tuple[bytes, Form | None]:
         """The JSON and the form of a value. Hooks judge it only if it is input. Raises TypeMismatch."""
+        if type(value) is int and self._plain_type is int and value.bit_length() < _SURELY_READ_BYTES:
+            return b"%d" % value, None
         data, form, _ = self.encode_for_field(value)
         return data, form
 
@@ -109,8 +123,8 @@ class ValueCodec:
             data = encode_unchecked(value)
             if type(value) is self._plain_type and len(data) < _SURELY_READ_BYTES:
                 return data, None, False
-            if self._is_simple and self._decode_at_once:
-                return data, form_of(value, self._decode_at_once(data), self.containers), False
+            if self._decode_simply:
+                return data, form_of(value, self._decode_simply(data), self.containers), False
             return data, *self._checked_form(value, data)
         except (TypeError, ValueError, RecursionError) as error:
             is_key = not isinstance(error, ValueError) and any(map(_has_other_keys, types_in(self.info)))
@@ -126,12 +140,12 @@ class ValueCodec:
     def decode(self, data: bytes | msgspec.Raw, form: Form | None = None) -> Any:
         """Raises TypeMismatch."""
         try:
-            if form is None and self._is_simple and self._decode_at_once:
-                return self._decode_at_once(data)
+            if form is None and self._decode_simply:
+                return self._decode_simply(data)
             if self._is_input:
                 return self._decode_input(data, form)
             read = self._validated(data, form)
-            if read is _UNDECIDED or (self.has_hooks and encode_unchecked(read) != data):
+            if read is _UNDECIDED or (self.has_hooks and not _is_as_stored(read, data)):
                 read = self._rebuilt(data, form)
             return restored(read, form)
         except Exception as error:  # A hook may raise anything, and a time zone may be missing.
@@ -161,7 +175,7 @@ class ValueCodec:
 
     def _hints_for(self, value: Any) -> Form | None:
         classes, derived = {}, {}
-        for path, part in parts_in(value):
+        for path, part in [("$", value)] if self._is_one_record else parts_in(value):
             if type(part) in self._labels:
                 classes[path] = self._labels[type(part)]
             if type(part) in self._deriving and (attributes := _packed_derived(part)):
