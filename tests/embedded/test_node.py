@@ -11,6 +11,7 @@ import sys
 import threading
 import time
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack
 from types import SimpleNamespace
 
@@ -24,6 +25,7 @@ from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import Site, eventually
 from tfraft import (
     CommandError,
+    Consistency,
     EmbeddedNode,
     ForeignData,
     LeaseLost,
@@ -36,6 +38,7 @@ from tfraft import (
     connect,
     query,
 )
+from tfraft.core.roles import YIELD_TIMEOUTS
 
 pytestmark = pytest.mark.slow
 
@@ -313,6 +316,78 @@ def test_leadership_moves_to_the_server_with_the_newer_code_and_old_callers_cont
     assert NewBank.using(upgraded).double.blocking("ada") == 200
     assert Bank.using(upgraded).balances.blocking() == {"ada": 200, "migrations": 1}
     assert upgraded.is_leader
+
+
+def with_upgraded_follower(nodes, cls, **settings):
+    """Returns an old node that leads, and the new one. The old one has a higher priority."""
+    three = [nodes.start(name, 3, priority=int(name == "n1"), timeout_s=DEADLINE_S) for name in nodes.members(3)]
+    eventually(lambda: three[0].is_leader and len(raft_of(three[0]).configuration.ids) == 3, "voters")
+    Bank.using(three[0]).deposit.blocking("ada", 100)
+    three[2].stop()
+    return three[0], nodes.start("n3", 3, objects=[cls], timeout_s=DEADLINE_S, **settings)
+
+
+def test_other_keys_are_served_while_a_migration_runs(nodes):
+    class Slow(NewBank, name="Bank"):
+        def migrate(self, old):
+            has_begun.set()
+            assert may_end.wait(DEADLINE_S)
+            super().migrate(old)
+
+    has_begun, may_end = threading.Event(), threading.Event()
+    old, new = with_upgraded_follower(nodes, Slow)
+    with ThreadPoolExecutor() as pool:
+        total = pool.submit(Slow.using(new).total.blocking)
+        assert has_begun.wait(DEADLINE_S)
+        old.connect().set("other", "key")
+        may_end.set()
+        assert total.result() == 101
+
+
+def test_a_migration_that_never_ends_is_stopped_once_and_the_old_servers_go_on(nodes, caplog):
+    class Endless(NewBank, name="Bank"):
+        def migrate(self, old):
+            while True:
+                self.accounts["ada"] += 1
+
+    before = sys.getswitchinterval(), gc.get_threshold()
+    old, new = with_upgraded_follower(nodes, Endless, migration_time_limit_s=0.3)
+    for balance in 101, 102:
+        with pytest.raises(CommandError, match=r"0\.3 s \(migration_time_limit_s\): Bank\.migrate\(\) to schema 2"):
+            Endless.using(new).total.blocking()
+        assert Bank.using(old).deposit.blocking("ada", 1) == balance
+    eventually(lambda: all(one.name != "migration" for one in threading.enumerate()), "the end of its thread")
+    assert (caplog.text.count("has failed"), sys.getswitchinterval(), gc.get_threshold()) == (1, *before)
+
+
+class Generous(Bank, name="Bank"):
+    @command
+    def deposit(self, account: str, amount: int, bonus: int = 0) -> int:
+        return super().deposit.blocking(account, amount + bonus)
+
+
+def test_leadership_moves_for_a_new_parameter_and_returns_to_a_preferred_server_only_after_its_upgrade(nodes):
+    old, new = with_upgraded_follower(nodes, Generous)
+    assert Generous.using(new).deposit.blocking("ada", 1, bonus=10) == 111
+    raft = raft_of(new)
+    due_at = raft.now + YIELD_TIMEOUTS * raft.config.election_timeout_s
+    eventually(lambda: raft.now > due_at + 2 * raft.config.election_timeout_s, "the time to yield")
+    assert not old.is_leader
+    old.stop()
+    upgraded = nodes.start("n1", 3, objects=[Generous], priority=1)
+    eventually(lambda: upgraded.is_leader, "the preferred leader")
+
+
+def test_a_query_that_a_follower_understands_only_in_part_is_answered_by_the_leader(nodes):
+    class Filtering(Bank, name="Bank"):
+        @query
+        def balances(self, above: int = 0) -> dict[str, int]:
+            return {name: balance for name, balance in self.accounts.items() if balance > above}
+
+    with_upgraded_follower(nodes, Filtering)
+    with connect(nodes.site.address("n2"), timeout_s=DEADLINE_S) as client:
+        anywhere = Filtering.using(client.reading(Consistency.FOLLOWER))
+        assert [anywhere.balances.blocking(above=100) for _ in range(6)] == [{}] * 6
 
 
 def test_a_call_is_refused_if_no_server_has_the_class(nodes):

@@ -3,7 +3,7 @@
 import copy
 import itertools
 import logging
-from collections import UserDict, deque
+from collections import UserDict, UserList, deque
 from collections.abc import MutableSequence, MutableSet
 from dataclasses import dataclass, field, make_dataclass
 from datetime import datetime
@@ -434,3 +434,8 @@ def test_a_migration_that_would_not_run_when_it_is_called_is_refused():
 
     with pytest.raises(SettingError, match="migrate runs in one step"):
         Holder({}, schema=2, migrate=migrate)
+
+
+@pytest.mark.parametrize("kind", [deque, UserList])
+def test_another_mutable_sequence_becomes_a_list_in_a_field_that_is_stored_entry_by_entry(kind):
+    assert stored(MutableSequence[int], kind([1, 2])).look(lambda self: self.x == [1, 2])

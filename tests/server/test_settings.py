@@ -55,6 +55,7 @@ OTHER_THAN_DEFAULT = {
     "max_sessions": ("1003", 1003),
     "max_cluster_version": ("2", 2),
     "script_time_limit_s": ("2.5", 2.5),
+    "migration_time_limit_s": ("90", 90.0),
     "script_memory_bytes": ("9000000", 9_000_000),
     "script_effect_bytes": ("1006", 1006),
     "watch_history_bytes": ("1007", 1007),

@@ -54,15 +54,19 @@ class Replicated(ReplicatedBase):
     def in_memory(cls, *, upgrade_from: "Replicated | None" = None, once_ttl_s: float | None = None) -> Self:
         """A new object without a cluster, for tests. Its values are checked and encoded as usual.
 
-        To test `migrate`, pass the in-memory object of an earlier version of the class: both have the same data."""
-        from tfraft.objects.in_memory import PrivateStore  # Callers do not need the store.
+        To test `migrate`, pass the in-memory object of an earlier version of the class: both have the same data.
+        A method or a migration that a server would stop with its default settings gets a RuntimeWarning."""
+        from tfraft.node.settings import NodeSettings  # Callers need neither a node nor the store.
+        from tfraft.objects.in_memory import PrivateStore, ServerLimits
 
         older = getattr(getattr(upgrade_from, "_backing", None), "channel", None)
         if upgrade_from is not None and not isinstance(older, PrivateStore):
             raise SettingError(f"upgrade_from must be a result of in_memory(), not {upgrade_from!r:.100}")
         if upgrade_from is not None and upgrade_from._name != cls._name:
             raise SettingError(f"{cls._name} would not find the data: add name={upgrade_from._name!r} to its class")
-        return _instance(cls, PrivateStore(cls, older, CallSettings(once_ttl_s=once_ttl_s).once_ttl_s))
+        usual = NodeSettings()
+        limits = ServerLimits(usual.script_time_limit_s, usual.migration_time_limit_s, usual.script_effect_bytes)
+        return _instance(cls, PrivateStore(cls, older, CallSettings(once_ttl_s=once_ttl_s).once_ttl_s, limits))
 
     def once(self, key: str | bytes | int | UUID) -> Self:
         """The same object, with an idempotency key for its commands. For 24 hours (`once_ttl_s`), a repeated call

@@ -29,6 +29,8 @@ class NodeSettings:
     """The cluster does not move beyond this version while this server is a member; 0 for no limit."""
     script_time_limit_s: float = 4.5
     """A script that uses more processor time is stopped. Redis clients wait 5 s for the answer of a leader."""
+    migration_time_limit_s: float = 60.0
+    """The time limit for `migrate` of a replicated object, whose calls wait meanwhile."""
     script_memory_bytes: int = 256 * 1024 * 1024
     """A script is stopped if its variables, or the values that it writes, need more memory."""
     script_effect_bytes: int = 64 * 1024 * 1024
@@ -55,6 +57,6 @@ class NodeSettings:
             raise SettingError(f"max_cluster_version must be at least 0, not {self.max_cluster_version}")
         if self.mark_every < 1 or self.mark_every & (self.mark_every - 1):
             raise SettingError(f"mark_every must be a power of two, not {self.mark_every}")
-        for name in ("session_timeout_s", "repair_patience_s", "script_time_limit_s"):
+        for name in ("session_timeout_s", "repair_patience_s", "script_time_limit_s", "migration_time_limit_s"):
             if not 0 < getattr(self, name) < 1e12:
                 raise SettingError(f"{name} must be above 0, not {getattr(self, name)}")

@@ -9,9 +9,14 @@ A method does what it would do on a plain object, or it raises and changes nothi
     definition.py   what a class declares: fields, commands and queries; `defaults.py` and `class_state.py` add to it
     values.py       how values are checked against their types, and encoded as JSON; `keys.py` does that for keys
     forms.py        what JSON does not say about a value; `records.py` has what differs between kinds of records
+    hooks.py        validators, which judge what comes in, but not what was stored
+    rebuilding.py   decodes stored records and unions part by part, with `models.py` and `type_parts.py`
     fields.py       the fields during a call, made of `views.py`, `entries.py` and `hashes.py`, checked by `layout.py`
     sharing.py      objects that are stored in several places
-    runner.py       the leader's side of a call; `pending.py` collects the writes of several
+    shapes.py       what differs between versions of a type; `stored_shapes.py` keeps that for the data
+    runner.py       the leader's side of a call, with `arguments.py` and `user_code.py`; `pending.py` collects writes
+    needs.py        whether a server may run a call during a deploy, or must pass leadership on
+    migration.py    converts the data to a new schema, apart from the calls
     calls.py        the caller's side
     raised.py       how an exception gets from one to the other
 

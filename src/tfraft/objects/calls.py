@@ -25,11 +25,12 @@ from tfraft.errors import (
 from tfraft.objects.definition import DeclaredField, MethodSignature, ObjectType
 from tfraft.objects.forms import Form
 from tfraft.objects.raised import decode_error
+from tfraft.objects.shapes import Shape
 from tfraft.objects.values import SEPARATOR, encode_unchecked
 from tfraft.record import inspected, record
 
 PROBE: Final = b"?"
-"""In place of the arguments, asks only whether a server could run the method."""
+"""In place of the arguments, starts the question whether a server could run the method (see `needs`)."""
 
 running: Final = ContextVar("running", default="")
 """The name of the method that this thread is running, if any."""
@@ -38,11 +39,15 @@ running: Final = ContextVar("running", default="")
 @inspected
 class Extras(msgspec.Struct, omit_defaults=True):
     """What may follow the arguments of a call: their forms by name, how long its idempotency key is kept, and whether
-    a query must be answered even from values that are not stored yet."""
+    a query must be answered even from values that are not stored yet.
+
+    `digest` is that of the caller's version of the method. If the leader has another, it asks for the `shape`."""
 
     forms: dict[str, Form] = {}
     once_ttl_ms: Annotated[int, msgspec.Meta(ge=0, le=1 << 50)] = 0
     accepts_unstored: bool = False
+    digest: str = ""
+    shape: Shape | None = None
 
 
 class _TryAgain(Refused):
@@ -53,7 +58,12 @@ class _Unstored(Refused):
     """A query must be sent as a command."""
 
 
+class _OtherShape(Refused):
+    """The call must be sent with the shape of the method."""
+
+
 _REFUSALS: Final = {
+    "SHAPE": _OtherShape,
     "TRYAGAIN": _TryAgain,
     "UNSTORED": _Unstored,
     "NOMETHOD": Refused,
@@ -67,26 +77,27 @@ _WITHOUT_EXTRAS: Final = "the arguments: JSON is malformed: trailing characters"
 class _Attempts:
     """The attempts at one call, whose `words` may change from one to the next."""
 
-    def __init__(self, words: list[bytes], ends_at: float) -> None:
-        self.words = self._first = words
+    def __init__(self, method: MethodSignature, words: list[bytes], ends_at: float) -> None:
+        self._method, self._first_name, self.words = method, words[0], words
         self._backoff, self._ends_at = Backoff(0.02, 0.25), ends_at
 
     def pause_s(self, error: TfRaftError) -> float:
         """The pause before the next attempt. Raises the error of the call if there is none."""
-        name, (arguments, _, extras) = self.words[0], self.words[3].partition(SEPARATOR)
-        is_query_as_command = name != self._first[0]
+        arguments, _, extras = self.words[3].partition(SEPARATOR)
+        is_query_as_command = self.words[0] != self._first_name
         if isinstance(error, _TryAgain):
             if time.monotonic() >= self._ends_at:
                 raise Refused(str(error)) from None
             return self._backoff.next_s()
         if isinstance(error, _Unstored):
             self.words = [b"EVALMETHOD", *self.words[1:]]
+        elif isinstance(error, _OtherShape):
+            self._change_extras(shape=self._method.shape)
         elif isinstance(error, OutcomeUnknown) and is_query_as_command:
             raise Unavailable(str(error)) from None
         elif _is_from_cluster(error, Refused) and is_query_as_command:  # The user may only read, or there is no room.
-            forms = msgspec.json.decode(extras or b"{}", type=Extras).forms
-            extras = encode_unchecked(Extras(forms, accepts_unstored=True))
-            self.words = [*self._first[:3], arguments + SEPARATOR + extras, *self._first[4:]]
+            self.words = [self._first_name, *self.words[1:]]
+            self._change_extras(accepts_unstored=True)
         elif extras and str(error).startswith(_WITHOUT_EXTRAS):
             if msgspec.json.decode(extras, type=Extras).once_ttl_ms:
                 raise Refused("once_ttl_s needs a newer version of tf-raft on the leader: upgrade it") from None
@@ -94,6 +105,11 @@ class _Attempts:
         else:
             raise error
         return 0.0
+
+    def _change_extras(self, **changes: Any) -> None:
+        arguments, _, extras = self.words[3].partition(SEPARATOR)
+        changed = msgspec.structs.replace(msgspec.json.decode(extras or b"{}", type=Extras), **changes)
+        self.words = [*self.words[:3], arguments + SEPARATOR + encode_unchecked(changed), *self.words[4:]]
 
 
 def _is_from_cluster(error: Exception, kind: type[Exception]) -> bool:
@@ -140,7 +156,7 @@ class Caller:
             try:
                 return _result(method, self._channel_for(method).execute(words))
             except TfRaftError as error:
-                attempts = attempts or _Attempts(words, began + self.channel.timeout_s)
+                attempts = attempts or _Attempts(method, words, began + self.channel.timeout_s)
                 time.sleep(self._pause_s(method, attempts, error))
                 words = attempts.words
 
@@ -157,7 +173,7 @@ class Caller:
             try:
                 return _result(method, await self._channel_for(method).start(words))
             except TfRaftError as error:
-                attempts = attempts or _Attempts(words, began + self.channel.timeout_s)
+                attempts = attempts or _Attempts(method, words, began + self.channel.timeout_s)
                 await asyncio.sleep(self._pause_s(method, attempts, error))
                 words = attempts.words
 
@@ -176,14 +192,15 @@ class Caller:
         if outer := running.get():
             raise CommandError(f"{outer} runs on the leader, and cannot wait for {method.title}: call methods on self")
         if method.plain and self.idempotency_key is None and (plain := method.plain.encode(args, kwargs)):
-            return [*method.words, plain + SEPARATOR, b"%d" % self.declared.schema]
+            return [*method.words, plain + method.plain_ending, b"%d" % self.declared.schema]
         given = method.named(args, kwargs)
         encoded = {name: method.parameters[name].encode(value) for name, value in given.items()}
         keys = [] if self.idempotency_key is None or not method.writes else [self.idempotency_key]
         forms = {name: form for name, (_, form) in encoded.items() if form}
         once_ttl_ms = ceil(1000 * (self.channel.once_ttl_s or 0)) if keys else 0
         arguments = encode_unchecked({name: msgspec.Raw(data) for name, (data, _) in encoded.items()})
-        extras = encode_unchecked(Extras(forms, once_ttl_ms)) if forms or once_ttl_ms else b""
+        digest = method.digest if method.has_records or len(given) < len(method.parameters) else ""
+        extras = encode_unchecked(Extras(forms, once_ttl_ms, digest=digest)) if forms or once_ttl_ms or digest else b""
         return [*method.words, arguments + SEPARATOR + extras, b"%d" % self.declared.schema, *keys]
 
     @contextmanager

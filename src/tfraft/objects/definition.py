@@ -4,6 +4,8 @@ The class has two kinds of instances. The leader runs a method on one that has t
 fields, whose commands and queries are sent to the leader. `Backing` is what makes the difference.
 """
 
+import contextvars
+import decimal
 import dis
 import inspect
 import threading
@@ -38,7 +40,8 @@ from tfraft.objects.defaults import NO_DEFAULT, Default, default_of
 from tfraft.objects.forms import Containers, Form
 from tfraft.objects.keys import KeyCodec
 from tfraft.objects.records import is_model
-from tfraft.objects.values import PlainArguments, ValueCodec, types_in
+from tfraft.objects.shapes import Shape, digest_of, shape_of
+from tfraft.objects.values import SEPARATOR, PlainArguments, ValueCodec, types_in
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -56,6 +59,8 @@ _DECLARED_AS: Final[dict[object, str]] = {
     **dict.fromkeys((defaultdict, Counter, OrderedDict), "; declare it as a `dict[K, V]`"),
     deque: "; declare it as a `list[T]`",
 }
+RESULT: Final = "return"
+"""The root of the paths in a result (see `shapes`). No parameter can have this name."""
 _INSPECTION: Final = threading.RLock()
 """See `tfraft.record.inspected`."""
 
@@ -92,6 +97,9 @@ class ReplicatedBase:
 
     _name: ClassVar[str] = ""
     _schema: ClassVar[int] = 1
+    _context: ClassVar[contextvars.Context]
+    _thread_id: ClassVar[int]
+    """The context variables and the thread of the code that has defined the class."""
     _backing: Backing
 
     def __init_subclass__(cls, *, name: str | None = None, schema: int | None = None, **options: Any) -> None:
@@ -105,6 +113,8 @@ class ReplicatedBase:
             method = "__init__" if "__init__" in vars(cls) else "__post_init__"
             raise SettingError(f"{cls._name}.{method} would never be called: give the fields defaults instead")
         _check_is_one_step(cls.migrate)
+        decimal.getcontext()  # It is created when it is first used.
+        cls._context, cls._thread_id = contextvars.copy_context(), threading.get_ident()
 
     def __init__(self) -> None:
         name = type(self).__name__
@@ -203,6 +213,14 @@ class MethodSignature:
         result = hints.get("return", Any)
         result = result | None if _is_stub(self.function) else result
         self.result = ValueCodec(f"the result of {self.title}", result, Containers.CONVERTED)
+        self.shape: Shape = {name: [] for name in self.parameters} | shape_of(RESULT, result)
+        for name, codec in self.parameters.items():
+            self.shape |= shape_of(name, codec.annotation)
+        self.digest = digest_of(self.shape)
+        self.has_records = len(self.shape) > len(self.parameters)
+        """Whether there are records or enums in the parameters or in the result."""
+        self.plain_ending = SEPARATOR + (b'{"digest":"%b"}' % self.digest.encode() if self.has_records else b"")
+        """What follows `plain` arguments (see `calls.Extras`)."""
 
     def named(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
         """The arguments of a call by their parameters. Raises TypeError."""
@@ -255,6 +273,7 @@ class DeclaredField:
             first, *others = get_args(annotation) or (Any, Any)
             keys, values = (int, first) if self.kind is MutableSequence else (first, (*others, None)[0])
         self.keys, self.values = KeyCodec(f"a key of {self.title}", keys), ValueCodec(self.title, values)
+        self.shape = shape_of(name, annotation)
         info = self.values.info
         if isinstance(info, msgspec.inspect.CustomType) and not _can_be_stored(info.cls):
             instead = _DECLARED_AS.get(get_origin(values) or values, "")
@@ -329,6 +348,11 @@ class ObjectType:
             for name, annotation in _hints_of(cls, self.name).items()
             if name != "_backing" and (get_origin(annotation) or annotation) not in (ClassVar, Final)
         }
+        self.shape = {path: one for field in self.fields.values() for path, one in field.shape.items()}
+        self.digest = digest_of(self.shape)
+        # The module may have called `decimal.setcontext` below the class.
+        is_same_thread = cls._thread_id == threading.get_ident()
+        self.decimal_context = decimal.getcontext() if is_same_thread else cls._context.copy().run(decimal.getcontext)
         self.with_computed_defaults = [
             field
             for field in self.fields.values()

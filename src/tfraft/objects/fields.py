@@ -1,6 +1,6 @@
 """The fields of an object during one call. They decode only what the method uses, and keep its changes to themselves.
 
-    tf-raft:object:Ledger                   the schema version, the fields that are single values, and layouts
+    tf-raft:object:Ledger                   the schema version, the fields that are single values, layouts and shapes
     tf-raft:object:Ledger:accounts          the entries of a mapping, a set or a sequence
     tf-raft:object:Ledger:$notes:accounts   notes on those (see `entries`); without a field, on the single values
     tf-raft:object:Ledger:$keys:accounts    an index of their keys (see `keys`)
@@ -9,7 +9,8 @@
 All are hashes, and most objects have only the first two kinds. Nothing is written until the method has ended.
 """
 
-from collections.abc import MutableMapping, MutableSequence
+from collections import UserList, deque
+from collections.abc import Iterable, MutableMapping, MutableSequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
@@ -23,7 +24,9 @@ from tfraft.objects.hashes import ChangedHash, Keyspace
 from tfraft.objects.keys import KeyFinder, other_type
 from tfraft.objects.layout import Layout, decode_layout, fits
 from tfraft.objects.records import is_cached
+from tfraft.objects.shapes import conflict_between
 from tfraft.objects.sharing import Sharing, mutables_in
+from tfraft.objects.stored_shapes import SHAPES, StoredShapes, differing_fields, shapes_in, updated
 from tfraft.objects.taken import Taken
 from tfraft.objects.values import ValueCodec, encode_unchecked
 from tfraft.objects.views import StoredMapping, StoredSequence, StoredSet
@@ -38,6 +41,31 @@ def stored_schema(database: Keyspace, name: bytes) -> int:
     """The schema version of the data of the object with this name; 0 if there are none."""
     stored = database.get(PREFIX + name)
     return _schema_in(stored) if isinstance(stored, HashValue) else 0
+
+
+def stored_shapes(database: Keyspace, declared: ObjectType) -> bytes:
+    """The shapes of the data of an object (see `stored_shapes`); empty if there are none."""
+    stored = database.get(PREFIX + declared.name.encode())
+    return stored.get(SHAPES, b"") if isinstance(stored, HashValue) else b""
+
+
+def has_data(database: Keyspace, declared: ObjectType, name: str) -> bool:
+    """Whether anything is stored for the field with this name."""
+    key = PREFIX + declared.name.encode()
+    values = database.get(key)
+    is_single = isinstance(values, HashValue) and name.encode() in values
+    return is_single or database.get(b"%b:%b" % (key, name.encode())) is not None
+
+
+def conflict_in(stored: StoredShapes, fields: Iterable[DeclaredField]) -> TypeMismatch | None:
+    """The error if one of these fields would misread its data."""
+    for field in fields:
+        if conflict := conflict_between(field.shape, stored.meanings_in(field.name)):
+            return TypeMismatch(
+                f"in the stored data of {field.title}, {conflict}: keep the old values and names, and add new members "
+                "at the end. Or raise the schema, and in migrate(), take the field with a copy of the old type"
+            )
+    return None
 
 
 def _schema_in(values: HashValue) -> int:
@@ -70,6 +98,7 @@ class ObjectState:
         self._spare: dict[DeclaredField, _Collection] = {}
         """Those that only earlier calls have used (see `reopen`)."""
         self.schema = _schema_in(self._values.data.stored)
+        self._taken_names: set[str] = set()
         self.has_read_computed_default = False
         self.instance = declared.instance(self)
 
@@ -106,8 +135,16 @@ class ObjectState:
     def take(self, name: str, old_type: Any, default: Any = None) -> Any:
         """See `OldData`."""
         self._taken, before = self._taken or Taken(), self._mutables_given()
-        value = self._take(name, old_type, default)
+        field = DeclaredField(self._declared.name, name, old_type)
+        self._check_meanings([field])
+        value = self._take(field, default)
+        self._taken_names.add(name)
         return self._taken.detached(value, before, self._mutables_given(), name)
+
+    @property
+    def shapes(self) -> bytes:
+        """The shapes with which the data were stored."""
+        return self._values.data.stored.get(SHAPES, b"")
 
     def lacks_defaults(self) -> bool:
         """Whether `store_defaults` has anything to do."""
@@ -144,6 +181,8 @@ class ObjectState:
         if needs_notes or self._sharing.is_used:
             self._annotate(used)
         self._update_layouts()
+        if self._declared.shape or SHAPES in self._values.data.stored:
+            self._update_shapes(used)
         commands = []
         for entries in used:
             commands += entries.data.writes() + entries.notes.writes()
@@ -158,6 +197,12 @@ class ObjectState:
     def added_bytes(self) -> int:
         """How much larger the data are after `writes`; negative if they are smaller."""
         return sum(entries.data.added_bytes() for entries in self._all_entries())
+
+    def free(self) -> None:
+        """Drop the values of a large call one by one. The garbage collector would stop all threads to do so."""
+        for entries in self._all_entries():
+            while entries.held:
+                entries.held.popitem()
 
     def reopen(self) -> bool:
         """Prepare for another command, when the database has got the `writes` of one, and no others for this object.
@@ -247,8 +292,15 @@ class ObjectState:
                 values.append(collection.value)
         return mutables_in(values)[1:]
 
-    def _take(self, name: str, old_type: Any, default: Any) -> Any:
-        field = DeclaredField(self._declared.name, name, old_type)
+    def _has_old_data(self, name: str) -> bool:
+        return name not in self._taken_names and has_data(self._database, self._declared, name)
+
+    def _check_meanings(self, fields: Iterable[DeclaredField]) -> None:
+        if conflict := conflict_in(shapes_in(self.shapes), (one for one in fields if self._has_old_data(one.name))):
+            raise conflict
+
+    def _take(self, field: DeclaredField, default: Any) -> Any:
+        name = field.name
         used = next((one for declared, one in self._collections.items() if declared.name == name), None)
         if used is not None and used.value is not used.view and (used.value or not used.view):
             return self._take_assigned(field, used)
@@ -329,10 +381,22 @@ class ObjectState:
                 layout = Layout.of(field, collection.form, collection.entries.has_old_names)
                 self._hash(b"").update_to(field.layout_name, encode_unchecked(layout))
 
+    def _update_shapes(self, used: list[Entries]) -> None:
+        if self._is_migrating:
+            self._check_meanings(self._declared.fields.values())
+        elif not (differing_fields(self._declared, self.shapes) and any(one.data.is_changed for one in used)):
+            return
+        changed = {field.name for field, collection in self._collections.items() if collection.entries.data.is_changed}
+        changed.update(name.decode() for name in self._values.data.changes()[1])
+        shapes = updated(self._declared, self.shapes, self._has_old_data, changed, self._database.time_ms)
+        self._hash(b"").update_to(SHAPES, shapes or None)
+
 
 def _form_of_assigned(field: DeclaredField, value: Any) -> Form | None:
     """The form of a collection, unless it is like the one with which the field starts. Raises TypeMismatch."""
     assert field.kind is not None
+    if field.kind is MutableSequence and type(value) in (deque, UserList) and getattr(value, "maxlen", None) is None:
+        return None  # It becomes a list.
     with suppress(Altered):
         if isinstance(value, field.kind) and (field.kind is MutableMapping or value.__class__ is type(field.empty)):
             form, first = (container_form(one, object) for one in (value, field.empty))

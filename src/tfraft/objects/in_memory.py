@@ -1,16 +1,44 @@
-"""Runs the methods of an object on a private store, without a cluster, for the tests of an application."""
+"""Runs the methods of an object on a private store, without a cluster, for the tests of an application.
+
+Nothing is stopped here, so that a debugger may pause a method. What a server would stop gets a warning instead."""
 
 import threading
 import time
-from typing import Any
+import warnings
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Any, Final
 
 from tfraft.errors import CommandError
 from tfraft.objects.definition import ReplicatedBase
 from tfraft.objects.fields import stored_schema
-from tfraft.objects.runner import MethodRunner
+from tfraft.objects.migration import Migration, excess_of
+from tfraft.objects.needs import Need, Search
+from tfraft.objects.runner import MethodRunner, effects_of
+from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.database import Database
-from tfraft.store.draft import draft_of
+
+BUSY_SHARE: Final = 0.5
+"""The share of the time that a migration can count on. The server also has other work."""
+
+
+@record
+class ServerLimits:
+    """The limits that a server has by default."""
+
+    method_s: float
+    migration_s: float
+    effect_bytes: int
+
+
+@dataclass(slots=True)
+class _Data:
+    """What the versions of a class share. `latest` is the one that was created last."""
+
+    database: Database = field(default_factory=Database)
+    lock: threading.Lock = field(default_factory=threading.Lock)
+    latest: object = None
 
 
 class PrivateStore:
@@ -18,25 +46,68 @@ class PrivateStore:
 
     timeout_s = 0.0
 
-    def __init__(self, cls: type[ReplicatedBase], older: "PrivateStore | None", once_ttl_s: float | None) -> None:
-        self._database: Database = Database() if older is None else older._database
-        self._lock: threading.Lock = threading.Lock() if older is None else older._lock
-        self._runner = MethodRunner(effect_bytes=1 << 62)
+    def __init__(
+        self, cls: type[ReplicatedBase], older: "PrivateStore | None", once_ttl_s: float | None, limits: ServerLimits
+    ) -> None:
+        self._data: _Data = _Data() if older is None else older._data
+        self._data.latest, self._database = self, self._data.database
+        self._runner = MethodRunner(effect_bytes=None)
         self._runner.load(cls)
-        self._schema, self.once_ttl_s = cls._schema, once_ttl_s
+        self._runner.within_time_limit, self._runner.start_migration = self._run_method, self._run_migration
+        self._runner.needs.find = self._find
+        self._limits, self.once_ttl_s = limits, once_ttl_s
+        self._warnings: list[str] = []
 
     def execute(self, words: list[bytes]) -> Any:
-        with self._lock:
-            database = self._database
-            while database.advance(max(database.time_ms, time.time_ns() // 1_000_000)):
-                pass
-            if words[0] == b"EVALMETHOD_RO" and stored_schema(database, words[1]) < self._schema:
-                # As on a server, a query that is not sent as a command migrates the data only for itself.
-                database = draft_of(database.shared, database.time_ms).first
-            reply = replies.parse(self._runner.run(database, words).reply)
+        with self._data.lock:
+            reply, excesses = replies.parse(self._reply_to(words)), self._warnings
+            self._warnings = []
+        for excess in excesses:
+            warnings.warn(excess, RuntimeWarning, stacklevel=4)
         if isinstance(reply, replies.ErrorReply):
             raise CommandError(f"{reply.code} {reply.message}")
         return reply
 
     async def start(self, words: list[bytes]) -> Any:
         return self.execute(words)
+
+    def _reply_to(self, words: list[bytes]) -> bytes:
+        database, migrations = self._database, self._runner.migrations
+        while database.advance(max(database.time_ms, time.time_ns() // 1_000_000)):
+            pass
+        if words[1] in migrations and not migrations[words[1]].has_read(database):  # There is no server to restart.
+            del migrations[words[1]]
+        schema = stored_schema(database, words[1])
+        reply, writes, _ = self._runner.call(database, words, b"", {})
+        if words[0] == b"EVALMETHOD":  # As on a server, a query migrates the data only for itself.
+            effects_of(database, writes)
+            if excess := excess_of(writes, self._limits.effect_bytes):
+                is_migration = 0 < schema < stored_schema(database, words[1])
+                self._warn(migrations[words[1]].title if is_migration else self._runner.sha.decode(), excess)
+        return reply
+
+    def _run_method(self, work: Callable[[], Any]) -> Any:
+        began = time.monotonic()
+        try:
+            return work()
+        finally:
+            if (took_s := time.monotonic() - began) > self._limits.method_s:
+                limit = f"{self._limits.method_s:g} s (script_time_limit_s)"
+                self._warn(self._runner.sha.decode(), f"it has taken {took_s:.1f} s, and the limit is {limit}")
+
+    def _run_migration(self, migration: Migration) -> None:
+        began = time.monotonic()
+        migration.run()
+        if (took_s := time.monotonic() - began) > BUSY_SHARE * self._limits.migration_s:
+            limit = f"{self._limits.migration_s:g} s (migration_time_limit_s)"
+            self._warn(
+                migration.title, f"it has taken {took_s:.1f} s even without other work, and the limit is {limit}"
+            )
+
+    def _warn(self, title: str, reason: str) -> None:
+        self._warnings.append(f"a server would stop {title}: {reason}")
+
+    def _find(self, need: Need) -> tuple[Search, bytes]:
+        """An older version is like a server that cannot reach the new one. The latest has replaced all others."""
+        is_older = self._data.latest is not self
+        return Search.UNANSWERED if is_older and need.is_optional else Search.NOT_FOUND, b""

@@ -5,32 +5,37 @@ have their types. The reply is the result as JSON, or an error:
 
     RAISED json     the method raised an exception (see `raised`)
     NOMETHOD text   this server lacks the class or the method, or has a lower schema version than the data or the caller
-    TRYAGAIN text   the same, but another server may have them, and is about to become the leader
-    UNSTORED text   a migration, or a default that a query has read (see `defaults`), must be stored first: send the
-                    query as a command
+    TRYAGAIN text   another server may have what this one lacks, and is about to become the leader (see `needs`); or the
+                    data are being migrated (see `migration`)
+    SHAPE text      the caller has another version of the method: send the call again with its shape (see `shapes`)
+    UNSTORED text   a migration, or a default that a query has read (see `defaults`), must be stored first, or only the
+                    leader can answer: send the query as a command
 
 A caller that puts the `SEPARATOR` after its arguments may add `Extras`, and gets the form of the result (see `forms`).
 Others, such as Redis clients, get plain JSON, and never UNSTORED.
 """
 
+import time
 from collections import Counter
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final, TypeVar, cast
 
-import msgspec
-
 from tfraft.errors import CommandError, SettingError, TypeMismatch
-from tfraft.objects.calls import PROBE, Extras, running
+from tfraft.objects.arguments import checked_arguments, decoded_arguments, extras_in
+from tfraft.objects.calls import PROBE
 from tfraft.objects.definition import MethodSignature, ObjectType, ReplicatedBase, type_of
 from tfraft.objects.fields import PREFIX, ObjectState, stored_schema
 from tfraft.objects.hashes import Keyspace
+from tfraft.objects.migration import Migration
+from tfraft.objects.needs import Needs
 from tfraft.objects.pending import PendingWrites, Writes
 from tfraft.objects.raised import encode_error
-from tfraft.objects.values import SEPARATOR, ValueCodec
+from tfraft.objects.user_code import Overdue, UserCode
+from tfraft.objects.values import SEPARATOR
 from tfraft.store import codec, registry, replies
-from tfraft.store.arguments import to_integer
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.scripting.effects import ScriptEffects
@@ -41,30 +46,30 @@ T = TypeVar("T")
 REMEMBERED_MS: Final = 24 * 60 * 60 * 1000
 """How long an idempotency key is remembered, unless the caller says otherwise."""
 
-_ARGUMENTS: Final = ValueCodec("the arguments", dict[str, msgspec.Raw])
-_EXTRAS: Final = ValueCodec("the arguments", Extras)
-_NO_EXTRAS: Final = Extras()
-
-
-class Overdue(BaseException):
-    """Interrupts a method that has run for too long. `except Exception` does not catch it."""
+_SENT_AGAIN: Final = (b"-TRYAGAIN", b"-UNSTORED", b"-SHAPE")
 
 
 class MethodRunner:
-    """Runs one method at a time. The writes of one may have at most `effect_bytes`."""
+    """Runs one method at a time. The writes of one may have at most `effect_bytes`, unless that is None.
+
+    `started_s` is the time of day at which this version of the code was started; by default, now."""
 
     noun = "method"
 
-    def __init__(self, effect_bytes: int) -> None:
+    def __init__(self, effect_bytes: int | None, *, started_s: float | None = None) -> None:
         self._effect_bytes = effect_bytes
         self._types: dict[bytes, ObjectType] = {}
+        self.code: dict[bytes, UserCode] = {}
+        self.migrations: dict[bytes, Migration] = {}
+        """The latest migration of each object, until its data are known to be converted."""
+        self.needs = Needs(self._types, self.migrations, time.time() if started_s is None else started_s)
         self._calls: Counter[tuple[bytes, str]] = Counter()
         self._last_args: list[bytes] = []
         self.within_time_limit: Callable[[Callable[[], Any]], Any] = lambda work: work()
         """Returns the result of code of the user. Raises Overdue inside it, and then ScriptStopped."""
-        self.may_find_server: Callable[[bytes], bool] = lambda probe: False
-        """Called with a query that servers answer with OK if they have a method that this one lacks. Returns whether
-        one of them may take over."""
+        self.start_migration: Callable[[Migration], None] = Migration.run
+        """Runs a migration, or lets another thread do that."""
+        self.is_leader: Callable[[], bool] = lambda: True
         self.is_founding: Callable[[], bool] = lambda: False
         """Whether calls must wait, because servers are still joining the new cluster."""
 
@@ -73,6 +78,7 @@ class MethodRunner:
         declared = type_of(cls)
         if self._types.setdefault(declared.name.encode(), declared) is not declared:
             raise SettingError(f"two classes have the name {declared.name}: give one of them another, with name=")
+        self.code[declared.name.encode()] = UserCode(declared)
 
     @property
     def sha(self) -> bytes:
@@ -100,23 +106,33 @@ class MethodRunner:
         Calls leave their `states` for later ones, by object. `database` must get their writes, and no others."""
         self._last_args, state = args, states.pop(args[1], None)
         writes: Writes = []
+        is_probe, call = args[3].startswith(PROBE), None
         try:
             if state is not None and not state.reopen():
                 state = None
-            declared, method = self._find(args, stored_schema(database, args[1]) if state is None else state.schema)
-            call = MethodCall(database, declared, method, args, shortage, self.within_time_limit, writes, state)
-            reply, outcome = replies.OK if args[3] == PROBE else replies.bulk(call.reply()), "ok"
-            if call.state is not None and args[3] != PROBE:
+            schema = stored_schema(database, args[1]) if state is None else state.schema
+            if is_probe:
+                return self.needs.answer(args, database, schema), [], []
+            method = self.needs.method_for(args, database, schema)
+            if self.is_founding():
+                raise CommandFailed(b"TRYAGAIN the cluster is new, and its servers are still joining")
+            call = MethodCall(self, database, self._types[args[1]], method, args, shortage, writes, state)
+            reply, outcome = replies.bulk(call.reply()), "ok"
+            if call.state is not None:
                 states[args[1]] = call.state
         except CommandFailed as failure:
             reply, outcome = failure.reply, "error"
+            if reply.startswith(b"-TRYAGAIN") and not self.is_leader() and _could_be_a_command(args):
+                reply = reply.replace(b"TRYAGAIN", b"UNSTORED", 1)
         except CommandError as error:
             reply, outcome = replies.error(b"RAISED " + encode_error(error, "")), "error"
-        if args[3] != PROBE and not reply.startswith((b"-TRYAGAIN", b"-UNSTORED")):  # Those are sent again.
+        if not is_probe and not reply.startswith(_SENT_AGAIN):
             self._calls[args[1] if args[1] in self._types else b"", outcome] += 1
         commands = [*map(codec.encode, writes)]
-        if sum(map(len, commands)) > self._effect_bytes:
-            raise ScriptStopped(f"it writes more than {self._effect_bytes:,} bytes (script_effect_bytes)")
+        if self._effect_bytes is not None and sum(map(len, commands)) > self._effect_bytes:
+            own = commands[0 if call is None else call.writes_of_migration :]  # A migration has the limit for itself.
+            if sum(map(len, own)) > self._effect_bytes:
+                raise ScriptStopped(f"it writes more than {self._effect_bytes:,} bytes (script_effect_bytes)")
         return reply, writes, commands
 
     def samples(self) -> Iterator[tuple[str, dict[str, str], float]]:
@@ -127,23 +143,21 @@ class MethodRunner:
         for (name, outcome), count in self._calls.items():
             yield "object_calls_total", {"object": name.decode(), "outcome": outcome}, count
 
-    def _find(self, args: list[bytes], schema_of_data: int) -> tuple[ObjectType, MethodSignature]:
-        """The class and the method of a call. Raises CommandFailed if this server cannot run it."""
-        declared, name = self._types.get(args[1]), args[2].decode(errors="replace")
-        schema = max(to_integer(args[4]) if len(args) > 4 else 0, schema_of_data)
-        if declared is None:
-            missing = f"the class {args[1].decode(errors='replace'):.100}: load it with --objects, or objects="
-        elif declared.schema < schema:
-            missing = f"schema {schema} of {declared.name}, only {declared.schema}: upgrade it"
-        elif name not in declared.methods:
-            missing = f"the method {declared.name}.{name:.100}"
-        elif self.is_founding() and args[3] != PROBE:
-            raise CommandFailed(b"TRYAGAIN the cluster is new, and its servers are still joining")
-        else:
-            return declared, declared.methods[name]
-        probe = codec.encode([b"EVALMETHOD_RO", *args[1:3], PROBE, b"%d" % schema])
-        code = "TRYAGAIN" if args[3] != PROBE and self.may_find_server(probe) else "NOMETHOD"
-        raise CommandFailed(f"{code} the server does not have {missing}".encode())
+    def migration_for(self, declared: ObjectType, database: Keyspace) -> Migration:
+        """The migration of these data, which may still be running. Starts one if necessary."""
+        name = declared.name.encode()
+        migration = self.migrations.get(name)
+        if migration is None or migration.is_outdated(database):
+            migration = self.migrations[name] = Migration(self.code[name], database, self._effect_bytes)
+            self.start_migration(migration)
+        return migration
+
+    def forget_migrations(self, database: Keyspace) -> None:
+        """Free the migrations whose work `database` has."""
+        for name, migration in [*self.migrations.items()]:
+            with suppress(TypeMismatch):
+                if stored_schema(database, name) >= migration.declared.schema:
+                    del self.migrations[name]
 
 
 def effects_of(database: Database, writes: Writes) -> ScriptEffects:
@@ -158,15 +172,17 @@ def effects_of(database: Database, writes: Writes) -> ScriptEffects:
 class MethodCall:
     """One call, with the words `args`. It adds its commands to `writes`; those of a migration even if it fails."""
 
+    runner: MethodRunner
     database: Keyspace
     declared: ObjectType
     method: MethodSignature
     args: list[bytes]
     shortage: bytes
-    within_time_limit: Callable[[Callable[[], Any]], Any]
     writes: Writes
     state: ObjectState | None
     """One on `database` that is as good as new, if any; afterwards, one that a later command may reopen."""
+    writes_of_migration: int = 0
+    """How many of the `writes` are those of a migration."""
 
     def reply(self) -> bytes:
         """The result as the caller can read it. Raises CommandFailed or CommandError."""
@@ -177,14 +193,13 @@ class MethodCall:
         state, self.state = self.state if method.writes else None, None
         if method.writes and not may_write:
             raise CommandFailed(f"ERR {method.title} is a command: call it with EVALMETHOD".encode())
-        arguments, extras = self._decode(self.args[3])
+        arguments, extras = checked_arguments(method, self.args, self.runner.needs, self.database)
         if marker and isinstance(earlier := self.database.get(marker), bytes):
             return self._earlier_result(earlier, arguments)
-        could_store = not may_write and SEPARATOR in self.args[3] and not extras.accepts_unstored
         if state is None or state.lacks_defaults():
-            state = self._prepared_state(may_write, could_store)
+            state = self._prepared_state(may_write)
         result, writes = self._run(state, partial(self._call, state, arguments))
-        if state.has_read_computed_default and could_store:
+        if state.has_read_computed_default and _could_be_a_command(self.args):
             raise CommandFailed(f"UNSTORED {method.title} reads a default that is not stored yet".encode())
         if writes and not method.writes:
             raise CommandError(f"{method.title} changes a field: make it a @command instead of a @query")
@@ -207,41 +222,48 @@ class MethodCall:
 
     def _earlier_result(self, outcome: bytes, arguments: dict[str, Any]) -> bytes:
         name, encoded, result = codec.decode(outcome)
-        if name != self.args[2] or (encoded != self.args[3] and self._decode(encoded)[0] != arguments):
+        if name != self.args[2] or (encoded != self.args[3] and decoded_arguments(self.method, encoded) != arguments):
             key = self.args[5].decode(errors="backslashreplace")
             raise CommandError(f"nothing was executed: once({key!r}) was already used for another call")
         return result
 
-    def _decode(self, encoded: bytes) -> tuple[dict[str, Any], Extras]:
-        if self.method.plain and (arguments := self.method.plain.decode(encoded)) is not None:
-            return arguments, _NO_EXTRAS
-        data, _, rest = encoded.partition(SEPARATOR)
-        parameters, given = self.method.parameters, _ARGUMENTS.decode(data)
-        extras = _EXTRAS.decode(rest) if rest else _NO_EXTRAS
-        if unknown := given.keys() - parameters.keys():
-            raise TypeMismatch(f"{self.method.title} has no parameter {min(unknown)!r:.100} on the leader")
-        return {name: parameters[name].decode(one, extras.forms.get(name)) for name, one in given.items()}, extras
-
     def _call(self, state: ObjectState, arguments: dict[str, Any]) -> bytes:
         return self.method.result.pack(self.method.run(state.instance, arguments))
 
-    def _prepared_state(self, may_write: bool, could_store: bool) -> ObjectState:
-        """The state after a migration, and with its computed defaults. The draft of a query is dropped, and the next
-        migration might give other values, such as new ids. So a caller that `could_store` them is asked to."""
+    def _prepared_state(self, may_write: bool) -> ObjectState:
+        """The state after a migration, and with its computed defaults."""
         state = ObjectState(self.database, self.declared, is_query=not self.method.writes)
         if 0 < state.schema < self.declared.schema:
-            if could_store:
-                raise CommandFailed(f"UNSTORED the data of {self.declared.name} are not migrated yet".encode())
-            state = self._after(lambda old: old.instance.migrate(old))
+            state = self._after(self._migrated(may_write, state.schema))
+        elif state.shapes:
+            self.runner.needs.check_data(self.args, self.database, self.declared, state.shapes)
         # A command that frees space must pass during a shortage, so it is not refused for the defaults.
-        return self._after(ObjectState.store_defaults, is_small=True) if may_write and state.lacks_defaults() else state
+        if may_write and state.lacks_defaults():
+            before = ObjectState(self.database, self.declared)
+            state = self._after([*self._run(before, before.store_defaults)[1], before.schema_write()])
+        return state
 
-    def _after(self, step: Callable[[ObjectState], object], *, is_small: bool = False) -> ObjectState:
-        before = ObjectState(self.database, self.declared)
-        _, writes = self._run(before, partial(step, before))
-        if self.shortage and not is_small and before.added_bytes() > 0:
+    def _migrated(self, may_write: bool, schema: int) -> Writes:
+        """The writes of the migration.
+
+        The draft of a query is dropped, and the next leader might get other values, such as new ids. So a caller that
+        could store them is asked to."""
+        if _could_be_a_command(self.args):
+            raise CommandFailed(f"UNSTORED the data of {self.declared.name} are not migrated yet".encode())
+        migration = self.runner.migration_for(self.declared, self.database)
+        writes = migration.writes
+        if migration.failure:
+            self.runner.needs.refuse_unmigrated(self.args, migration, schema)
+        if writes and self.shortage and migration.added_bytes > 0:
             raise CommandFailed(self.shortage)
-        writes.append(before.schema_write())
+        self.writes_of_migration = len(writes)
+        if writes and not (may_write and migration.is_long):
+            return writes
+        self.writes += writes  # A long one has the limits of an entry for itself.
+        migration.is_long = True
+        raise CommandFailed(f"TRYAGAIN {migration.title} is still running, so the call was not executed".encode())
+
+    def _after(self, writes: Writes) -> ObjectState:
         self.writes += writes
         self.database = pending = PendingWrites(self.database)
         pending.add(writes)
@@ -252,19 +274,18 @@ class MethodCall:
 
         def attempt() -> tuple[T, Writes]:
             try:
-                self.declared.class_state.remember()
-                try:
-                    result = work()
-                finally:
-                    self.declared.class_state.check()
-                return result, state.writes()
+                return self.runner.code[self.args[1]].run(self.method.title, state, work)
             except Overdue:
                 raise
             except BaseException as error:  # Even SystemExit must not end the node.
                 raise CommandFailed(b"RAISED " + encode_error(error, self.declared.cls.__module__)) from None
 
-        token = running.set(self.method.title)
-        try:
-            return cast("tuple[T, Writes]", self.within_time_limit(attempt))
-        finally:
-            running.reset(token)
+        return cast("tuple[T, Writes]", self.runner.within_time_limit(attempt))
+
+
+def _could_be_a_command(args: list[bytes]) -> bool:
+    """Whether this is a query whose caller sends it again as a command if it is asked to."""
+    is_query = args[0].upper() != b"EVALMETHOD"
+    with suppress(TypeMismatch):
+        return is_query and SEPARATOR in args[3] and not extras_in(args[3]).accepts_unstored
+    return False

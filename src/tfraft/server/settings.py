@@ -255,6 +255,11 @@ class ServeSettings:
         msgspec.Meta(gt=0, le=3600),
         _seconds("Stop a Lua script that uses more processor time, or a slower method.", 3600),
     ] = _NODE.script_time_limit_s
+    migration_time_limit_s: Annotated[
+        float,
+        msgspec.Meta(gt=0, le=3600),
+        _seconds("Stop a migration of a replicated object that takes longer.", 3600),
+    ] = _NODE.migration_time_limit_s
     script_memory_bytes: Annotated[
         Count, _count("BYTES", "Stop a Lua script whose variables, or the values that it writes, need more memory.")
     ] = _NODE.script_memory_bytes
@@ -391,6 +396,7 @@ class ServeSettings:
             max_sessions=self.max_sessions,
             max_cluster_version=self.max_cluster_version,
             script_time_limit_s=self.script_time_limit_s,
+            migration_time_limit_s=self.migration_time_limit_s,
             script_memory_bytes=self.script_memory_bytes,
             script_effect_bytes=self.script_effect_bytes,
             watch_history_bytes=self.watch_history_bytes,

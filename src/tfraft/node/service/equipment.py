@@ -1,10 +1,11 @@
 """What the program around a node contributes to the service of its store. `server/builder.py` passes it in."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from tfraft.node.service.limits import Resources
 from tfraft.node.service.scripts import ScriptServer
 from tfraft.objects.definition import ReplicatedBase
+from tfraft.objects.migration import Migration
 from tfraft.record import record
 
 
@@ -23,3 +24,5 @@ class Equipment:
     resources: Resources | None = None
     """The memory and the disk space that the node may use. Run `Limits.watch` if there are any."""
     script_server: ScriptServer = ScriptServer()
+    start_migration: Callable[[Migration], None] | None = None
+    """For simulations, which have no threads: runs the migration of an object, at once or later."""

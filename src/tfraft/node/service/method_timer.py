@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from tfraft.node.busy import BusyWatch
 from tfraft.node.work_clock import RESOLUTION_S, WorkClock
-from tfraft.objects.runner import Overdue
+from tfraft.objects.user_code import Overdue
 from tfraft.store.scripting.runner import ScriptStopped
 
 TICK_S: Final = 0.05
@@ -28,7 +28,7 @@ class MethodTimer:
     def __init__(self, limit_s: float, busy: BusyWatch, clock: WorkClock) -> None:
         self._limit_s = limit_s
         self._busy, self._clock = busy, clock
-        self._thread_id = ctypes.c_ulong(threading.get_ident())
+        self._thread_id = threading.get_ident()
         self._lock = threading.Lock()
         self._current: object = None
         """Identifies the work that is running."""
@@ -80,7 +80,12 @@ class MethodTimer:
                 self._count(tick_s)
                 if running_s >= self._limit_s:
                     self._overdue = call
-                    ctypes.pythonapi.PyThreadState_SetAsyncExc(self._thread_id, ctypes.py_object(Overdue))
+                    interrupt(self._thread_id)
+
+
+def interrupt(thread_id: int) -> None:
+    """Raise Overdue in a thread."""
+    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread_id), ctypes.py_object(Overdue))
 
 
 def _receive_interruption() -> None:

@@ -1,28 +1,47 @@
 """Lets a node run the methods of replicated objects.
 
-Only the leader needs the code of a method. If it lacks it, as during a rolling upgrade of the application, it asks the
-other voters, and transfers leadership to one that has it. Meanwhile callers are told to try again.
+Only the leader needs the code of a method. If it lacks a part of it, as during a rolling upgrade of the application, it
+asks the other servers, and transfers leadership to one that has it (see `objects/needs.py`). Meanwhile callers are told
+to try again.
 """
 
 import asyncio
 import logging
-from typing import Final
+from collections.abc import Coroutine
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, Final
 
-from tfraft.core.requests import AnswerStatus, ClientQuery, Consistency, TransferLeadership
+from tfraft.core.configuration import ServerId
+from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, Consistency, TransferLeadership
 from tfraft.core.state import Role
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.plain import NodeParts
 from tfraft.node.work_clock import WorkClock
+from tfraft.objects.needs import DECLINED, Need, Search
 from tfraft.objects.runner import MethodRunner
 from tfraft.store import replies
+from tfraft.store.store import Store
 
 logger = logging.getLogger(__name__)
 
 ANSWER_TIMEOUT_S: Final = 1.0
 SEARCH_PAUSE_S: Final = 0.5
 """The result of a search for a server counts for this long."""
+MAX_SEARCHES: Final = 64
+MAX_FINDINGS: Final = 1024
 FOUNDING_S: Final = 5.0
 """How long calls wait for the other founders to join. Until then, a write would be stored on too few servers."""
+
+
+@dataclass(slots=True)
+class _Finding:
+    """The latest search for one need, which began in `term`. It is repeated when it is no longer fresh."""
+
+    term: int
+    search: Search
+    declined: bytes = b""
+    is_fresh: bool = True
 
 
 class ServedObjects:
@@ -33,45 +52,92 @@ class ServedObjects:
         self._methods = methods
         self._equipment = equipment
         self._founded_at = node.loop.time() + FOUNDING_S
-        self.search: asyncio.Task[None] | None = None
-        """The latest search for a server that has a method. One runs at a time."""
-        self._failed = b""
-        """The query of that search, if all servers have answered it with an error."""
+        self.searches: set[asyncio.Task[None]] = set()
+        """The searches for a server that are running, or whose result still counts."""
+        self._findings: dict[Need, _Finding] = {}
+        self._common = b""
+        """A probe that the servers with a higher priority have answered with OK."""
         for cls in equipment.objects:
             methods.load(cls)
         methods.is_founding = self._is_founding
+        if equipment.start_migration is not None:
+            methods.start_migration = equipment.start_migration
         if equipment.classes_may_differ:
-            methods.may_find_server = self._may_find_server
+            methods.needs.find = self._find
+            methods.is_leader = lambda: node.raft.state.role is Role.LEADER
 
     def start(self) -> None:
-        """Limit the time of methods from now on. Call this in the thread of the node."""
+        """Limit the time of methods from now on, and run migrations in threads. Call this in the thread of the node."""
         if self._equipment.objects:
-            from tfraft.node.service.method_timer import MethodTimer  # It needs threads, which web browsers lack.
+            from tfraft.node.service.method_timer import MethodTimer  # They need threads, which web browsers lack.
+            from tfraft.node.service.migration_thread import start_migration
 
             node = self._node
             assert isinstance(node.work_clock, WorkClock), "outside of simulations, a node measures real time"
             timer = MethodTimer(node.settings.script_time_limit_s, node.busy, node.work_clock)
             self._methods.within_time_limit = timer.run
+            self._methods.start_migration = partial(start_migration, node.settings.migration_time_limit_s, node.busy)
+
+    def tick(self, now: float, store: Store) -> None:
+        """Free finished migrations, and do not yield to a server with a higher priority that would pass it back."""
+        if self._methods.migrations:
+            self._methods.forget_migrations(store.first_database)
+        raft, probe = self._node.raft.state, self._methods.needs.found_for
+        if probe and probe != self._common and raft.role is Role.LEADER:
+            preferred = [server for server, progress in raft.speaking() if progress.priority > raft.config.priority]
+            if preferred:
+                raft.yields_from = max(raft.yields_from, now + ANSWER_TIMEOUT_S)
+                if not self.searches:
+                    self._run(self._ask_preferred(probe, preferred))
+
+    async def _ask_preferred(self, probe: bytes, preferred: list[ServerId]) -> None:
+        if all(answer.response == replies.OK for answer in await self._ask(probe, preferred)):
+            self._common = probe
+        await asyncio.sleep(SEARCH_PAUSE_S)
 
     def _is_founding(self) -> bool:
         voters = self._node.raft.state.configuration.voters
         return len(voters) < self._equipment.founders and self._node.loop.time() < self._founded_at
 
-    def _may_find_server(self, probe: bytes) -> bool:
-        """Whether another server may answer the query `probe` with OK. Starts a search for one."""
-        if self.search is None or self.search.done():
-            self._failed, self.search = b"", asyncio.create_task(self._search(probe))
-        return probe != self._failed
-
-    async def _search(self, probe: bytes) -> None:
-        raft, connection_to = self._node.raft.state, self._node.peers.connection_to
+    def _find(self, need: Need) -> tuple[Search, bytes]:
+        """See `needs.Find`."""
+        raft = self._node.raft.state
         others = [server for server in raft.configuration.ids if server != raft.server_id]
-        question = ClientQuery(probe, Consistency.STALE, max_staleness_s=1e9)
-        answers = await asyncio.gather(*(connection_to(one).request(question, ANSWER_TIMEOUT_S) for one in others))
+        if not others:
+            return Search.NOT_FOUND, b""
+        known = self._findings.get(need)
+        if known is not None and known.term != raft.current_term:
+            known = None
+        if known is not None and known.is_fresh:
+            return known.search, known.declined
+        finding = _Finding(raft.current_term, known.search if known and need.is_optional else Search.PENDING)
+        if len(self.searches) < MAX_SEARCHES:
+            if len(self._findings) >= MAX_FINDINGS:
+                self._findings.clear()
+            self._findings[need] = finding
+            self._run(self._search(need, others, finding))
+        return finding.search, b""
+
+    async def _search(self, need: Need, others: list[ServerId], finding: _Finding) -> None:
+        raft, answers = self._node.raft.state, await self._ask(need.probe, others)
         found = [server for server, answer in zip(others, answers, strict=True) if answer.response == replies.OK]
-        if not found and all(answer.status is AnswerStatus.OK for answer in answers):
-            self._failed = probe
-        elif found and raft.role is Role.LEADER:
-            logger.warning("%s lacks the code for a call, and transfers leadership to %s", raft.server_id, found[0])
-            self._node.request(TransferLeadership(found[0]), lambda answer: None)
+        if found:
+            finding.search = Search.PENDING
+            if raft.role is Role.LEADER and raft.current_term == finding.term and raft.transfer is None:
+                logger.warning("%s lacks the code for a call, and transfers leadership to %s", raft.server_id, found[0])
+                self._node.request(TransferLeadership(found[0]), lambda answer: None)
+        else:
+            have_answered = all(answer.status is AnswerStatus.OK for answer in answers)
+            finding.search = Search.NOT_FOUND if have_answered else Search.UNANSWERED
+            errors = (answer.response for answer in answers if answer.response.startswith(DECLINED))
+            finding.declined = next(errors, b"").removeprefix(DECLINED).rstrip()
         await asyncio.sleep(SEARCH_PAUSE_S)
+        finding.is_fresh = False
+
+    async def _ask(self, probe: bytes, servers: list[ServerId]) -> list[Answer]:
+        question, connection_to = ClientQuery(probe, Consistency.STALE, 1e9), self._node.peers.connection_to
+        return await asyncio.gather(*(connection_to(one).request(question, ANSWER_TIMEOUT_S) for one in servers))
+
+    def _run(self, search: Coroutine[Any, Any, None]) -> None:
+        self.searches.add(task := asyncio.create_task(search))
+        task.add_done_callback(self.searches.discard)

@@ -100,6 +100,7 @@ class StoreService(Service):
 
     def tick(self, now: float, *, is_behind: bool) -> None:
         self._waits.sweep(now)
+        self._objects.tick(now, self.store)
         if is_behind:
             self.watches.end_all()
         else:
@@ -148,7 +149,7 @@ class StoreService(Service):
             await asyncio.wait(tasks)
 
     def _tasks(self) -> list[asyncio.Task[None]]:
-        return [task for task in (self._version_watch, self._objects.search) if task is not None]
+        return [task for task in (self._version_watch, *self._objects.searches) if task is not None]
 
     # --- Status ---
 

@@ -1,0 +1,141 @@
+"""Runs `migrate` apart from the calls, so that a server can go on with its other work meanwhile.
+
+1. The first call that finds old data starts a `Migration`, which a server runs in another thread. Calls of that object
+   get TRYAGAIN until it has ended.
+2. It works on copies of the hashes that it uses, and changes nothing. Its result is a list of writes.
+3. The next command puts these into one entry of the log, if the hashes still equal the copies. Otherwise, as after
+   another leader has changed them, it starts a new migration.
+
+So the data are migrated completely or not at all, and a leader that fails leaves nothing to clean up.
+A migration that has failed is not run again by the same server.
+"""
+
+from typing import Any, Final
+
+from tfraft.core.config import MAX_ENTRY_BYTES
+from tfraft.errors import CommandError
+from tfraft.objects.definition import ObjectType
+from tfraft.objects.fields import ObjectState
+from tfraft.objects.hashes import Keyspace
+from tfraft.objects.pending import Writes
+from tfraft.objects.raised import encode_error
+from tfraft.objects.user_code import Overdue, UserCode
+from tfraft.store import codec
+from tfraft.store.scripting import compressed
+from tfraft.store.types.values import HashValue, Value
+
+MAX_COMPRESSED_BYTES: Final = MAX_ENTRY_BYTES - 1024 * 1024
+"""Leaves room in the entry for the request that carries the writes."""
+
+
+class _Copies:
+    """A `Keyspace` with a copy of each hash in `database`, made when it is first used.
+
+    Another thread may change `database` meanwhile. A copy is then outdated, which `are_current` finds."""
+
+    def __init__(self, database: Keyspace) -> None:
+        self._database, self.time_ms = database, database.time_ms
+        self._values: dict[bytes, Value | None] = {}
+        self.is_torn = False
+        """Whether a hash has changed while it was being copied."""
+
+    def get(self, key: bytes) -> Value | None:
+        if key not in self._values:
+            value = self._database.get(key)
+            try:
+                self._values[key] = HashValue(value) if isinstance(value, HashValue) else value
+            except (RuntimeError, KeyError):
+                self.is_torn = True
+                raise
+        return self._values[key]
+
+    def deadline_of(self, key: bytes) -> int | None:
+        return self._database.deadline_of(key)
+
+    def are_current(self, database: Keyspace) -> bool:
+        return all(_are_same(one, database.get(key)) for key, one in self._values.items())
+
+
+def _are_same(copy: Any, value: Any) -> bool:
+    if isinstance(copy, HashValue) and isinstance(value, HashValue):
+        return [*copy] == [*value] and [*copy.values()] == [*value.values()]
+    return copy is value
+
+
+class Migration:
+    """Converts the data in `database` for the class of `code`. Its writes may have at most `effect_bytes`."""
+
+    def __init__(self, code: UserCode, database: Keyspace, effect_bytes: int | None) -> None:
+        self.declared: ObjectType = code.declared
+        self._code, self._copies, self._effect_bytes = code, _Copies(database), effect_bytes
+        self.title = f"{self.declared.name}.migrate() to schema {self.declared.schema}"
+        self.writes: Writes = []
+        """Those that convert the data; none until it has succeeded."""
+        self.added_bytes = 0
+        self.is_long = False
+        """Whether a call has had to wait for it."""
+        self.failure = b""
+        """The error for the calls that need it, if it has failed."""
+        self.reason = ""
+        """The text of that error."""
+
+    def run(self) -> None:
+        """Call `migrate`. This may be done in any thread, and interrupted by Overdue after `stop`."""
+        try:
+            writes, self.added_bytes = self._converted()
+            if self._effect_bytes is not None and (excess := excess_of(writes, self._effect_bytes)):
+                self.stop(excess)
+            elif not self.failure:
+                self.writes = writes
+        except (Overdue, KeyboardInterrupt):
+            raise
+        except BaseException as error:
+            self._fail(error, "correct migrate() or the data")
+
+    def _converted(self) -> tuple[Writes, int]:
+        state = ObjectState(self._copies, self.declared)
+        try:
+            _, writes = self._code.run(self.title, state, lambda: state.instance.migrate(state))
+            return [*writes, state.schema_write()], state.added_bytes()
+        finally:
+            state.free()
+
+    def stop(self, reason: str) -> None:
+        """Let it fail, because it has exceeded a limit."""
+        remedy = "raise that setting, or add a new field and move the entries with a command, a batch at a time"
+        self._fail(CommandError(f"stopped, since {reason}"), remedy)
+
+    def is_outdated(self, database: Keyspace) -> bool:
+        """Whether it must run again, because `database` has other data than those that it has converted."""
+        return self._copies.is_torn or (bool(self.writes) and not self.has_read(database))
+
+    def has_read(self, database: Keyspace) -> bool:
+        """Whether the data that it has read are those in `database`. Call this only after it has ended."""
+        return self._copies.are_current(database)
+
+    def _fail(self, error: BaseException, remedy: str) -> None:
+        """The caller gets the class of the error. Its text is extended, unless that class composes it itself."""
+        if self.failure:
+            return
+        advice = (
+            f"{self.title} has failed. The data are unchanged, and servers with the old class can use them. "
+            f"To try again, {remedy}, and restart this server"
+        )
+        text, args = str(error)[:1000], error.args
+        error.args = (f"{text}: {advice}",)
+        if advice not in str(error):
+            error.args = args
+            error.add_note(advice)
+        self.reason = f"{type(error).__name__}: {text}: {advice}"
+        self.failure = b"RAISED " + encode_error(error, self.declared.cls.__module__)
+
+
+def excess_of(writes: Writes, effect_bytes: int) -> str:
+    """Says which limit of one entry these writes exceed, if any."""
+    commands = [*map(codec.encode, writes)]
+    size_bytes = sum(map(len, commands))
+    if size_bytes > effect_bytes:
+        return f"it writes more than {effect_bytes:,} bytes (script_effect_bytes)"
+    if size_bytes > MAX_COMPRESSED_BYTES and len(compressed.compress(commands)) > MAX_COMPRESSED_BYTES:
+        return f"its writes have more than {MAX_COMPRESSED_BYTES:,} bytes after compression, which is a fixed limit"
+    return ""

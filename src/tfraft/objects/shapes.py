@@ -1,0 +1,159 @@
+"""Describes types, so that two versions of a class can be compared during a deploy.
+
+JSON hides two kinds of change: an attribute that the reader lacks is dropped, and the value of an enum may have come to
+stand for another member. The *shape* of a type lists both by path, without the names of classes:
+
+    {"wish": [], "wish.price": [], "wish.status": [], "wish.status=1": ["NEW"], "wish.status=2": ["PAID"]}
+
+The list has what the JSON means: the names of a member whose value is not text, or the position in a named tuple.
+"""
+
+import hashlib
+import re
+from collections import deque
+from collections.abc import Collection, Iterator, Mapping
+from enum import Enum, EnumType
+from typing import Any, Final, Literal, get_args
+
+from tfraft.objects.records import declared_names, is_model
+from tfraft.objects.type_parts import (
+    attribute_types,
+    class_of,
+    is_named_tuple,
+    is_record,
+    is_union,
+    members_of,
+    unwrapped,
+)
+
+Shape = dict[str, list[str]]
+
+MAX_PATHS: Final = 10_000
+"""Records that refer to each other can have millions of paths. The longest ones are left out."""
+
+
+def shape_of(root: str, annotation: Any) -> Shape:
+    """The attributes and the members of enums in a type. Their paths start with `root`."""
+    shape: Shape = {}
+    remaining: deque[tuple[str, Any, tuple[Any, ...]]] = deque([(root, annotation, ())])
+    while remaining and len(shape) < MAX_PATHS:
+        path, wrapped, outer = remaining.popleft()
+        one, _ = unwrapped(wrapped)
+        if one not in outer:
+            for suffix, meanings in _entries_of(one):
+                shape[path + suffix] = sorted({*shape.get(path + suffix, ()), *meanings})
+            remaining += ((path + suffix, part, (*outer, one)) for suffix, part in _parts_of(one))
+    return shape
+
+
+def digest_of(shape: Shape) -> str:
+    """A short text that is the same only for equal shapes."""
+    return hashlib.blake2b(repr(sorted(shape.items())).encode(), digest_size=6).hexdigest()
+
+
+def part_of(shape: Shape, roots: Collection[str]) -> Shape:
+    """The paths that start with one of these roots."""
+    return {path: meanings for path, meanings in shape.items() if re.split(r"[.=|\[]", path, maxsplit=1)[0] in roots}
+
+
+def _entries_of(annotation: Any) -> Iterator[tuple[str, list[str]]]:
+    """What the shape has of the type itself."""
+    cls = class_of(annotation)
+    if isinstance(cls, EnumType):
+        members: Mapping[str, Any] = cls.__members__
+        yield from (_choice(member.value, name) for name, member in members.items())
+    elif cls is Literal:
+        each = get_args(annotation)
+        yield from (_choice(one.value, one.name) if isinstance(one, Enum) else (f"={one!r}", []) for one in each)
+    elif is_union(annotation):
+        yield from ((suffix, []) for suffix, _ in _records_among(annotation))
+    else:
+        is_array = is_named_tuple(cls) or getattr(getattr(cls, "__struct_config__", None), "array_like", False)
+        for place, name in enumerate(attribute_types(annotation)):
+            yield f".{name}", [f"position {place}"] if is_array else []
+
+
+def _choice(value: Any, name: str) -> tuple[str, list[str]]:
+    """Text says what it means, so such a member may be renamed."""
+    return f"={value!r}", [] if isinstance(value, str) else [name]
+
+
+def _parts_of(annotation: Any) -> list[tuple[str, Any]]:
+    """The types in a type, each with what it adds to the path."""
+    cls, args = class_of(annotation), get_args(annotation)
+    if is_union(annotation):
+        return [("", one) for one in args] + _records_among(annotation)
+    if isinstance(cls, type) and issubclass(cls, Mapping) and len(args) == 2:
+        return [("[key]", args[0]), ("", args[1])]
+    if cls is tuple and ... not in args:
+        return [(f"[{place}]", one) for place, one in enumerate(args)]
+    attributes = [(f".{name}", one) for name, one in attribute_types(annotation).items()]
+    return attributes or [("", one) for one in args if cls is not Literal]
+
+
+def _records_among(union: Any) -> list[tuple[str, Any]]:
+    """If a union has several records, each also has a path of its own."""
+    records = [*filter(is_record, (unwrapped(one)[0] for one in members_of(union)))]
+    return [(f"|{one.__name__}", one) for one in records if len(records) > 1]
+
+
+def missing_from(own: Shape, other: Shape) -> Shape:
+    """The part of `other` that `own` lacks, or gives another meaning."""
+    return {path: meanings for path, meanings in other.items() if path not in own or _differ(own[path], meanings)}
+
+
+def conflict_between(own: Shape, other: Shape) -> str:
+    """Says how `own` would misread the JSON of `other`; empty if it would not."""
+    for path, meanings in other.items():
+        if _differ(own.get(path, []), meanings):
+            return f"{path} means {meanings[0]}, but this version of the class would take it for {own[path][0]}"
+    return ""
+
+
+def _differ(some: list[str], others: list[str]) -> bool:
+    return bool(some and others) and {*some}.isdisjoint(others)
+
+
+def dropped_from(parsed: Any, value: Any, path: str, *, trusts_hooks: bool) -> Iterator[str]:
+    """The paths of the attributes in parsed JSON that were dropped when it was decoded as `value`.
+
+    With `trusts_hooks`, models that have a validator for their whole input are taken to use all of it."""
+    cls, parts = value.__class__, []
+    if getattr(cls, "__pydantic_root_model__", False):
+        parts = [(parsed, value.root, f"{path}.root")]
+    elif declared_names(cls) is not None and isinstance(parsed, dict) and not (trusts_hooks and _reads_input(cls)):
+        names = _names_by_key(value)
+        yield from (f"{path}.{key}" for key in parsed if key not in names)
+        used = {key: name for key, name in names.items() if key in parsed and name}
+        parts = [(parsed[key], getattr(value, name, None), f"{path}.{name}") for key, name in used.items()]
+    elif isinstance(parsed, dict) and isinstance(value, dict):
+        has_same_keys = all(key in parsed for key in value)  # Those of a dict may have been converted.
+        if has_same_keys:
+            yield from (f"{path}.{key}" for key in parsed if key not in value)
+            parts = [(parsed[key], one, path) for key, one in value.items()]
+        elif len(parsed) == len(value):
+            parts = [(part, one, path) for part, one in zip(parsed.values(), value.values(), strict=True)]
+    elif isinstance(parsed, list) and isinstance(value, list | tuple | deque | set | frozenset):
+        parts = [(part, one, path) for part, one in zip(parsed, value, strict=False)]
+    for part, one, inner in parts:
+        if isinstance(part, dict | list):
+            yield from dropped_from(part, one, inner, trusts_hooks=trusts_hooks)
+
+
+def _reads_input(cls: Any) -> bool:
+    validators = cls.__pydantic_decorators__.model_validators.values() if is_model(cls) else ()
+    return any(one.info.mode != "after" for one in validators)
+
+
+def _names_by_key(record: Any) -> dict[str, str]:
+    """The attribute for each key that the JSON of a record may have; empty for a key without one, such as a tag."""
+    cls = record.__class__
+    names = declared_names(cls) or ()
+    found = dict(zip(getattr(cls, "__struct_encode_fields__", names), names, strict=True))
+    if is_model(cls):
+        found |= dict.fromkeys([*cls.model_computed_fields, *(record.model_extra or ())], "")
+        aliases = {name: cls.model_fields[name].alias for name in record.model_fields_set.intersection(names)}
+        found |= {alias: name for name, alias in aliases.items() if alias}
+    elif tag_field := getattr(getattr(cls, "__struct_config__", None), "tag_field", None):
+        found[tag_field] = ""
+    return found

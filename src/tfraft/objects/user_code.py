@@ -1,0 +1,40 @@
+"""Runs the code of a class in the same surroundings everywhere: in tests, in a server, and in any thread."""
+
+import decimal
+from collections.abc import Callable
+from typing import TypeVar
+
+from tfraft.objects.calls import running
+from tfraft.objects.definition import ObjectType
+from tfraft.objects.fields import ObjectState
+from tfraft.objects.pending import Writes
+
+T = TypeVar("T")
+
+
+class Overdue(BaseException):
+    """Interrupts a method that has run for too long. `except Exception` does not catch it."""
+
+
+class UserCode:
+    """Runs methods with the context variables that were set when the class was defined, and not with those of a caller.
+
+    They include the context of `decimal`, which a new thread would start without."""
+
+    def __init__(self, declared: ObjectType) -> None:
+        self.declared = declared
+        self._context = declared.cls._context.copy()
+        self._context.run(decimal.setcontext, declared.decimal_context.copy())
+
+    def run(self, title: str, state: ObjectState, work: Callable[[], T]) -> tuple[T, Writes]:
+        """The result of `work`, and the commands for its changes to `state`. Raises what it raises."""
+        return self._context.copy().run(self._run, title, state, work)
+
+    def _run(self, title: str, state: ObjectState, work: Callable[[], T]) -> tuple[T, Writes]:
+        running.set(title)
+        self.declared.class_state.remember()
+        try:
+            result = work()
+        finally:
+            self.declared.class_state.check()
+        return result, state.writes()

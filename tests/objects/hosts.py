@@ -1,0 +1,64 @@
+"""Servers with different versions of a class, without Raft: they share one store, and ask each other directly."""
+
+import time
+
+from tfraft import CommandError
+from tfraft.objects.calls import Caller
+from tfraft.objects.definition import type_of
+from tfraft.objects.needs import DECLINED, Search
+from tfraft.objects.runner import MethodRunner
+from tfraft.store import codec, replies
+from tfraft.store.database import Database
+
+
+class Hosts:
+    """One for each class, of which the first leads. `moves` counts the changes of leadership that calls have caused."""
+
+    timeout_s, once_ttl_s = 0.0, None
+
+    def __init__(self, *classes, effect_bytes=None):
+        self.database, self.runners, self.classes = Database(), {}, {}
+        self.leader, self.moves, self._effect_bytes, self._time_s = 0, 0, effect_bytes, time.time()
+        for place, cls in enumerate(classes):
+            self.start(place, cls)
+
+    def start(self, place, cls):
+        """Start a host, or start it again with another class."""
+        self.classes[place] = cls
+        runner = self.runners[place] = MethodRunner(self._effect_bytes, started_s=self._later_s())
+        runner.load(cls)
+        runner.needs.find = self._find
+
+    def stop(self, place):
+        del self.runners[place]
+        if self.leader == place:
+            self.leader = min(self.runners)
+
+    def caller(self, cls):
+        return type_of(cls).instance(Caller(type_of(cls), self))
+
+    def execute(self, words):
+        self.database.time_ms = int(1000 * self._later_s())
+        for _ in range(5):
+            leader = self.leader
+            reply = replies.parse(self.runners[leader].run(self.database, words).reply)
+            if self.leader == leader:
+                break
+        if isinstance(reply, replies.ErrorReply):
+            raise CommandError(f"{reply.code} {reply.message}")
+        return reply
+
+    def _later_s(self):
+        self._time_s += 1
+        return self._time_s
+
+    def _find(self, need):
+        others = {place: runner for place, runner in self.runners.items() if place != self.leader}
+        answers = {place: one.run(self.database, codec.decode(need.probe)).reply for place, one in others.items()}
+        for place, answer in answers.items():
+            if answer == replies.OK:
+                self.leader, self.moves = place, self.moves + 1
+                return Search.PENDING, b""
+        declined = next((one for one in answers.values() if one.startswith(DECLINED)), b"")
+        search = Search.NOT_FOUND if len(self.runners) == len(self.classes) else Search.UNANSWERED
+        return search, declined.removeprefix(DECLINED).rstrip()

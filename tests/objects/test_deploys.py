@@ -1,0 +1,400 @@
+"""Old and new versions of a class in one cluster."""
+
+from collections import Counter
+from dataclasses import dataclass, make_dataclass
+from enum import Enum, Flag, IntEnum
+from random import Random
+from typing import NamedTuple, TypedDict
+
+import msgspec
+import pydantic
+import pytest
+
+from tests.objects.holder import Holder
+from tests.objects.hosts import Hosts
+from tfraft import CommandError, Refused, Replicated, ResultUnknown, TypeMismatch, command, query
+
+# --- Generated pairs of versions, compared with plain Python ---
+
+ATTRIBUTES, PARAMETERS, METHODS = ("coupon", "note", "tax"), ("rush", "gift"), ("audit", "purge")
+MEMBERS = "NEW", "PAID", "SENT", "CANCELLED"
+RECORDS = {
+    "dataclass": lambda fields: make_dataclass("Item", fields),
+    "model": lambda fields: pydantic.create_model("Item", **{name: (cls, default) for name, cls, default in fields}),
+    "struct": lambda fields: msgspec.defstruct("Item", fields),
+}
+SOURCE = """
+class Shop(Replicated):
+    items: dict[int, Item]
+
+    @command
+    def put(self, key: int, item: Item, {parameters}) -> int:
+        self.items[key] = item
+        return sum([{sum}])
+
+    @command
+    def touch(self, key: int) -> None:
+        self.items[key].touched += 1
+
+    @query
+    def get(self, key: int) -> Item:
+        return self.items[key]
+
+    @query
+    def status(self, key: int) -> str:
+        return self.items[key].status.name
+"""
+METHOD = """
+    @command
+    def {name}(self) -> str:
+        return "{name}"
+"""
+
+
+class Version:
+    """A class that has some of the attributes, parameters, methods and members."""
+
+    def __init__(self, parts, kind, has_numbers):
+        self.parts = parts
+        self.attributes, self.parameters, self.methods, members = (
+            [name for name in names if name in parts] for names in (ATTRIBUTES, PARAMETERS, METHODS, MEMBERS)
+        )
+        self.status = Enum("Status", members if has_numbers else {name: name.lower() for name in members})
+        fields = [("status", self.status, self.status.NEW), *((name, int, 0) for name in ["touched", *self.attributes])]
+        self.item = RECORDS[kind](fields)
+        source = SOURCE.format(
+            parameters=", ".join(f"{name}: int = 0" for name in self.parameters),
+            sum=", ".join([*self.parameters, *(f"item.{name}" for name in self.attributes)]),
+        )
+        names = {"Replicated": Replicated, "command": command, "query": query, "Item": self.item, "__name__": __name__}
+        exec(source + "".join(METHOD.format(name=name) for name in self.methods), names)  # noqa: S102
+        self.cls = names["Shop"]
+
+
+def pair_of(random):
+    optional = [*ATTRIBUTES, *PARAMETERS, *METHODS, *MEMBERS[1:]]
+    old = {"NEW", *random.sample(optional, random.randint(2, 8))}
+    changed = set(random.sample(optional, random.randint(1, 4)))
+    new = old | changed if random.random() < 0.4 else old ^ changed
+    kind, has_numbers = random.choice([*RECORDS]), random.random() < 0.5
+    return Version(old, kind, has_numbers), Version(new, kind, has_numbers)
+
+
+def random_call(random, version, shop, plain):
+    """Makes one call, and compares it with the `plain` items, which are dicts. A refused one raises."""
+    key, kind = random.randrange(3), random.choice(["put", "touch", "get", "status", *version.methods])
+    if kind == "put" or key not in plain:
+        values = {name: random.randint(0, 9) for name in version.attributes}
+        passed = {name: random.randint(1, 9) for name in version.parameters if random.random() < 0.5}
+        status = random.choice([*version.status])
+        total = shop.put.blocking(key, version.item(status=status, **values), **passed)
+        plain[key] = Counter(values) | Counter(touched=0)
+        plain[key]["status"] = status.name
+        assert total == sum(values.values()) + sum(passed.values())
+    elif kind == "touch":
+        shop.touch.blocking(key)
+        plain[key]["touched"] += 1
+    elif kind == "get":
+        item, names = shop.get.blocking(key), ["touched", *version.attributes]
+        found = {name: getattr(item, name) for name in names} | {"status": item.status.name}
+        assert found == {name: plain[key][name] for name in found}
+    else:
+        expected = plain[key]["status"] if kind == "status" else kind
+        assert getattr(shop, kind).blocking(*[key] * (kind == "status")) == expected
+
+
+def deploy(seed):
+    """Replaces three hosts one by one, with calls of both versions at each step. Returns how the calls have ended."""
+    random, plain, outcomes = Random(seed), {}, Counter()
+    old, new = pair_of(random)
+    has_same_values = all(new.status.__members__.get(one.name, one).value == one.value for one in old.status)
+    only_adds = old.parts <= new.parts and has_same_values
+    hosts = Hosts(old.cls, old.cls, old.cls)
+
+    def calls(versions, *, must_pass):
+        hosts.leader, hosts.moves = random.choice([*hosts.runners]), 0
+        for _ in range(12):
+            version = random.choice(versions)
+            try:
+                random_call(random, version, hosts.caller(version.cls), plain)
+                outcomes["done"] += 1
+            except ResultUnknown:  # An old caller has got a new member.
+                assert (
+                    version.status.__members__.keys() != new.status.__members__.keys() | old.status.__members__.keys()
+                )
+            except (Refused, TypeMismatch):
+                outcomes["refused"] += 1
+                assert not must_pass
+        assert hosts.moves <= 3
+        outcomes["moves"] += hosts.moves
+
+    calls([old], must_pass=True)
+    for place in random.sample(range(3), 3):
+        has_new = [*hosts.classes.values()].count(new.cls)
+        hosts.stop(place)
+        calls([old, new] if has_new < 2 else [new], must_pass=only_adds and has_new > 0)
+        hosts.start(place, new.cls)
+        calls([old, new] if has_new < 2 else [new], must_pass=only_adds)
+    return outcomes
+
+
+def test_each_call_during_a_deploy_has_the_result_of_plain_python_or_is_refused():
+    outcomes = sum(map(deploy, range(25)), Counter())
+    assert outcomes["done"] > outcomes["refused"] > outcomes["moves"] > 0
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize("first", range(100, 4100, 1000))
+def test_many_deploys(first):
+    for seed in range(first, first + 1000):
+        deploy(seed)
+
+
+# --- Arguments and results ---
+
+
+class Wish(pydantic.BaseModel):
+    price: int
+
+
+class NewWish(Wish):
+    coupon: int = 0
+
+
+@dataclass
+class Receipt:
+    total: int
+
+
+@dataclass
+class NewReceipt(Receipt):
+    tax: int = 0
+
+
+class Desk(Replicated):
+    @command
+    def book(self, wish: Wish) -> int:
+        return wish.price
+
+    @query
+    def quote(self, price: int) -> int:
+        return price
+
+    @query
+    def receipt(self) -> Receipt:
+        return Receipt(50)
+
+    @query
+    def legacy(self) -> str:
+        return "old"
+
+
+class NewDesk(Replicated, name="Desk"):
+    @command
+    def book(self, wish: NewWish) -> int:
+        return wish.price - wish.coupon
+
+    @query
+    def quote(self, price: int, discount: int = 5) -> int:
+        return price - discount
+
+    @query
+    def receipt(self) -> NewReceipt:
+        return NewReceipt(50, 7)
+
+
+NEW_CALLS = [
+    (lambda desk: desk.book.blocking(NewWish(price=50, coupon=10)), 40),
+    (lambda desk: desk.quote.blocking(50, discount=10), 40),
+    (lambda desk: desk.quote.blocking(50), 45),
+    (lambda desk: desk.receipt.blocking(), NewReceipt(50, 7)),
+]
+
+
+@pytest.mark.parametrize(("call", "result"), NEW_CALLS)
+def test_leadership_moves_to_a_host_that_understands_the_whole_call(call, result):
+    assert call(Hosts(Desk, Desk, NewDesk).caller(NewDesk)) == result
+
+
+def test_an_attribute_that_no_host_has_is_refused_with_its_name():
+    with pytest.raises(TypeMismatch, match=r"Desk\.book has no attribute wish\.coupon on the leader"):
+        Hosts(Desk, Desk).caller(NewDesk).book.blocking(NewWish(price=50, coupon=10))
+
+
+def test_a_parameter_that_no_host_has_is_no_obstacle_unless_it_is_passed():
+    assert Hosts(Desk, Desk).caller(NewDesk).quote.blocking(50) == 50
+
+
+def test_leadership_moves_for_an_attribute_in_the_json_of_a_redis_client():
+    words = [b"EVALMETHOD", b"Desk", b"book", b'{"wish": {"price": 50, "coupon": 10}}']
+    assert Hosts(Desk, NewDesk).execute(words) == b"40"
+
+
+@pytest.mark.parametrize("leader", [0, 1])
+def test_leadership_stays_with_the_later_version_if_callers_need_both(leader):
+    hosts = Hosts(Desk, NewDesk)
+    hosts.leader = leader
+    if leader:
+        hosts.caller(Desk).legacy.blocking()
+    hosts.caller(NewDesk).quote.blocking(50, 10)
+    with pytest.raises(Refused, match=r"only a server with another version of Desk.*finish the deploy"):
+        hosts.caller(Desk).legacy.blocking()
+
+
+@pytest.mark.parametrize("make", RECORDS.values())
+def test_leadership_moves_for_a_new_member_of_a_union_that_has_the_same_attributes(make):
+    def desk_with(event):
+        class Desk(Replicated):
+            @query
+            def name(self, given: list[event]) -> str:
+                return type(given[0]).__name__
+
+        return Desk
+
+    booked, cancelled = (type(name, (make([("id", int, 0)]),), {}) for name in ("Booked", "Cancelled"))
+    old, new = desk_with(booked), desk_with(booked | cancelled)
+    assert Hosts(old, new).caller(new).name.blocking([cancelled(id=1)]) == "Cancelled"
+    with pytest.raises(TypeMismatch):
+        Hosts(old, old).caller(new).name.blocking([cancelled(id=1)])
+
+
+class Options(TypedDict):
+    size: int
+
+
+@pytest.mark.parametrize(
+    ("annotation", "json"),
+    [
+        (Options, '{"size": 1, "more": 2}'),
+        (list[Receipt], '[{"total": 1}, {"total": 1, "more": 2}]'),
+        (dict[int, Wish | None], '{"1": null, "2": {"price": 1, "more": 2}}'),
+        (pydantic.RootModel[list[Wish]], '[{"price": 1, "more": 2}]'),
+        (msgspec.defstruct("Tagged", [("my_size", int)], tag=True, rename="camel"), '{"mySize": 1, "more": 2}'),
+    ],
+)
+def test_an_attribute_that_would_be_ignored_is_refused_at_any_depth(annotation, json):
+    class Taker(Replicated):
+        @query
+        def take(self, given: annotation) -> None: ...
+
+    with pytest.raises(CommandError, match=r"has no attribute given\S*\.more"):
+        Hosts(Taker).execute([b"EVALMETHOD", b"Taker", b"take", b'{"given": %b}' % json.encode()])
+
+
+# --- Stored data ---
+
+
+def shop_with(record):
+    class Shop(Replicated):
+        last: record | None = None
+
+        @command
+        def put(self, receipt: record) -> None:
+            self.last = receipt
+
+        @command
+        def add(self) -> record:
+            self.last.total += 1
+            return self.last
+
+    return Shop
+
+
+def test_an_old_host_does_not_drop_a_new_attribute_while_the_new_host_is_down():
+    old, new = shop_with(Receipt), shop_with(NewReceipt)
+    hosts = Hosts(old, old, new)
+    hosts.caller(new).put.blocking(NewReceipt(50, 7))
+    hosts.stop(2)
+    with pytest.raises(Refused, match=r"the data may have last\.tax.*start the servers that are down"):
+        hosts.caller(old).add.blocking()
+
+
+def test_a_version_that_removes_an_attribute_goes_on_when_the_last_old_host_stops():
+    old, new = shop_with(NewReceipt), shop_with(Receipt)
+    hosts = Hosts(old, old)
+    hosts.caller(old).put.blocking(NewReceipt(50, 7))
+    hosts.start(1, new)
+    hosts.stop(0)
+    assert hosts.caller(new).add.blocking() == Receipt(51)
+
+
+def test_a_deploy_can_be_rolled_back_after_the_new_version_has_stored_its_attribute():
+    old, new = shop_with(Receipt), shop_with(NewReceipt)
+    hosts = Hosts(old, new)
+    hosts.caller(new).put.blocking(NewReceipt(50, 7))
+    hosts.start(1, old)
+    assert hosts.caller(old).add.blocking() == Receipt(51)
+
+
+def test_the_older_object_in_memory_does_not_drop_what_the_newer_one_has_stored():
+    old = shop_with(Receipt).in_memory()
+    shop_with(NewReceipt).in_memory(upgrade_from=old).put.blocking(NewReceipt(50, 7))
+    with pytest.raises(Refused, match=r"last\.tax"):
+        old.add.blocking()
+
+
+def holding(annotation, value):
+    old = Holder({"x": annotation})
+    old.assign(x=value)
+    return old
+
+
+PLACES = [
+    lambda cls, member: (cls, member),
+    lambda cls, member: (dict[cls, int], {member: 1}),
+    lambda cls, member: (list[cls | None], [member]),
+    lambda cls, member: (record := pydantic.create_model("Order", status=(cls, ...)), record(status=member)),
+]
+
+
+@pytest.mark.parametrize("kind", [Enum, IntEnum, Flag])
+@pytest.mark.parametrize("place", PLACES)
+def test_a_stored_member_is_not_taken_for_another_one_that_has_got_its_value(kind, place):
+    old, new = kind("Status", "NEW PAID"), kind("Status", "NEW CANCELLED PAID")
+    one = Holder({"x": place(new, new.PAID)[0]}, older=holding(*place(old, old.PAID)))
+    with pytest.raises(TypeMismatch, match=r"=2 means PAID, but .* CANCELLED: keep the old values"):
+        one.look(lambda self: self.x)
+
+
+def test_the_value_of_a_removed_member_is_not_used_again_while_the_data_may_have_it():
+    first, second, third = (Enum("Status", names) for names in ("NEW PAID", "NEW", "NEW LOST"))
+    between = Holder({"x": dict[int, second]}, older=holding(dict[int, first], {1: first.PAID}))
+    between.change(lambda self: self.x.update({2: second.NEW}))
+    with pytest.raises(TypeMismatch, match="means PAID"):
+        Holder({"x": dict[int, third]}, older=between).look(lambda self: self.x[1])
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [({"PAID": 1}, {"PAID": 1, "SENT": 2}), ({"PAID": "p"}, {"DONE": "p"}), ({"PAID": 1}, {"DONE": 1, "PAID": 1})],
+)
+def test_members_can_be_appended_and_renamed(old, new):
+    old, new = Enum("Status", old), Enum("Status", new)
+    assert Holder({"x": new}, older=holding(old, old.PAID)).look(lambda self: self.x) is new(old.PAID.value)
+
+
+def test_a_migration_can_give_members_other_values():
+    def migrate(self, data):
+        self.x = new[data.take("x", old).name]
+
+    old, new = Enum("Status", "NEW PAID"), Enum("Status", "NEW CANCELLED PAID")
+    one = Holder({"x": new}, older=holding(old, old.PAID), schema=2, migrate=migrate)
+    one.change(lambda self: None)
+    assert one.look(lambda self: self.x) is new.PAID
+
+
+@pytest.mark.parametrize("takes", [False, True])
+def test_a_migration_that_would_misread_members_fails(takes):
+    def migrate(self, data):
+        if takes:
+            self.x = data.take("x", new)
+
+    old, new = Enum("Status", "NEW PAID"), Enum("Status", "NEW CANCELLED PAID")
+    with pytest.raises(TypeMismatch, match="means PAID"):
+        Holder({"x": new}, older=holding(old, old.PAID), schema=2, migrate=migrate).look(lambda self: self.x)
+
+
+def test_a_named_tuple_with_another_order_is_refused():
+    old, new = (NamedTuple("Size", [(name, int) for name in names]) for names in ("wh", "hw"))
+    with pytest.raises(TypeMismatch, match=r"x\.w means position 0"):
+        Holder({"x": new}, older=holding(old, old(1, 2))).look(lambda self: self.x)
