@@ -9,21 +9,29 @@ from typing import Final
 
 import msgspec
 
-from tfraft.objects.definition import ReplicatedBase, command, query
+from tfraft.objects.definition import OldData, ReplicatedBase, command, query
 from tfraft.objects.fields import PREFIX
+from tfraft.objects.migration import Migration
+from tfraft.ports import Scheduler
 from tfraft.store import codec, replies
 from tfraft.store.store import Store
 from tfraft.testing.judge.history import Words
+from tfraft.testing.simulator.random_streams import Draw
 
 OWNERS: Final = ("ada", "bob", "eve")
 _BALANCES: Final = codec.encode([b"HVALS", PREFIX + b"SimulatedLedger:accounts"])
 
 
-class SimulatedLedger(ReplicatedBase):
+class SimulatedLedger(ReplicatedBase, schema=2):
     """Accounts that may be overdrawn."""
 
     accounts: MutableMapping[str, int]
     moved: int = 0
+
+    def migrate(self, old: OldData) -> None:
+        """Stores everything again, so that a migration of outdated data would undo transfers."""
+        self.accounts = old.take("accounts", dict[str, int])
+        self.moved = old.take("moved", int, 0)
 
     @command
     def transfer(self, source: str, target: str, amount: int, fails: bool) -> int:
@@ -57,10 +65,24 @@ def transfer(source: str, target: str, amount: int, *, fails: bool = False) -> W
     return b"EVALMETHOD", b"SimulatedLedger", b"transfer", msgspec.json.encode(arguments)
 
 
+def transfer_of_old_class(amount: int) -> tuple[Words, ...]:
+    """Commands with the effect of a transfer by a leader with schema 1. The next call needs a migration."""
+    key = PREFIX + b"SimulatedLedger"
+    return (b"HSET", key, b"$schema", b"1"), (b"HINCRBY", key, b"moved", b"%d" % amount)
+
+
 def rebook(source: str, target: str, amount: int) -> Words:
     """The command that calls `SimulatedLedger.rebook`."""
     arguments = {"source": source, "target": target, "amount": amount}
     return b"EVALMETHOD", b"SimulatedLedger", b"rebook", msgspec.json.encode(arguments)
+
+
+def start_migration(loop: Scheduler, draw: Draw, migration: Migration) -> None:
+    """Run a migration at once, or a little later, as its thread would."""
+    if draw() < 0.3:
+        migration.run()
+    else:
+        loop.call_at(loop.time() + 0.05 * draw(), migration.run)
 
 
 def result_of_method(reply: replies.Reply) -> replies.Reply:

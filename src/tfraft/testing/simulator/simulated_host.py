@@ -32,7 +32,7 @@ from tfraft.ports import OnAnswer, OnReply, PeerFactory
 from tfraft.resp.gateway.gateway import leader_wait_s
 from tfraft.testing.simulator.disk import SimulatedState, VirtualDisk
 from tfraft.testing.simulator.gauge import SimulatedGauge
-from tfraft.testing.simulator.ledger import SimulatedLedger
+from tfraft.testing.simulator.ledger import SimulatedLedger, start_migration
 from tfraft.testing.simulator.network import SimulatedNetwork
 from tfraft.testing.simulator.node_loop import Run
 from tfraft.testing.simulator.peers import HeardAnswers, Peer, host_at
@@ -270,10 +270,10 @@ class SimulatedHost:
             latest=opened.latest,
             warn=self._on_warning,
             work_clock=count(0.0, 0.001).__next__,  # Virtual time stands still while a script runs.
-            equipment=self._equipment(),
+            equipment=self._equipment(loop),
         )
 
-    def _equipment(self) -> Equipment:
+    def _equipment(self, loop: Any) -> Equipment:
         resources = None
         if self._plan.shortage_every_s is not None:
             gauge = SimulatedGauge(self.disk, self._machine.store)
@@ -282,7 +282,10 @@ class SimulatedHost:
             publish=partial(self._state_machine_checker.messages.publish, self.server_id),
             warn=lambda warning: None,  # Scripts are stopped on purpose.
         )
-        return Equipment(objects=[SimulatedLedger], resources=resources, script_server=script_server)
+        start = partial(start_migration, loop, self._streams.stream("migrations", self.server_id))
+        return Equipment(
+            objects=[SimulatedLedger], resources=resources, script_server=script_server, start_migration=start
+        )
 
     def _priority(self) -> int:
         return int(3 * self._streams.stream("priority", self.server_id)()) if self._plan.priorities else 0

@@ -85,6 +85,14 @@ class ClientOperation:
         last = reply[-1] if isinstance(reply, list) and len(self.scripts) > 1 else reply
         return bool(self.scripts) and not self.is_read and is_shortage(last)
 
+    def waits_for_migration(self, response: bytes) -> bool:
+        """Whether the response says that its method was not executed, because the object is being migrated."""
+        if not (self.scripts and self.scripts[-1][0].startswith(b"EVALMETHOD")):
+            return False
+        reply = self._parsed(response)
+        last = reply[-1] if isinstance(reply, list) else reply
+        return isinstance(last, replies.ErrorReply) and last.code == "TRYAGAIN"
+
     def replies_in(self, response: bytes) -> tuple[Reply, ...]:
         """The reply to each command, in the format of the history."""
         reply = self._parsed(response)

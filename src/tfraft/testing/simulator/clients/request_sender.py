@@ -100,6 +100,8 @@ class RequestSender:
                 self.history.discard(number)
             case AttemptOutcome.DONE if answer.response.startswith(b"-BUSY the script was not executed"):
                 self.history.discard(number)
+            case AttemptOutcome.DONE if operation.waits_for_migration(answer.response):
+                self.history.discard(number)
             case AttemptOutcome.DONE:
                 self.history.complete(number, *operation.replies_in(answer.response))
             case AttemptOutcome.REFUSED:

@@ -16,7 +16,7 @@ from tfraft.testing.simulator.clients.operations import (
     random_register_read,
     read_with,
 )
-from tfraft.testing.simulator.ledger import OWNERS, TOTAL_MOVED, rebook, transfer
+from tfraft.testing.simulator.ledger import OWNERS, TOTAL_MOVED, rebook, transfer, transfer_of_old_class
 from tfraft.testing.simulator.plan import Workload
 from tfraft.testing.simulator.random_streams import Draw, pick
 from tfraft.testing.simulator.state_machine_checker import STOPPED_KEY
@@ -180,7 +180,9 @@ def _as_method(draw: Draw, operation: ClientOperation) -> ClientOperation:
     if operation.is_read:
         return replace(operation, scripts=(TOTAL_MOVED,))
     accounts, amount = (pick(draw, OWNERS), pick(draw, OWNERS)), int(operation.commands[0][2])
-    failing = [transfer(*accounts, amount, fails=True)] if draw() < 0.2 else []
+    if (kind := draw()) > 0.9:
+        return replace(operation, scripts=transfer_of_old_class(amount))
+    failing = [transfer(*accounts, amount, fails=True)] if kind < 0.2 else []
     if draw() < 0.5:
         return replace(operation, scripts=(*failing, transfer(*accounts, amount)))
     first, second = (rebook(pick(draw, OWNERS), pick(draw, OWNERS), amount) for _ in range(2))
