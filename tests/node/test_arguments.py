@@ -65,7 +65,6 @@ async def asynchronous(*arguments):
         ({"repair": "no"}, "repair must be True or False"),
         ({"configuration": {"n1": "n1"}}, "write Configuration.of("),
         ({"configuration": Configuration.of({"n1": ("localhost", 1)})}, "must be strings"),
-        ({"configuration": Configuration.of(["n1", "n2"])}, "leader=True starts a cluster of one server"),
         ({"config": NodeSettings()}, "config must be of type RaftConfig"),
         ({"config": RaftConfig}, "write RaftConfig(...)"),
         ({"config": RaftConfig(keep_entries=1e3)}, "keep_entries must be an integer"),

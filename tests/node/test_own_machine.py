@@ -158,7 +158,7 @@ def test_a_query_without_an_answer_is_refused_and_changes_nothing(query, reason)
     [
         (Counter, r"not the class Counter: write Counter\(...\)"),
         (lambda: Counter(), r"has no method apply\(command\)"),
-        *[(counter_without(name)(), f"has no method {name}") for name in ("apply", "query", "snapshot", "restore")],
+        (counter_without("apply")(), "has no method apply"),
         *[
             (counter_with(**{name: asynchronous})(), f"Mine.{name} must be defined with def, not async def")
             for name in ("apply", "query", "snapshot", "restore")
@@ -169,7 +169,6 @@ def test_a_query_without_an_answer_is_refused_and_changes_nothing(query, reason)
         ],
         (counter_with(query=lambda self: b"")(), r"Mine.query must accept the arguments \(query\)"),
         (counter_with(apply=None)(), "Mine.apply must be a function, not None"),
-        (counter_with(snapshot=lambda self: None)(), "Mine.snapshot must yield bytes, but has returned None"),
         (counter_with(snapshot=lambda self: "0")(), "Mine.snapshot must yield bytes, but has returned '0'"),
         (counter_with(snapshot=lambda self: {})(), "Mine.snapshot must yield bytes, but has returned an object"),
         (counter_with(snapshot=lambda self: ["0"])(), "Mine.snapshot must yield bytes, not str"),
@@ -188,6 +187,19 @@ def test_a_local_cluster_refuses_an_instance_in_place_of_the_class():
 
 def test_a_node_without_snapshots_needs_only_apply_and_query():
     assert count_to_five(counter_without("snapshot", "restore")(), has_snapshots=False) == b"5"
+
+
+@pytest.mark.parametrize(
+    "mine", [counter_without("snapshot"), counter_without("restore"), counter_with(snapshot=lambda self: None)]
+)
+def test_a_node_whose_state_machine_has_no_snapshots_yet_warns_and_keeps_its_log(mine, caplog):
+    count_to_five(mine(), disk := MemoryDisk())
+    assert (count_to_five(mine(), disk), "Mine takes no snapshots" in caplog.text) == (b"10", True)
+
+
+def test_a_query_is_refused_if_the_state_machine_has_no_method_for_it():
+    with pytest.raises(Refused, match="has no attribute 'query'"):
+        count_to_five(counter_without("query")())
 
 
 def test_an_empty_state_machine_is_not_replaced_by_the_store():

@@ -1,5 +1,6 @@
 """Checks the arguments of `RaftNode.create`. Many are first used in an election or a snapshot, long after the start."""
 
+import logging
 from collections.abc import Iterable
 from typing import Final
 
@@ -13,6 +14,8 @@ from tfraft.node.service.store_service import DEFAULT_MACHINE
 from tfraft.node.settings import NodeSettings
 from tfraft.ports import StateMachine
 from tfraft.store.sessions import Sessions
+
+logger = logging.getLogger(__name__)
 
 _SERVER: Final[Methods] = {"start": ("handler",), "stop": ()}
 _STATE: Final[Methods] = {"load": (), "save": ("save", "on_saved"), "wait": (), "close": ()}
@@ -54,7 +57,7 @@ def check_membership(server_id: object, leader: object, configuration: object) -
             if not all(isinstance(part, str) for part in member):
                 raise SettingError(f"the ids and addresses of a configuration must be strings, not {member!r}")
         if leader and configuration.members not in ((), (server_id,)):
-            raise SettingError("leader=True starts a cluster of one server: leave it out to use the configuration")
+            logger.warning("leader=True starts a cluster of one server: leave it out to use the configuration")
 
 
 def check_settings(config: object, settings: object) -> None:
@@ -86,7 +89,7 @@ def sessions_for(machine: StateMachine | None, *, has_snapshots: bool) -> Sessio
     """The sessions around `machine`, by default a store. Raises SettingError if a node cannot use it."""
     if machine is None:
         return Sessions(DEFAULT_MACHINE())
-    check_machine(machine, has_snapshots=has_snapshots)
+    check_machine(machine)
     if DEFAULT_MACHINE in type(machine).__mro__:
         return Sessions(machine)
     own = OwnMachine(machine)

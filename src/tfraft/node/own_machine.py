@@ -34,8 +34,7 @@ from tfraft.store.snapshot_pieces import SnapshotGivenUp
 
 logger = logging.getLogger(__name__)
 
-_ALWAYS: Final[Methods] = {"apply": ("command",), "query": ("query",)}
-_FOR_SNAPSHOTS: Final[Methods] = {"snapshot": (), "restore": ("pieces",)}
+_METHODS: Final[Methods] = {"apply": ("command",), "query": ("query",), "snapshot": (), "restore": ("pieces",)}
 _FOR_TIME: Final[Methods] = {"next_deadline_ms": (), "advance": ("time_ms",), "needs_time": ("query", "now_ms")}
 _NO_SNAPSHOT: Final = "exception in %s.snapshot; the log grows until a snapshot succeeds"
 
@@ -44,11 +43,12 @@ class _WrongResult(TypeError):
     """`snapshot` has returned or yielded something that is not bytes."""
 
 
-def check_machine(machine: object, *, has_snapshots: bool) -> None:
-    """Raise SettingError, which names the method, unless `machine` has the methods that its node will call."""
-    check_methods("machine", machine, "StateMachine", _ALWAYS)
-    if has_snapshots:
-        check_methods("machine", machine, "StateMachine", _FOR_SNAPSHOTS)
+def check_machine(machine: object, *, needs_all: bool = False) -> None:
+    """Raise SettingError, which names the method, if a node could not call a method of `machine`.
+
+    Unless it `needs_all`, only `apply` must exist: a first sketch can run without queries and snapshots."""
+    used = {name: one for name, one in _METHODS.items() if needs_all or name == "apply" or hasattr(machine, name)}
+    check_methods("machine", machine, "StateMachine", used)
     for name in ("apply", "query", "restore"):
         if inspect.isgeneratorfunction(getattr(machine, name, None)):
             raise SettingError(f"{type(machine).__name__}.{name} must not contain yield: its body would never run")
@@ -130,6 +130,8 @@ class OwnMachine:
             next(self._pieces(), None)
         except _WrongResult as error:
             raise SettingError(str(error)) from None
+        except NotImplementedError as error:
+            logger.warning("%s takes no snapshots, so the log grows without limit: %s", self._name, error)
         except FATAL:
             raise
         except BaseException:
@@ -146,7 +148,10 @@ class OwnMachine:
             raise RuntimeError(f"{self._name}.snapshot has failed: {text_of(error)}") from error
 
     def _pieces(self) -> Iterator[bytes]:
-        pieces: object = self.machine.snapshot()
+        has_methods = hasattr(self.machine, "snapshot") and hasattr(self.machine, "restore")
+        pieces: object = self.machine.snapshot() if has_methods else None
+        if pieces is None:
+            raise NotImplementedError("it needs a method snapshot that yields bytes, and a method restore")
         if isinstance(pieces, bytes | bytearray | memoryview):
             pieces = [pieces]
         if isinstance(pieces, str | Mapping | Set) or not isinstance(pieces, Iterable):

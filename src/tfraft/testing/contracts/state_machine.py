@@ -21,7 +21,7 @@ class StateMachineContract:
     def _after(self, count: int) -> OwnMachine:
         """A new state machine that has applied the first `count` commands."""
         machine = self.create()
-        check_machine(machine, has_snapshots=True)
+        check_machine(machine, needs_all=True)
         for command in self.commands[:count]:
             machine.apply(command)
         return OwnMachine(machine)
