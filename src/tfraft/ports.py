@@ -200,7 +200,9 @@ class SnapshotWriter(Protocol):
         passed to `on_finished`."""
 
     def abort(self) -> None:
-        """Discard the written data. Has no effect if called again, or after `finish`."""
+        """Discard the written data. Has no effect if called again, or after `finish`.
+
+        Later calls of `write` and `finish` pass `StorageFailed` to their callback."""
 
 
 class SnapshotStore(Protocol):
@@ -219,10 +221,14 @@ class SnapshotStore(Protocol):
         """Pass this part of `snapshot` to `on_read`; None if it is no longer the latest one or cannot be read."""
 
     def pieces(self, snapshot: Snapshot) -> Iterator[bytes]:
-        """The verified data of `snapshot`, the latest one, in pieces of any size. Blocks. Raises `CorruptSnapshot`."""
+        """The verified data of `snapshot`, the latest one, in pieces of any size. Blocks.
+
+        Raises `CorruptSnapshot` if they are damaged, or if it is no longer the latest one."""
 
     def close(self) -> None:
-        """Wait for operations in progress, then release the files. Further calls have no effect."""
+        """Wait for operations in progress, then release the files. Further calls have no effect.
+
+        Afterwards, writers pass `StorageFailed` to their callbacks."""
 
 
 OnSnapshot = Callable[[Snapshot | TfRaftError], None]

@@ -1,6 +1,7 @@
 """A mistake in a user's state machine gets an error that names the method, and never stops a cluster."""
 
 import asyncio
+import sys
 from contextlib import asynccontextmanager
 
 import pytest
@@ -23,6 +24,7 @@ from tfraft import (
     Refused,
     SettingError,
 )
+from tfraft.node.own_machine import OwnMachine
 
 OFTEN = NodeSettings(snapshot_log_entries=2, mark_every=1)
 
@@ -125,6 +127,24 @@ def test_a_node_restarts_after_an_apply_that_returned_none():
 
     run_virtually(first_run())
     assert count_to_five(mine(), disk) == b"5"
+
+
+def test_apply_that_calls_exit_fails_only_its_command():
+    async def scenario():
+        async with alone(counter_with(apply=raising(SystemExit(2)))()) as (_, client):
+            with pytest.raises(ExecutionFailed, match=r"it has called sys\.exit\(2\)"):
+                await client.apply(b"+")
+
+    run_virtually(scenario())
+
+
+def test_the_exit_of_a_signal_handler_during_apply_is_not_taken_for_a_result():
+    def handler(*arguments):
+        sys.exit()
+
+    machine = OwnMachine(counter_with(apply=lambda self, command: handler(15, sys._getframe()))())
+    with pytest.raises(SystemExit):
+        machine.apply(b"+")
 
 
 def test_apply_may_return_a_bytearray():

@@ -1,6 +1,6 @@
 """Servers with different versions of a class, without Raft: they share one store, and ask each other directly."""
 
-import time
+from itertools import count
 
 from tfraft import CommandError
 from tfraft.objects.calls import Caller
@@ -18,15 +18,16 @@ class Hosts:
 
     def __init__(self, *classes, effect_bytes=None):
         self.database, self.runners, self.classes = Database(), {}, {}
-        self.leader, self.moves, self._effect_bytes, self._time_s = 0, 0, effect_bytes, time.time()
+        self.leader, self.moves, self._effect_bytes, self._starts = 0, 0, effect_bytes, count(1)
         for place, cls in enumerate(classes):
             self.start(place, cls)
 
-    def start(self, place, cls):
-        """Start a host, or start it again with another class."""
+    def start(self, place, cls, *others):
+        """Start a host, or start it again with other classes."""
         self.classes[place] = cls
-        runner = self.runners[place] = MethodRunner(self._effect_bytes, started_s=self._later_s())
-        runner.load(cls)
+        runner = self.runners[place] = MethodRunner(self._effect_bytes, started_s=next(self._starts))
+        for one in (cls, *others):
+            runner.load(one)
         runner.needs.find = self._find
 
     def stop(self, place):
@@ -38,7 +39,6 @@ class Hosts:
         return type_of(cls).instance(Caller(type_of(cls), self))
 
     def execute(self, words):
-        self.database.time_ms = int(1000 * self._later_s())
         for _ in range(5):
             leader = self.leader
             reply = replies.parse(self.runners[leader].run(self.database, words).reply)
@@ -47,10 +47,6 @@ class Hosts:
         if isinstance(reply, replies.ErrorReply):
             raise CommandError(f"{reply.code} {reply.message}")
         return reply
-
-    def _later_s(self):
-        self._time_s += 1
-        return self._time_s
 
     def _find(self, need):
         others = {place: runner for place, runner in self.runners.items() if place != self.leader}

@@ -2,6 +2,8 @@
 
 from collections import Counter
 from dataclasses import dataclass, make_dataclass
+from datetime import date, datetime
+from decimal import Decimal
 from enum import Enum, Flag, IntEnum
 from random import Random
 from typing import NamedTuple, TypedDict
@@ -237,7 +239,7 @@ def test_leadership_stays_with_the_later_version_if_callers_need_both(leader):
     if leader:
         hosts.caller(Desk).legacy.blocking()
     hosts.caller(NewDesk).quote.blocking(50, 10)
-    with pytest.raises(Refused, match=r"only a server with another version of Desk.*finish the deploy"):
+    with pytest.raises(Refused, match=r"only a server with another version of Desk.*finish or roll back the deploy"):
         hosts.caller(Desk).legacy.blocking()
 
 
@@ -256,6 +258,69 @@ def test_leadership_moves_for_a_new_member_of_a_union_that_has_the_same_attribut
     assert Hosts(old, new).caller(new).name.blocking([cancelled(id=1)]) == "Cancelled"
     with pytest.raises(TypeMismatch):
         Hosts(old, old).caller(new).name.blocking([cancelled(id=1)])
+
+
+def model_with(annotation, **options):
+    return pydantic.create_model("Item", a=(annotation, ...), __config__=options)
+
+
+def echo_of(annotation):
+    class Echo(Replicated):
+        @query
+        def echo(self, given: annotation) -> str:
+            return repr(given)
+
+    return Echo
+
+
+OTHER_TYPES = [
+    (int, int | None, lambda _: None),
+    (int, float, lambda _: 1.5),
+    (model_with(int), model_with(int | str), lambda item: item(a="007")),
+    (model_with(float), model_with(Decimal), lambda item: item(a="0.10000000000000000001")),
+    (model_with(date), model_with(datetime), lambda item: item(a=datetime(2020, 1, 1))),
+    (model_with(int), model_with(int, extra="allow"), lambda item: item(a=1, z=2)),
+    (str, bytes, lambda _: b"hi"),
+]
+
+
+@pytest.mark.parametrize(("old", "new", "make"), OTHER_TYPES)
+def test_leadership_moves_for_a_value_that_the_type_on_the_leader_would_change(old, new, make):
+    assert Hosts(echo_of(old), cls := echo_of(new)).caller(cls).echo.blocking(make(new)) == repr(make(new))
+
+
+@pytest.mark.parametrize(("old", "new", "make"), OTHER_TYPES)
+def test_a_value_that_the_types_on_all_hosts_would_change_is_refused(old, new, make):
+    with pytest.raises(TypeMismatch):
+        Hosts(echo_of(old)).caller(echo_of(new)).echo.blocking(make(new))
+
+
+def test_a_wider_type_of_the_caller_is_no_obstacle_for_a_value_that_fits():
+    assert Hosts(echo_of(int)).caller(echo_of(int | str)).echo.blocking(7) == "7"
+
+
+def test_a_redis_client_gets_the_error_for_its_typo_at_once():
+    hosts = Hosts(Desk, Desk)
+    hosts.stop(1)
+    with pytest.raises(CommandError, match=r"RAISED.*has no parameter 'prize'"):
+        hosts.execute([b"EVALMETHOD", b"Desk", b"quote", b'{"prize": 1}'])
+
+
+def test_the_result_for_an_idempotency_key_is_not_read_with_other_numbers():
+    def till_with(names):
+        status = Enum("Status", names)
+
+        class Till(Replicated):
+            @command
+            def pay(self) -> status:
+                return status.PAID
+
+        return Till
+
+    old = till_with("NEW PAID").in_memory()
+    old.once("key").pay.blocking()
+    with pytest.raises(ResultUnknown, match=r"executed earlier.*means PAID"):
+        till_with("NEW CANCELLED PAID").in_memory(upgrade_from=old).once("key").pay.blocking()
 
 
 class Options(TypedDict):
@@ -305,17 +370,18 @@ def test_an_old_host_does_not_drop_a_new_attribute_while_the_new_host_is_down():
     hosts = Hosts(old, old, new)
     hosts.caller(new).put.blocking(NewReceipt(50, 7))
     hosts.stop(2)
-    with pytest.raises(Refused, match=r"the data may have last\.tax.*start the servers that are down"):
+    with pytest.raises(Refused, match=r"the data may have last\.tax.*the servers that are down"):
         hosts.caller(old).add.blocking()
 
 
-def test_a_version_that_removes_an_attribute_goes_on_when_the_last_old_host_stops():
-    old, new = shop_with(NewReceipt), shop_with(Receipt)
-    hosts = Hosts(old, old)
-    hosts.caller(old).put.blocking(NewReceipt(50, 7))
-    hosts.start(1, new)
-    hosts.stop(0)
-    assert hosts.caller(new).add.blocking() == Receipt(51)
+def test_an_old_host_that_was_restarted_later_does_not_take_a_new_attribute_for_a_removed_one():
+    old, new = shop_with(Receipt), shop_with(NewReceipt)
+    hosts = Hosts(old, old, new)
+    hosts.caller(new).put.blocking(NewReceipt(50, 7))
+    hosts.start(0, old)
+    hosts.stop(2)
+    with pytest.raises(Refused, match=r"the data may have last\.tax"):
+        hosts.caller(old).add.blocking()
 
 
 def test_a_deploy_can_be_rolled_back_after_the_new_version_has_stored_its_attribute():
@@ -392,6 +458,47 @@ def test_a_migration_that_would_misread_members_fails(takes):
     old, new = Enum("Status", "NEW PAID"), Enum("Status", "NEW CANCELLED PAID")
     with pytest.raises(TypeMismatch, match="means PAID"):
         Holder({"x": new}, older=holding(old, old.PAID), schema=2, migrate=migrate).look(lambda self: self.x)
+
+
+def struct_with(**options):
+    return msgspec.defstruct("Item", [("first_name", str, "")], **options)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "values"),
+    [
+        (model_with(str), model_with(int), {"a": "01067"}),
+        (model_with(int | str), model_with(int), {"a": "01067"}),
+        (model_with(list[int]), model_with(set[int]), {"a": [1, 1]}),
+        (make_dataclass("Item", [("a", bytes)]), model_with(bytes), {"a": b"hi"}),
+        (struct_with(), struct_with(rename="camel"), {"first_name": "Ada"}),
+    ],
+)
+def test_an_attribute_whose_new_type_would_change_its_values_is_refused(old, new, values):
+    with pytest.raises(TypeMismatch, match="would take it for"):
+        Holder({"x": new}, older=holding(old, old(**values))).look(lambda self: self.x)
+
+
+@pytest.mark.parametrize("make", RECORDS.values())
+def test_a_record_is_not_taken_for_a_member_of_its_new_union_that_has_its_old_attributes(make):
+    old, other, new = (
+        type(name, (make([("id", int, 0), *more]),), {})
+        for name, more in [("Cancelled", []), ("Confirmed", []), ("Cancelled", [("why", str, "")])]
+    )
+    with pytest.raises(TypeMismatch, match=r"x is a Cancelled, but .* Confirmed"):
+        Holder({"x": new | other}, older=holding(old, old(id=1))).look(lambda self: self.x)
+
+
+@pytest.mark.parametrize(
+    "make",
+    [
+        lambda names: pydantic.create_model("Item", **dict.fromkeys(names, (int, ...)), __config__={"extra": "forbid"}),
+        lambda names: msgspec.defstruct("Item", [(name, int) for name in names], forbid_unknown_fields=True),
+    ],
+)
+def test_a_record_that_forbids_other_attributes_can_lose_one(make):
+    old, new = make("ab"), make("a")
+    assert Holder({"x": new}, older=holding(old, old(a=1, b=2))).look(lambda self: self.x) == new(a=1)
 
 
 def test_a_named_tuple_with_another_order_is_refused():

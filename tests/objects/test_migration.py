@@ -104,6 +104,18 @@ def test_old_hosts_serve_old_callers_after_a_migration_has_failed_and_keep_the_l
     assert hosts.moves == 2
 
 
+def test_leadership_does_not_return_to_a_failed_migration_for_another_object():
+    hosts, till = deployed(broken := failing([])), type("Till", (Bank,), {})
+    new_till = type("Till", (till,), {"audit": query(lambda self: None)})
+    for place, classes in enumerate([(Bank, till), (Bank, till), (broken, new_till)]):
+        hosts.start(place, *classes)
+    error_of(hosts.caller(broken).balances)
+    for _ in range(3):
+        hosts.caller(Bank).deposit.blocking("ada", 1)
+        assert "cannot serve the data of Bank" in str(error_of(hosts.caller(new_till).audit))
+    assert hosts.moves == 2
+
+
 def test_a_corrected_migration_on_another_host_takes_over():
     hosts = deployed(broken := failing([]))
     error_of(hosts.caller(broken).balances)

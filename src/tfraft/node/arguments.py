@@ -7,11 +7,11 @@ from typing import Final
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, name_fault
 from tfraft.errors import SettingError
-from tfraft.node.methods import Methods, call_fault, check_methods, check_peers, described
 from tfraft.node.own_machine import OwnMachine, check_machine
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.store_service import DEFAULT_MACHINE
 from tfraft.node.settings import NodeSettings
+from tfraft.port_checks import Methods, call_fault, check_methods, check_peers, described
 from tfraft.ports import StateMachine
 from tfraft.store.sessions import Sessions
 

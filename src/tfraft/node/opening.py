@@ -12,7 +12,7 @@ from tfraft.core.messages import Message
 from tfraft.core.requests import AddServer, Answer, AnswerStatus, ChangeServers, NodeRequest, UpdateServer
 from tfraft.core.state import RaftState, Role
 from tfraft.errors import CorruptState, SettingError, TfRaftError
-from tfraft.node.methods import described
+from tfraft.port_checks import described
 from tfraft.ports import (
     Handler,
     HasSnapshotFiles,

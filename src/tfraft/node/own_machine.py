@@ -13,11 +13,13 @@ import inspect
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, Set
 from contextlib import contextmanager
+from traceback import walk_tb
+from types import FrameType
 from typing import Any, Final
 
 from tfraft.errors import DataError, SettingError, TfRaftError
 from tfraft.node.counters import HasMetrics, Sample
-from tfraft.node.methods import Methods, call_fault, check_methods, described
+from tfraft.port_checks import Methods, call_fault, check_methods, described
 from tfraft.ports import StateMachine
 from tfraft.store.sessions import (
     FATAL,
@@ -101,11 +103,11 @@ class OwnMachine:
 
     def apply(self, command: bytes) -> bytes:
         """See `StateMachine`. Raises TypeError if the result is not bytes."""
-        return as_bytes(self.machine.apply(command), self.machine, "apply")
+        return as_bytes(_without_exit(self.machine.apply, command), self.machine, "apply")
 
     def query(self, query: bytes) -> bytes:
         """See `StateMachine`. Raises TypeError if the answer is not bytes."""
-        return as_bytes(self.machine.query(query), self.machine, "query")
+        return as_bytes(_without_exit(self.machine.query, query), self.machine, "query")
 
     def query_at(self, query: bytes, now_ms: int) -> bytes | None:
         """See `AnswersAtTime`."""
@@ -248,6 +250,18 @@ class OwnMachine:
             with self._only_logged("samples"):
                 return [(str(name), dict(labels), float(value)) for name, labels, value in self._samples()]
         return []
+
+
+def _without_exit(method: Callable[[bytes], object], data: bytes) -> object:
+    """`sys.exit()`, as in argparse, would stop all servers. That of a signal handler concerns only this one."""
+    try:
+        return method(data)
+    except SystemExit as error:
+        values = [one for frame, _ in walk_tb(error.__traceback__) for one in frame.f_locals.values()]
+        values += [one for packed in values if type(packed) is tuple for one in packed]
+        if any(type(one) is FrameType for one in values):  # A handler gets the frame that it has interrupted.
+            raise
+        raise RuntimeError(f"it has called sys.exit({error.code!r})") from error
 
 
 def _discard(result: object) -> bool:

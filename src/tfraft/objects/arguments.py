@@ -10,8 +10,16 @@ from tfraft.objects.definition import RESULT, MethodSignature
 from tfraft.objects.hashes import Keyspace
 from tfraft.objects.needs import Needs
 from tfraft.objects.raised import encode_error
-from tfraft.objects.shapes import conflict_between, dropped_from, missing_from, part_of
-from tfraft.objects.values import SEPARATOR, ValueCodec
+from tfraft.objects.shapes import (
+    Shape,
+    can_be_dropped,
+    conflict_between,
+    dropped_from,
+    is_within,
+    missing_from,
+    part_of,
+)
+from tfraft.objects.values import SEPARATOR, ValueCodec, encode_unchecked
 from tfraft.store.failures import CommandFailed
 
 _ARGUMENTS: Final = ValueCodec("the arguments", dict[str, msgspec.Raw])
@@ -45,16 +53,20 @@ def checked_arguments(
         return _decoded(method, given, extras), extras
     if extras.digest and extras.shape is None:
         raise CommandFailed(f"SHAPE the server has another version of {method.title}".encode())
-    missing = missing_from(method.shape, extras.shape or {})
+    theirs = extras.shape or {}
+    missing = missing_from(method.shape, theirs)
     needed = part_of(missing, given) | {name: [] for name in given if name not in method.parameters}
     try:
-        if conflict := conflict_between(method.shape, part_of(missing, [*given, RESULT])):
+        if conflict := _conflict_with(theirs, method, given):
             needed = missing
-            raise TypeMismatch(f"{method.title} differs on the leader: for the caller, {conflict}")
+            raise TypeMismatch(f"{method.title} differs between the caller and the leader: {conflict}")
         arguments = _decoded(method, given, extras)
         if dropped := _dropped(method, given, arguments, trusts_hooks=extras.shape is None):
             needed = needed or {dropped: []}
             raise TypeMismatch(f"{method.title} has no attribute {dropped:.200} on the leader, which would ignore it")
+        for name in given:
+            if not all(map(can_be_dropped, part_of(needed, [name]))) and _is_changed(given[name], arguments[name]):
+                raise TypeMismatch(f"{method.title} has another type for {name} on the leader, which would change it")
     except TypeMismatch as error:
         if not needed:
             raise
@@ -63,6 +75,25 @@ def checked_arguments(
     if missing and not extras.accepts_unstored:
         needs.prefer(args, database, missing)
     return arguments, extras
+
+
+def _conflict_with(theirs: Shape, method: MethodSignature, given: _Given) -> str:
+    """The kinds of values in arguments do not count, except for bytes: `_is_changed` looks at the values themselves."""
+    passed = {path: one for path, one in part_of(theirs, given).items() if ":" not in path or ":bytes" in path}
+    return conflict_between(method.shape, passed) or conflict_between(theirs, part_of(method.shape, [RESULT]))
+
+
+def _is_changed(given: msgspec.Raw, value: Any) -> bool:
+    return not is_within(msgspec.json.decode(given), msgspec.json.decode(encode_unchecked(value)))
+
+
+def remembered_arguments(method: MethodSignature, encoded: bytes) -> bytes:
+    """What an idempotency key keeps of a call. Its shape says what the members of enums in the result mean."""
+    if not method.has_records:
+        return encoded
+    meanings = {path: one for path, one in part_of(method.shape, [RESULT]).items() if one}
+    extras = msgspec.structs.replace(extras_in(encoded), shape=meanings or None)
+    return encoded.partition(SEPARATOR)[0] + SEPARATOR + encode_unchecked(extras)
 
 
 def _decoded(method: MethodSignature, given: _Given, extras: Extras) -> dict[str, Any]:

@@ -199,8 +199,7 @@ class Caller:
         forms = {name: form for name, (_, form) in encoded.items() if form}
         once_ttl_ms = ceil(1000 * (self.channel.once_ttl_s or 0)) if keys else 0
         arguments = encode_unchecked({name: msgspec.Raw(data) for name, (data, _) in encoded.items()})
-        digest = method.digest if method.has_records or len(given) < len(method.parameters) else ""
-        extras = encode_unchecked(Extras(forms, once_ttl_ms, digest=digest)) if forms or once_ttl_ms or digest else b""
+        extras = encode_unchecked(Extras(forms, once_ttl_ms, digest=method.digest))
         return [*method.words, arguments + SEPARATOR + extras, b"%d" % self.declared.schema, *keys]
 
     @contextmanager

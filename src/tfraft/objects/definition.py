@@ -40,7 +40,7 @@ from tfraft.objects.defaults import NO_DEFAULT, Default, default_of
 from tfraft.objects.forms import Containers, Form
 from tfraft.objects.keys import KeyCodec
 from tfraft.objects.records import is_model
-from tfraft.objects.shapes import Shape, digest_of, shape_of
+from tfraft.objects.shapes import Shape, digest_of, is_outer_kind, shape_of
 from tfraft.objects.values import SEPARATOR, PlainArguments, ValueCodec, types_in
 
 P = ParamSpec("P")
@@ -217,7 +217,7 @@ class MethodSignature:
         for name, codec in self.parameters.items():
             self.shape |= shape_of(name, codec.annotation)
         self.digest = digest_of(self.shape)
-        self.has_records = len(self.shape) > len(self.parameters)
+        self.has_records = sum(not is_outer_kind(path) for path in self.shape) > len(self.parameters)
         """Whether there are records or enums in the parameters or in the result."""
         self.plain_ending = SEPARATOR + (b'{"digest":"%b"}' % self.digest.encode() if self.has_records else b"")
         """What follows `plain` arguments (see `calls.Extras`)."""
@@ -273,7 +273,8 @@ class DeclaredField:
             first, *others = get_args(annotation) or (Any, Any)
             keys, values = (int, first) if self.kind is MutableSequence else (first, (*others, None)[0])
         self.keys, self.values = KeyCodec(f"a key of {self.title}", keys), ValueCodec(self.title, values)
-        self.shape = shape_of(name, annotation)
+        self.shape = {path: one for path, one in shape_of(name, annotation).items() if not is_outer_kind(path)}
+        """Outside of records, msgspec itself refuses other kinds, so the usual collections need no stored shape."""
         info = self.values.info
         if isinstance(info, msgspec.inspect.CustomType) and not _can_be_stored(info.cls):
             instead = _DECLARED_AS.get(get_origin(values) or values, "")
@@ -349,7 +350,6 @@ class ObjectType:
             if name != "_backing" and (get_origin(annotation) or annotation) not in (ClassVar, Final)
         }
         self.shape = {path: one for field in self.fields.values() for path, one in field.shape.items()}
-        self.digest = digest_of(self.shape)
         # The module may have called `decimal.setcontext` below the class.
         is_same_thread = cls._thread_id == threading.get_ident()
         self.decimal_context = decimal.getcontext() if is_same_thread else cls._context.copy().run(decimal.getcontext)

@@ -62,8 +62,8 @@ def conflict_in(stored: StoredShapes, fields: Iterable[DeclaredField]) -> TypeMi
     for field in fields:
         if conflict := conflict_between(field.shape, stored.meanings_in(field.name)):
             return TypeMismatch(
-                f"in the stored data of {field.title}, {conflict}: keep the old values and names, and add new members "
-                "at the end. Or raise the schema, and in migrate(), take the field with a copy of the old type"
+                f"in the stored data of {field.title}, {conflict}: keep the old values, names and types. "
+                "Or raise the schema, and in migrate(), take the field with a copy of the old type"
             )
     return None
 
@@ -388,7 +388,7 @@ class ObjectState:
             return
         changed = {field.name for field, collection in self._collections.items() if collection.entries.data.is_changed}
         changed.update(name.decode() for name in self._values.data.changes()[1])
-        shapes = updated(self._declared, self.shapes, self._has_old_data, changed, self._database.time_ms)
+        shapes = updated(self._declared, self.shapes, self._has_old_data, changed)
         self._hash(b"").update_to(SHAPES, shapes or None)
 
 

@@ -15,9 +15,6 @@ _EMPTY: Final = HashValue()
 class Keyspace(Protocol):
     """What a call reads of a database."""
 
-    time_ms: int
-    """Log time."""
-
     def get(self, key: bytes) -> Value | None:
         """The value of a key, which must not be modified."""
 

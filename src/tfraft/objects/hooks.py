@@ -36,8 +36,9 @@ _INFO: Final = SimpleNamespace(context=None, config=None, mode="json", data=None
 
 @lru_cache(1024)
 def has_hooks(cls: Any) -> bool:
-    """Whether code of the user may run when a record of this class is decoded."""
+    """Whether code of the user, or a rule of its class, may refuse a record when it is decoded."""
     has_validators = any(field.validator for field in getattr(cls, "__attrs_attrs__", ()))
+    has_validators |= getattr(getattr(cls, "__struct_config__", None), "forbid_unknown_fields", False)
     return is_model(cls) or has_validators or hasattr(cls, "__post_init__") or hasattr(cls, "__attrs_post_init__")
 
 

@@ -34,7 +34,7 @@ class _Copies:
     Another thread may change `database` meanwhile. A copy is then outdated, which `are_current` finds."""
 
     def __init__(self, database: Keyspace) -> None:
-        self._database, self.time_ms = database, database.time_ms
+        self._database = database
         self._values: dict[bytes, Value | None] = {}
         self.is_torn = False
         """Whether a hash has changed while it was being copied."""

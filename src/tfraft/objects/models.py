@@ -224,8 +224,8 @@ class _Rebuilt:
         """Like `model_construct`, which would also run `model_post_init`."""
         extra = {name: value for name, value in self.stored.items() if name not in fields}
         policy, model = self.cls.model_config.get("extra"), object.__new__(self.cls)
-        if (extra and policy == "forbid") or (fields and not self.stored):
-            raise LookupError(*extra)
+        if fields and not self.stored:
+            raise LookupError
         object.__setattr__(model, "__dict__", fields)
         object.__setattr__(model, "__pydantic_fields_set__", self.stored.keys() - (() if policy == "allow" else extra))
         if not self.cls.__pydantic_root_model__:

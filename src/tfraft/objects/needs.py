@@ -9,9 +9,9 @@ the other servers as a *probe* (see `node/service/objects.py`). If one of them h
     a parameter that was not passed, or an attribute of the result      the call runs
     an attribute or a member that may be in the stored data             the call runs: it was removed from the class
 
-Two rules keep leadership from swinging between versions. It never moves to a server that knows less of the stored data.
-And from a server that was once found for a need, it moves only to one that was started later, unless no call at all
-could be served otherwise.
+Two rules keep leadership from swinging between versions. It never moves to a server that could not serve the stored
+data of some object as well as the leader. And from a server that was once found for a need, it moves for a call only
+to one that was started later.
 """
 
 from collections.abc import Callable, Mapping
@@ -26,9 +26,9 @@ from tfraft.objects.fields import conflict_in, has_data, stored_schema, stored_s
 from tfraft.objects.hashes import Keyspace
 from tfraft.objects.migration import Migration
 from tfraft.objects.raised import encode_error
-from tfraft.objects.shapes import Shape, missing_from
+from tfraft.objects.shapes import Shape, can_be_dropped, missing_from
 from tfraft.objects.stored_shapes import differing_fields, shapes_in
-from tfraft.objects.values import ValueCodec, encode_unchecked
+from tfraft.objects.values import SEPARATOR, ValueCodec, encode_unchecked
 from tfraft.record import record
 from tfraft.store import codec, replies
 from tfraft.store.arguments import to_integer
@@ -40,10 +40,10 @@ DECLINED: Final = b"-DECLINED "
 
 class _Terms(msgspec.Struct, omit_defaults=True):
     """What a probe asks for besides the method and the schema: these parts of the shapes of the `call` and of the
-    stored `data`, and a server that has started after `started_s`."""
+    stored `data` of each object, and a server that has started after `started_s`."""
 
     call: Shape = {}
-    data: Shape = {}
+    data: dict[str, Shape] = {}
     started_s: float = 0.0
 
 
@@ -95,17 +95,18 @@ class Needs:
         schema = max(_schema_of(args), schema_of_data)
         if declared is None:
             missing = f"the class {args[1].decode(errors='replace'):.100}: load it with --objects, or objects="
-            self._refuse(Need(_probe(args, schema, _Terms())), missing)
+            self._refuse(args, Need(_probe(args, schema, _Terms())), missing)
         if declared.schema < schema:
             missing = f"schema {schema} of {declared.name}, only {declared.schema}: upgrade it"
-            self._refuse(Need(_probe(args, schema, _Terms())), missing)
+            others = {name: shape for name, shape in self._known_of(database).items() if name != declared.name}
+            self._refuse(args, Need(_probe(args, schema, _Terms(data=others))), missing)
         if name not in declared.methods:
             self.refuse(args, database, {}, f"the method {declared.name}.{name:.100}")
         return declared.methods[name]
 
     def refuse(self, args: list[bytes], database: Keyspace, call: Shape, missing: str, error: bytes = b"") -> NoReturn:
         """Look for a server that has this part of the shape of a call. If there is none, the call gets `error`."""
-        self._refuse(Need(self._probe_for(args, database, call)), missing, error)
+        self._refuse(args, Need(self._probe_for(args, database, call)), missing, error)
 
     def prefer(self, args: list[bytes], database: Keyspace, call: Shape) -> None:
         """Like `refuse`, but returns if there is no such server."""
@@ -121,18 +122,18 @@ class Needs:
             missing |= missing_from(field.shape, stored.fields.get(field.name, {}))
         if not missing and not conflict:
             return
-        terms = _Terms(data=self._known_of(database, declared) | missing)
-        probe = _probe([*args[:2], b""], declared.schema, terms)
-        search = self.find(Need(probe, is_optional=not conflict))[0]
+        data = self._known_of(database)
+        data[declared.name] = data.get(declared.name, {}) | missing
+        probe = _probe([*args[:2], b""], declared.schema, _Terms(data=data))
+        search, declined = self.find(Need(probe, is_optional=not conflict))
         if conflict:
             raise conflict if search is not Search.PENDING else CommandFailed(f"TRYAGAIN {conflict}".encode())
-        # A new version that removes an attribute does not wait for old servers. A missing member is never misread.
-        is_new = int(1000 * self._started_s) > stored.changed_ms and declared.digest not in stored.writers
-        may_go_on = is_new or all("=" in path for path in missing)
-        if search is Search.PENDING or (search is Search.UNANSWERED and not may_go_on):
+        # Whether this class is older or has removed an attribute, only the other servers can tell.
+        dropped = min(filter(can_be_dropped, missing), default="")
+        if search is Search.PENDING or (dropped and (declined or search is Search.UNANSWERED)):
             raise CommandFailed(
-                f"TRYAGAIN the data may have {min(missing):.200}, which the class on this server would drop: start the "
-                "servers that are down, with either version of the class, or remove them".encode()
+                f"TRYAGAIN the data may have {dropped or min(missing):.200}, which the class on this server lacks: "
+                "start or remove the servers that are down, and finish or roll back the deploy".encode()
             )
 
     def refuse_unmigrated(self, args: list[bytes], migration: Migration, schema_of_data: int) -> NoReturn:
@@ -143,51 +144,66 @@ class Needs:
             raise CommandFailed(f"TRYAGAIN {migration.title} has failed on this server".encode())
         raise CommandFailed(migration.failure)
 
-    def _refuse(self, need: Need, missing: str, error: bytes = b"") -> NoReturn:
+    def _refuse(self, args: list[bytes], need: Need, missing: str, error: bytes = b"") -> NoReturn:
+        """Only the Python client sends a call again. Others get an `error` at once, since it may be a typo."""
         search, declined = self.find(need)
-        if search is Search.PENDING or (search is Search.UNANSWERED and not declined):
+        is_open = search is Search.PENDING or (search is Search.UNANSWERED and not declined)
+        if is_open and (not error or SEPARATOR in args[3]):
             raise CommandFailed(f"TRYAGAIN the server does not have {missing}".encode())
         raise CommandFailed(declined or error or f"NOMETHOD the server does not have {missing}".encode())
 
     def _probe_for(self, args: list[bytes], database: Keyspace, call: Shape) -> bytes:
-        declared = self._types[args[1]]
-        terms = _Terms(call, self._known_of(database, declared), self._started_s if self.found_for else 0.0)
+        terms = _Terms(call, self._known_of(database), self._started_s if self.found_for else 0.0)
         return _probe(args, max(_schema_of(args), stored_schema(database, args[1])), terms)
 
-    def _known_of(self, database: Keyspace, declared: ObjectType) -> Shape:
-        """The part of the stored shapes that this class has."""
-        stored = shapes_in(stored_shapes(database, declared))
-        known: Shape = {}
-        for name, field in declared.fields.items():
-            if has_data(database, declared, name):
-                known |= {path: one for path, one in stored.fields.get(name, {}).items() if path in field.shape}
+    def _known_of(self, database: Keyspace) -> dict[str, Shape]:
+        """For each object, the part of the stored shapes that its class has on this server."""
+        known: dict[str, Shape] = {}
+        for declared in self._types.values():
+            for name, shape in shapes_in(stored_shapes(database, declared)).fields.items():
+                paths = [path for path in shape if path in declared.shape]
+                if paths and has_data(database, declared, name):
+                    known.setdefault(declared.name, {}).update({path: shape[path] for path in paths})
         return known
 
     # --- Probes of other servers ---
 
     def answer(self, args: list[bytes], database: Keyspace, schema_of_data: int) -> bytes:
-        """The reply to a probe. Raises CommandFailed or TypeMismatch."""
+        """The reply to a probe, which names no method if it is about the data. Raises CommandFailed or TypeMismatch."""
         declared, name = self._types.get(args[1]), args[2].decode(errors="replace")
         terms, schema = _TERMS.decode(args[3].removeprefix(PROBE) or b"{}"), max(_schema_of(args), schema_of_data)
         method = None if declared is None else declared.methods.get(name)
         if declared is None or declared.schema < schema or (name and method is None):
             raise CommandFailed(b"NOMETHOD the server does not have the class, the method or the schema")
-        missing = missing_from({} if method is None else method.shape, terms.call)
-        if missing:
-            raise CommandFailed(f"NOMETHOD the server does not have {min(missing):.200}".encode())
-        if (migration := self._migrations.get(args[1])) is not None and migration.failure:
-            return DECLINED + migration.failure + b"\r\n"
-        if declared.schema == schema_of_data:  # Otherwise, the migration converts the data.
-            shapes = stored_shapes(database, declared)
-            if conflict := conflict_in(shapes_in(shapes), _differing_data(database, declared, shapes)):
-                return DECLINED + b"RAISED " + encode_error(conflict, "") + b"\r\n"
-            missing = missing_from(declared.shape, terms.data)
-        if missing or self._started_s <= terms.started_s:
-            why = f"lacks {min(missing):.200}, which is stored" if missing else "was not started after the leader"
-            reason = f"only a server with another version of {declared.name} has all of this call, and it {why}"
-            return replies.error(DECLINED[1:] + f"NOMETHOD {reason}: finish the deploy".encode())
+        obstacle = self._obstacle(declared, database, terms)
+        if obstacle if method is None else missing_from(method.shape, terms.call):
+            raise CommandFailed(b"NOMETHOD the server has another version of the class")
+        for other in self._types.values():
+            if not obstacle and (obstacle := self._obstacle(other, database, terms)):
+                obstacle = _declined(declared, f"cannot serve the data of {other.name}")
+        if not obstacle and self._started_s <= terms.started_s:
+            obstacle = _declined(declared, "was not started after the leader")
+        if obstacle:
+            return replies.error(DECLINED[1:] + obstacle)
         self.found_for = _probe(args, schema, _Terms(terms.call, terms.data))
         return replies.OK
+
+    def _obstacle(self, declared: ObjectType, database: Keyspace, terms: _Terms) -> bytes:
+        """The error for a call, if this server could not serve the data of an object; otherwise empty."""
+        name = declared.name.encode()
+        schema, shapes = stored_schema(database, name), stored_shapes(database, declared)
+        if declared.schema > schema:  # The migration converts the data.
+            return self._migrations[name].failure if name in self._migrations else b""
+        if conflict := conflict_in(shapes_in(shapes), _differing_data(database, declared, shapes)):
+            return b"RAISED " + encode_error(conflict, "")
+        if missing := missing_from(declared.shape, terms.data.get(declared.name, {})):
+            return _declined(declared, f"lacks {min(missing):.200}, which is stored")
+        return _declined(declared, "has an older schema") if declared.schema < schema else b""
+
+
+def _declined(declared: ObjectType, why: str) -> bytes:
+    reason = f"only a server with another version of {declared.name} has all of this call, and it {why}"
+    return f"NOMETHOD {reason}: finish or roll back the deploy".encode()
 
 
 def _differing_data(database: Keyspace, declared: ObjectType, shapes: bytes) -> list[DeclaredField]:

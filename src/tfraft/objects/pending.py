@@ -17,7 +17,7 @@ class PendingWrites:
     """The `Keyspace` that `base` would be after some writes. `base` must not change meanwhile."""
 
     def __init__(self, base: Keyspace) -> None:
-        self._base, self.time_ms = base, base.time_ms
+        self._base = base
         self._hashes: dict[bytes, _PendingHash] = {}
         self._strings: dict[bytes, list[bytes]] = {}
 

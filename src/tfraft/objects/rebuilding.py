@@ -111,8 +111,8 @@ class Rebuilder:
         cls, read_record = class_of(annotation), self._record(annotation, model)
 
         def read(parsed: Any, path: str, reading: Reading) -> Any:
-            name, *others = reading.classes.get(path) or [cls.__name__]
-            if name != cls.__name__ and (cls.__name__ in others or _distance(cls, parsed) > 1):
+            name = reading.classes.get(path, [cls.__name__])[0]
+            if not _has_name(cls, name):
                 raise ValueError(f"Expected `{cls.__name__}`, got `{name}` - at `{path}`")
             return read_record(parsed, path, reading)
 
@@ -182,7 +182,10 @@ def _read_union(
 ) -> Any:
     """Within a model, the first of several records that fit equally well is taken, as pydantic does."""
     label, errors = reading.classes.get(path), []
-    named = [(cls, read) for cls, read in records if label and cls.__name__ == label[0]]
+    named = [(cls, read) for cls, read in records if label and _has_name(cls, label[0])]
+    if label and not named:
+        remedy = f"keep that class in the union, or take it as `Old{label[0]}` in migrate()"
+        raise ValueError(f"Unexpected `{label[0]}`: {remedy} - at `{path}`")
     ranks: list[list[tuple[Any, Read]]] = [[], [], []]
     for cls, read in named or records:
         ranks[_distance(cls, parsed)].append((cls, read))
@@ -203,6 +206,11 @@ def _read_union(
         if found:
             return found[0]
     raise ValueError("; ".join(errors) or f"Unexpected record - at `{path}`")
+
+
+def _has_name(cls: Any, name: str) -> bool:
+    """A migration may need the old class beside the new one."""
+    return cls.__name__ in (name, f"Old{name}")
 
 
 def _distance(cls: Any, parsed: Any) -> int:
@@ -241,7 +249,7 @@ def _is_given(default: Any) -> bool:
 def _read_record(
     cls: Any, readers: dict[str, Read], defaults: dict[str, Callable[[], Any]], parsed: Any, path: str, reading: Reading
 ) -> Any:
-    given = _of_struct(cls, parsed, path) if issubclass(cls, msgspec.Struct) else _expect(dict, parsed, path)
+    given = _of_struct(cls, parsed, path, reading) if issubclass(cls, msgspec.Struct) else _expect(dict, parsed, path)
     stored, others = {}, {}
     for name, key in json_names(cls).items():
         if key in given:
@@ -264,7 +272,7 @@ def _read_record(
     return record
 
 
-def _of_struct(cls: Any, parsed: Any, path: str) -> dict[str, Any]:
+def _of_struct(cls: Any, parsed: Any, path: str, reading: Reading) -> dict[str, Any]:
     options, keys = cls.__struct_config__, [*json_names(cls).values()]
     keys = keys if options.tag is None else [options.tag_field, *keys]
     if options.array_like:
@@ -272,7 +280,7 @@ def _of_struct(cls: Any, parsed: Any, path: str) -> dict[str, Any]:
     given: dict[str, Any] = _expect(dict, parsed, path)
     if given.get(options.tag_field, options.tag) != options.tag:
         raise ValueError(f"Invalid value {given[options.tag_field]!r:.100} - at `{path}.{options.tag_field}`")
-    if options.forbid_unknown_fields and (unknown := given.keys() - {*keys}):
+    if options.forbid_unknown_fields and reading.is_input and (unknown := given.keys() - {*keys}):
         raise ValueError(f"Object contains unknown field `{min(unknown):.100}` - at `{path}`")
     return given
 

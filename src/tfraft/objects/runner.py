@@ -23,16 +23,17 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final, TypeVar, cast
 
-from tfraft.errors import CommandError, SettingError, TypeMismatch
-from tfraft.objects.arguments import checked_arguments, decoded_arguments, extras_in
+from tfraft.errors import CommandError, ResultUnknown, SettingError, TypeMismatch
+from tfraft.objects.arguments import checked_arguments, decoded_arguments, extras_in, remembered_arguments
 from tfraft.objects.calls import PROBE
-from tfraft.objects.definition import MethodSignature, ObjectType, ReplicatedBase, type_of
+from tfraft.objects.definition import RESULT, MethodSignature, ObjectType, ReplicatedBase, type_of
 from tfraft.objects.fields import PREFIX, ObjectState, stored_schema
 from tfraft.objects.hashes import Keyspace
 from tfraft.objects.migration import Migration
 from tfraft.objects.needs import Needs
 from tfraft.objects.pending import PendingWrites, Writes
 from tfraft.objects.raised import encode_error
+from tfraft.objects.shapes import conflict_between, part_of
 from tfraft.objects.user_code import Overdue, UserCode
 from tfraft.objects.values import SEPARATOR
 from tfraft.store import codec, registry, replies
@@ -206,7 +207,7 @@ class MethodCall:
         if writes and not state.schema:
             writes.append(state.schema_write())
         if marker:
-            outcome = codec.encode([self.args[2], self.args[3], result])
+            outcome = codec.encode([self.args[2], remembered_arguments(method, self.args[3]), result])
             writes.append([b"SET", marker, outcome, b"PX", b"%d" % (extras.once_ttl_ms or REMEMBERED_MS)])
         if writes and self.shortage and state.added_bytes() >= 0:
             raise CommandFailed(self.shortage)
@@ -225,6 +226,9 @@ class MethodCall:
         if name != self.args[2] or (encoded != self.args[3] and decoded_arguments(self.method, encoded) != arguments):
             key = self.args[5].decode(errors="backslashreplace")
             raise CommandError(f"nothing was executed: once({key!r}) was already used for another call")
+        if conflict := conflict_between(self.method.shape, part_of(extras_in(encoded).shape or {}, [RESULT])):
+            error = ResultUnknown(f"the method was executed earlier, and in its result, {conflict}")
+            raise CommandFailed(b"RAISED " + encode_error(error, ""))
         return result
 
     def _call(self, state: ObjectState, arguments: dict[str, Any]) -> bytes:

@@ -1,11 +1,16 @@
 """Describes types, so that two versions of a class can be compared during a deploy.
 
-JSON hides two kinds of change: an attribute that the reader lacks is dropped, and the value of an enum may have come to
-stand for another member. The *shape* of a type lists both by path, without the names of classes:
+JSON hides several kinds of change: an attribute that the reader lacks is dropped, the value of an enum may have come to
+stand for another member, and pydantic reads "007" as 7. The *shape* of a type lists all that can occur in it, by path:
 
-    {"wish": [], "wish.price": [], "wish.status": [], "wish.status=1": ["NEW"], "wish.status=2": ["PAID"]}
+    wish.price          an attribute
+    wish.price:int      a kind of value
+    wish.status=2       a member of an enum, or a literal
+    wish|Booked         a record in a union, which also has paths of its own
+    wish#Wish           the name of a record, which counts only when its place becomes a union
 
-The list has what the JSON means: the names of a member whose value is not text, or the position in a named tuple.
+Each path has a list of what the JSON means there, if it does not say so itself: the names of a member whose value is
+not text, the position in a named tuple, or the key in a struct.
 """
 
 import hashlib
@@ -15,7 +20,7 @@ from collections.abc import Collection, Iterator, Mapping
 from enum import Enum, EnumType
 from typing import Any, Final, Literal, get_args
 
-from tfraft.objects.records import declared_names, is_model
+from tfraft.objects.records import declared_names, is_model, json_names
 from tfraft.objects.type_parts import (
     attribute_types,
     class_of,
@@ -31,16 +36,28 @@ Shape = dict[str, list[str]]
 MAX_PATHS: Final = 10_000
 """Records that refer to each other can have millions of paths. The longest ones are left out."""
 
+_CHANGED_BY: Final = {
+    "str": ("int", "float", "bool", "bytes", "bytes in a model"),
+    "int": ("bool", "datetime", "date", "timedelta"),
+    "bytes": ("str", "bytes in a model"),
+    "bytes in a model": ("str", "bytes"),
+    "Decimal": ("float", "int"),
+    "datetime": ("date",),
+    "list": ("set", "frozenset"),
+}
+"""For a kind of value, those that may accept its JSON, but make something else of it."""
+_KINDS: Final = {"NoneType", "UUID", "time", *_CHANGED_BY, *(one for some in _CHANGED_BY.values() for one in some)}
+
 
 def shape_of(root: str, annotation: Any) -> Shape:
-    """The attributes and the members of enums in a type. Their paths start with `root`."""
+    """The shape of a type, whose paths start with `root`."""
     shape: Shape = {}
     remaining: deque[tuple[str, Any, tuple[Any, ...]]] = deque([(root, annotation, ())])
     while remaining and len(shape) < MAX_PATHS:
         path, wrapped, outer = remaining.popleft()
         one, _ = unwrapped(wrapped)
         if one not in outer:
-            for suffix, meanings in _entries_of(one):
+            for suffix, meanings in _entries_of(one, outer):
                 shape[path + suffix] = sorted({*shape.get(path + suffix, ()), *meanings})
             remaining += ((path + suffix, part, (*outer, one)) for suffix, part in _parts_of(one))
     return shape
@@ -53,11 +70,21 @@ def digest_of(shape: Shape) -> str:
 
 def part_of(shape: Shape, roots: Collection[str]) -> Shape:
     """The paths that start with one of these roots."""
-    return {path: meanings for path, meanings in shape.items() if re.split(r"[.=|\[]", path, maxsplit=1)[0] in roots}
+    return {path: one for path, one in shape.items() if re.split(r"[.:=|#\[]", path, maxsplit=1)[0] in roots}
 
 
-def _entries_of(annotation: Any) -> Iterator[tuple[str, list[str]]]:
-    """What the shape has of the type itself."""
+def is_outer_kind(path: str) -> bool:
+    """Whether this is a kind of value that is in no record."""
+    return re.match(r"[^.=|]*:", path) is not None
+
+
+def can_be_dropped(path: str) -> bool:
+    """Whether this is an attribute or a record. Without any other path, a class refuses a value instead."""
+    return re.search("[:=#]", path) is None
+
+
+def _entries_of(annotation: Any, outer: tuple[Any, ...]) -> Iterator[tuple[str, list[str]]]:
+    """What the shape has of the type itself, which is within the `outer` ones."""
     cls = class_of(annotation)
     if isinstance(cls, EnumType):
         members: Mapping[str, Any] = cls.__members__
@@ -67,10 +94,25 @@ def _entries_of(annotation: Any) -> Iterator[tuple[str, list[str]]]:
         yield from (_choice(one.value, one.name) if isinstance(one, Enum) else (f"={one!r}", []) for one in each)
     elif is_union(annotation):
         yield from ((suffix, []) for suffix, _ in _records_among(annotation))
-    else:
-        is_array = is_named_tuple(cls) or getattr(getattr(cls, "__struct_config__", None), "array_like", False)
-        for place, name in enumerate(attribute_types(annotation)):
-            yield f".{name}", [f"position {place}"] if is_array else []
+    elif attributes := attribute_types(annotation):
+        yield from _entries_of_record(cls, [*attributes])
+    elif cls is bytes and any(is_model(one) for one in outer if isinstance(one, type)):
+        yield ":bytes in a model", []  # pydantic does not use Base64.
+    elif getattr(cls, "__name__", "") in _KINDS:
+        yield f":{cls.__name__}", []
+
+
+def _entries_of_record(cls: Any, names: list[str]) -> Iterator[tuple[str, list[str]]]:
+    options = getattr(cls, "__struct_config__", None)
+    for place, name in enumerate(names):
+        if is_named_tuple(cls) or (options and options.array_like):
+            yield f".{name}", [f"position {place}"]
+        else:
+            yield f".{name}", [f"the key {json_names(cls)[name]}"] if options else []
+    if is_record(cls):
+        yield f"#{cls.__name__}", []
+    if is_model(cls) and cls.model_config.get("extra") == "allow":
+        yield ".*", []
 
 
 def _choice(value: Any, name: str) -> tuple[str, list[str]]:
@@ -99,15 +141,33 @@ def _records_among(union: Any) -> list[tuple[str, Any]]:
 
 def missing_from(own: Shape, other: Shape) -> Shape:
     """The part of `other` that `own` lacks, or gives another meaning."""
-    return {path: meanings for path, meanings in other.items() if path not in own or _differ(own[path], meanings)}
+    missing = {path: one for path, one in other.items() if path not in own or _differ(own[path], one)}
+    return {path: one for path, one in missing.items() if not re.search(r"^[^=]*#", path)}
 
 
 def conflict_between(own: Shape, other: Shape) -> str:
     """Says how `own` would misread the JSON of `other`; empty if it would not."""
     for path, meanings in other.items():
-        if _differ(own.get(path, []), meanings):
-            return f"{path} means {meanings[0]}, but this version of the class would take it for {own[path][0]}"
+        place, mark, name = re.split("([:#]|$)", path, maxsplit=1)
+        taken_for = own[path][:1] if _differ(own.get(path, []), meanings) else []
+        if mark == ":" and path not in own:
+            taken_for = [kind for kind in _CHANGED_BY.get(name, ()) if f"{place}:{kind}" in own]
+        elif mark == "#" and f"{place}|{name}" not in other and "|" not in place:
+            taken_for = [twin for twin in _twins_of(_below(other, place), own, place) if twin != name]
+        if taken_for:
+            what = f"{path} means {meanings[0]}" if meanings else f"{place} is a {name}"
+            return f"{what}, but the other version of the class would take it for {taken_for[0]}"
     return ""
+
+
+def _twins_of(record: set[str], shape: Shape, place: str) -> list[str]:
+    """The members of the union at `place` that have the same JSON as a record."""
+    members = [path.removeprefix(f"{place}|") for path in shape if path.startswith(f"{place}|")]
+    return [name for name in members if name.isidentifier() and _below(shape, f"{place}|{name}") == record]
+
+
+def _below(shape: Shape, place: str) -> set[str]:
+    return {path.removeprefix(place) for path in shape if path.startswith(f"{place}.")}
 
 
 def _differ(some: list[str], others: list[str]) -> bool:
@@ -140,6 +200,15 @@ def dropped_from(parsed: Any, value: Any, path: str, *, trusts_hooks: bool) -> I
             yield from dropped_from(part, one, inner, trusts_hooks=trusts_hooks)
 
 
+def is_within(given: Any, again: Any) -> bool:
+    """Whether parsed JSON is the same after it was decoded and encoded `again`, except for further attributes."""
+    if isinstance(given, dict) and isinstance(again, dict):
+        return all(key in again and is_within(part, again[key]) for key, part in given.items())
+    if isinstance(given, list) and isinstance(again, list) and len(given) <= len(again):
+        return all(map(is_within, given, again)) or sorted(map(repr, given)) == sorted(map(repr, again))  # A set.
+    return bool(given == again)
+
+
 def _reads_input(cls: Any) -> bool:
     validators = cls.__pydantic_decorators__.model_validators.values() if is_model(cls) else ()
     return any(one.info.mode != "after" for one in validators)
@@ -149,7 +218,7 @@ def _names_by_key(record: Any) -> dict[str, str]:
     """The attribute for each key that the JSON of a record may have; empty for a key without one, such as a tag."""
     cls = record.__class__
     names = declared_names(cls) or ()
-    found = dict(zip(getattr(cls, "__struct_encode_fields__", names), names, strict=True))
+    found = {key: name for name, key in json_names(cls).items()}
     if is_model(cls):
         found |= dict.fromkeys([*cls.model_computed_fields, *(record.model_extra or ())], "")
         aliases = {name: cls.model_fields[name].alias for name in record.model_fields_set.intersection(names)}

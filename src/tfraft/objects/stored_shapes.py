@@ -15,18 +15,14 @@ from tfraft.objects.shapes import Shape
 from tfraft.objects.values import ValueCodec, encode_unchecked
 
 SHAPES: Final = b"$shapes"
-MAX_WRITERS: Final = 20
 
 
 class StoredShapes(msgspec.Struct, omit_defaults=True):
     """`fields` has the shape of each field. `retired` has the members of its enums that the class has lost: the data
-    may still have their values. `writers` are the digests of the last classes that have changed this, the latest at
-    the log time `changed_ms`."""
+    may still have their values."""
 
     fields: dict[str, Shape] = {}
     retired: dict[str, Shape] = {}
-    writers: list[str] = []
-    changed_ms: int = 0
 
     def meanings_in(self, field: str) -> Shape:
         """All that the data of a field may contain."""
@@ -50,9 +46,7 @@ def differing_fields(declared: ObjectType, data: bytes) -> list[str]:
     return [name for name, field in declared.fields.items() if stored.fields.get(name, {}) != field.shape]
 
 
-def updated(
-    declared: ObjectType, data: bytes, has_old_data: Callable[[str], bool], changed: Collection[str], time_ms: int
-) -> bytes:
+def updated(declared: ObjectType, data: bytes, has_old_data: Callable[[str], bool], changed: Collection[str]) -> bytes:
     """The stored shapes after a command has `changed` some fields. Attributes that its class lacks are forgotten."""
     stored = shapes_in(data)
     fields = {name: shape for name, shape in stored.fields.items() if name in declared.fields or has_old_data(name)}
@@ -63,7 +57,4 @@ def updated(
         if lost := {path: meanings for path, meanings in (old or {}).items() if meanings and path not in own}:
             retired[name] = retired.get(name, {}) | lost
     fields = {name: shape for name, shape in fields.items() if shape}
-    if (fields, retired) == (stored.fields, stored.retired):
-        return data
-    writers = [*(one for one in stored.writers if one != declared.digest), declared.digest]
-    return encode_unchecked(StoredShapes(fields, retired, writers[-MAX_WRITERS:], time_ms))
+    return encode_unchecked(StoredShapes(fields, retired)) if fields or retired else b""

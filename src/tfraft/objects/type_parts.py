@@ -121,14 +121,11 @@ def records_in(annotation: Any, *, enters_records: bool = True) -> list[type]:
 def labels_in(annotation: Any) -> dict[type, list[str]]:
     """The labels of the records in a type whose class cannot be told from their place, since that has a union.
 
-    A label has the name of the class, and then those of the other members that have all its attributes. If the class
-    is later missing from the union, it may have been renamed, but none of these has taken its place."""
+    A label is a list with the name of the class."""
     labels: dict[type, list[str]] = {}
     for union in filter(is_union, annotations_in(annotation)):
         members = [one for one in members_of(union) if unwrapped(one)[0] not in tuple(ATOMS)]
         classes = records_in(union, enters_records=False) if len(members) > 1 else []
         if not all(getattr(getattr(cls, "__struct_config__", None), "tag", None) is not None for cls in classes):
-            for cls in classes:
-                names, label = {*(declared_names(cls) or ())}, labels.setdefault(cls, [cls.__name__])
-                label += sorted({one.__name__ for one in classes if names <= {*(declared_names(one) or ())}} - {*label})
+            labels |= {cls: [cls.__name__] for cls in classes}
     return labels

@@ -12,10 +12,10 @@ from tfraft.adapters.state.wal import WalStateManager
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import SettingError
-from tfraft.node.methods import described
 from tfraft.node.node import RaftNode
 from tfraft.node.settings import NodeSettings
 from tfraft.node.status import Event, EventKind
+from tfraft.port_checks import described
 from tfraft.ports import StateMachine
 from tfraft.server.addresses import host_of, is_loopback, port_of
 

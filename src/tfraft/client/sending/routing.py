@@ -62,7 +62,7 @@ from tfraft.core.requests import (
     RegisterClient,
 )
 from tfraft.errors import REQUIRES_ROLE, OutcomeUnknown, Unavailable
-from tfraft.node.methods import check_peers
+from tfraft.port_checks import check_peers
 from tfraft.ports import PeerConnection, PeerFactory
 from tfraft.system import elapsed_s
 

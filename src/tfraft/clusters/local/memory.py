@@ -35,12 +35,12 @@ from tfraft.core.config import IN_PROCESS, RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import SettingError
 from tfraft.node.arguments import check_settings
-from tfraft.node.methods import call_fault
 from tfraft.node.node import RaftNode
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.settings import NodeSettings
 from tfraft.node.status import Event, LogEntry, NodeStatus
 from tfraft.objects.definition import ReplicatedBase
+from tfraft.port_checks import call_fault
 from tfraft.ports import SnapshotStore, StateMachine, StateManager
 from tfraft.server.builder import Adapters, build_node
 from tfraft.server.node_storage import create_storage, is_durable

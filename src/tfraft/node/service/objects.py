@@ -110,13 +110,15 @@ class ServedObjects:
             known = None
         if known is not None and known.is_fresh:
             return known.search, known.declined
-        finding = _Finding(raft.current_term, known.search if known and need.is_optional else Search.PENDING)
+        finding = _Finding(raft.current_term, Search.PENDING)
+        if known is not None and need.is_optional:
+            finding.search, finding.declined = known.search, known.declined
         if len(self.searches) < MAX_SEARCHES:
             if len(self._findings) >= MAX_FINDINGS:
                 self._findings.clear()
             self._findings[need] = finding
             self._run(self._search(need, others, finding))
-        return finding.search, b""
+        return finding.search, finding.declined
 
     async def _search(self, need: Need, others: list[ServerId], finding: _Finding) -> None:
         raft, answers = self._node.raft.state, await self._ask(need.probe, others)
