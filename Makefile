@@ -83,7 +83,7 @@ WITH_LEAKS := -W ignore::ResourceWarning
 lowest: build/lowest-ready ## run the tests of CI with the oldest dependencies that pyproject.toml allows
 	@$(MAKE) test $(WITH_LOWEST) ARGS="-m '$(TESTS_OF_CI)' $(addprefix --ignore=,$(SAME_WITH_LOWEST)) $(ARGS)"
 	@# Only import and export use redis-py, and their tests are not among those.
-	@$(MAKE) test $(WITH_LOWEST) ARGS="tests/move -k 'tls or certificate or round_trip_keeps_all' $(WITH_LEAKS)"
+	@$(MAKE) test $(WITH_LOWEST) ARGS="tests/migrate -k 'tls or certificate or round_trip_keeps_all' $(WITH_LEAKS)"
 
 build/lowest-ready: $(RUNTIME_READY) FORCE
 	@$(MAKE) $(WITH_LOWEST) build/lowest/.dev-ready
@@ -143,7 +143,7 @@ planted: $(DEV_READY) ## plant mistakes in node/ and resp/gateway/, and let the 
 	@$(BIN)/python -m tests.mutants.planted $(ARGS)
 
 faults: $(DEV_READY) ## run the long campaign of kill -9 against real processes
-	@$(BIN)/python -m pytest tests/process tests/move -m campaign --timeout=0 $(ARGS)
+	@$(BIN)/python -m pytest tests/process tests/migrate -m campaign --timeout=0 $(ARGS)
 
 chaos: $(DEV_READY) ## run the long campaign of all faults against real servers; some need root
 	@$(BIN)/python -m pytest tests/chaos -m campaign --timeout=0 $(ARGS)

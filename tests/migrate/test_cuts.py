@@ -13,7 +13,7 @@ from threading import Event
 
 import pytest
 
-from tests.move.redis_files import files_in, joined, redis_with, resp, state_of, write_files
+from tests.migrate.redis_files import files_in, joined, redis_with, resp, state_of, write_files
 
 pytestmark = [pytest.mark.process, pytest.mark.usefixtures("loader")]
 

@@ -9,7 +9,7 @@ from threading import Event
 import pytest
 
 import tfraft
-from tests.move.conftest import Moving
+from tests.migrate.conftest import Moving
 from tests.support.redis_servers import fill
 from tests.support.server_processes import Site, eventually
 from tfraft.cli.moving import MoveDisplay

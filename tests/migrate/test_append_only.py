@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.move.redis_files import RENEWED, files_in, joined, redis_with, resp, state_of, write_files
+from tests.migrate.redis_files import RENEWED, files_in, joined, redis_with, resp, state_of, write_files
 from tests.support.redis_servers import FAR_MS
 
 pytestmark = [pytest.mark.process, pytest.mark.usefixtures("loader")]
