@@ -22,7 +22,7 @@ from tfraft.course.server import (
     Server,
 )
 from tfraft.course.student import Broken, Call, Guarantee, Rule, Student
-from tfraft.course.student_api import Member
+from tfraft.course.student_api import MembershipMe
 from tfraft.course.world import EMPTY, Logs, Observer, Sent
 
 FIRST_SERVERS: Final = 3
@@ -73,7 +73,7 @@ class Membership(CheckedWorld):
     """A cluster whose configurations are the student's."""
 
     functions: ClassVar[tuple[str, ...]] = ("configuration", "may_change", "has_won", "is_committed", "steps_down")
-    api = Member
+    api = MembershipMe
     starts_empty = True
 
     def __init__(self, student: Student, logs: Logs = EMPTY, observer: Observer | None = None) -> None:

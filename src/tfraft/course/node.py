@@ -29,7 +29,7 @@ from tfraft.course.server import (
 from tfraft.course.snapshots import SAVES_FIRST, SENDS_IF_NEEDED
 from tfraft.course.steps import STEPS
 from tfraft.course.student import Broken, Call, Student
-from tfraft.course.student_api import Compactor, Durable, Me, Member, Received
+from tfraft.course.student_api import Compactor, Durable, Me, MembershipMe, Received
 from tfraft.course.world import Sent
 from tfraft.errors import PackageMissing
 from tfraft.record import record
@@ -198,7 +198,7 @@ class StudentNode:
 
     def change(self, servers: set[str]) -> int | None:
         """Change the configuration, and return the index of the entry; None if the student's code refuses that."""
-        if not self._functions.call("may_change", Member(self.server), set(servers)).result:
+        if not self._functions.call("may_change", MembershipMe(self.server), set(servers)).result:
             return None
         return self.write(_SERVERS + " ".join(sorted(servers)))
 
@@ -248,7 +248,7 @@ class StudentNode:
         if reply.vote_granted and reply.term == term:
             voters.add(reply.server_id)
         begins = server.role == LEADER and role != LEADER
-        if begins and not self._functions.call("has_won", Member(replace(server, votes_granted=voters))).result:
+        if begins and not self._functions.call("has_won", MembershipMe(replace(server, votes_granted=voters))).result:
             server.role, begins = CANDIDATE, False
         self.report_action("HandleRequestVoteResponse", text, "§3.4", sent)
         if begins:
@@ -295,7 +295,7 @@ class StudentNode:
                 "AdvanceCommitIndex", f"{server.server_id} commits entry {server.commit_index}", "§3.6.2"
             )
             self._apply()
-        if self._functions.call("steps_down", Member(server)).result:
+        if self._functions.call("steps_down", MembershipMe(server)).result:
             server.role = FOLLOWER
             self.report_action("StepDown", f"{server.server_id} steps down: it is removed", "§4.2.2")
         elif not reply.success or server.next_index[sent.source] <= server.last_index:
@@ -340,12 +340,12 @@ class StudentNode:
     def _is_committed(self, index: int) -> bool:
         server = self.server
         is_own = server.term_at(index) == server.current_term
-        return is_own and self._functions.call("is_committed", Member(server), index).answer
+        return is_own and self._functions.call("is_committed", MembershipMe(server), index).answer
 
     def _use_latest(self) -> None:
         """Use the configuration that the student's code finds in the log."""
         server = self.server
-        call = self._functions.call("configuration", Member(server))
+        call = self._functions.call("configuration", MembershipMe(server))
         if not isinstance(call.result, Collection) or not call.result or isinstance(call.result, str):
             raise call.breaks(USES_LATEST, f"configuration() has returned {call.result!r:.60}")
         server.servers = tuple(sorted(call.result))

@@ -274,7 +274,7 @@ class Compactor(Me):
         del server.log[max(0, index - server.base_index - 1) :]
 
 
-class Member(Me):
+class MembershipMe(Me):
     """`me` in the step about membership."""
 
     __slots__ = ()

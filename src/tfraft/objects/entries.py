@@ -52,7 +52,7 @@ class Held:
     """Whether that encoding cannot become outdated."""
 
 
-class Entries:
+class FieldEntries:
     """The entries in the hash `data`, with the changes of a method."""
 
     def __init__(self, data: ChangedHash, notes: ChangedHash, sharing: Sharing) -> None:

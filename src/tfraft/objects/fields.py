@@ -18,7 +18,7 @@ from typing import Any, Final
 
 from tfraft.errors import CommandError, TypeMismatch
 from tfraft.objects.definition import DeclaredField, MethodSignature, ObjectType
-from tfraft.objects.entries import Entries
+from tfraft.objects.entries import FieldEntries
 from tfraft.objects.forms import Altered, Form, check_factory, container_form, restored
 from tfraft.objects.hashes import ChangedHash, Keyspace
 from tfraft.objects.keys import KeyFinder, other_type
@@ -76,7 +76,7 @@ def _schema_in(values: HashValue) -> int:
 class _Collection:
     """A field that is stored entry by entry. Its `value` is its `view`, until the method assigns another one."""
 
-    entries: Entries
+    entries: FieldEntries
     view: Any
     value: Any
     form: Form | None
@@ -236,7 +236,7 @@ class ObjectState:
             self._collections[field] = self._open(field, self._entries(field.suffix), is_checked=not self._is_migrating)
         return self._collections[field]
 
-    def _open(self, field: DeclaredField, entries: Entries, *, is_checked: bool) -> _Collection:
+    def _open(self, field: DeclaredField, entries: FieldEntries, *, is_checked: bool) -> _Collection:
         layouts, name = self._hashes.get(b"", self._values.data.stored), field.layout_name
         layout = decode_layout(layouts[name]) if name in layouts else None
         has_entries = bool(entries.data)
@@ -252,7 +252,7 @@ class ObjectState:
             self._sharing.watch([("", view)], groups, field.title)
         return _Collection(entries, view, view, form)
 
-    def _view(self, field: DeclaredField, entries: Entries, form: Form | None) -> Any:
+    def _view(self, field: DeclaredField, entries: FieldEntries, form: Form | None) -> Any:
         if field.kind is MutableSequence:
             return StoredSequence(entries, field.values)
         finder = KeyFinder(field.keys, entries, partial(self._hash, b":$keys" + field.suffix))
@@ -260,9 +260,9 @@ class ObjectState:
             return StoredMapping(entries, finder, field.keys, field.values, restored({}, form) if form else field.empty)
         return StoredSet(StoredMapping(entries, finder, field.keys, field.values, {}))
 
-    def _entries(self, suffix: bytes) -> Entries:
+    def _entries(self, suffix: bytes) -> FieldEntries:
         data = ChangedHash(self._database, self._key + suffix)
-        return Entries(data, ChangedHash(self._database, self._key + b":$notes" + suffix), self._sharing)
+        return FieldEntries(data, ChangedHash(self._database, self._key + b":$notes" + suffix), self._sharing)
 
     def _hash(self, suffix: bytes) -> ChangedHash:
         if suffix not in self._hashes:
@@ -354,10 +354,10 @@ class ObjectState:
         else:
             (view.extend if field.kind is MutableSequence else view.update)(collection.value)
 
-    def _all_entries(self) -> list[Entries]:
+    def _all_entries(self) -> list[FieldEntries]:
         return [self._values, *(collection.entries for collection in self._collections.values())]
 
-    def _annotate(self, used: list[Entries]) -> None:
+    def _annotate(self, used: list[FieldEntries]) -> None:
         """Update the notes of all values that the method has used."""
         declared = {
             field: one for field, one in self._collections.items() if self._declared.fields.get(field.name) is field
@@ -381,7 +381,7 @@ class ObjectState:
                 layout = Layout.of(field, collection.form, collection.entries.has_old_names)
                 self._hash(b"").update_to(field.layout_name, encode_unchecked(layout))
 
-    def _update_shapes(self, used: list[Entries]) -> None:
+    def _update_shapes(self, used: list[FieldEntries]) -> None:
         if self._is_migrating:
             self._check_meanings(self._declared.fields.values())
         elif not (differing_fields(self._declared, self.shapes) and any(one.data.is_changed for one in used)):

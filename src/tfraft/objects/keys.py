@@ -23,7 +23,7 @@ from zlib import crc32
 from msgspec import inspect, structs
 
 from tfraft.errors import TypeMismatch
-from tfraft.objects.entries import Entries
+from tfraft.objects.entries import FieldEntries
 from tfraft.objects.forms import Form
 from tfraft.objects.hashes import ChangedHash
 from tfraft.objects.records import compared_names, declared_names, set_attribute
@@ -172,7 +172,7 @@ def _compared(part: Any) -> Any:
 class KeyFinder:
     """Finds the entries of one field among its `entries`. `open_index` returns the index of that field."""
 
-    def __init__(self, codec: KeyCodec, entries: Entries, open_index: Callable[[], ChangedHash]) -> None:
+    def __init__(self, codec: KeyCodec, entries: FieldEntries, open_index: Callable[[], ChangedHash]) -> None:
         self._codec, self._entries, self._names, self._open_index = codec, entries, entries.data, open_index
         self._is_checked = not codec.has_records
         if codec.is_plain or codec.is_text:

@@ -27,7 +27,7 @@ from types import CodeType
 from typing import Any, Self, SupportsIndex
 
 from tfraft.errors import TypeMismatch
-from tfraft.objects.entries import MISSING, Entries
+from tfraft.objects.entries import MISSING, FieldEntries
 from tfraft.objects.keys import KeyCodec, KeyFinder
 from tfraft.objects.values import ValueCodec
 
@@ -40,7 +40,7 @@ class _View:
 
     def __new__(cls, *args: Any, **named: Any) -> Any:
         """`type(view)(items)` makes a real collection. `dataclasses.asdict` and other generic code rely on that."""
-        if args and type(args[0]) is (StoredMapping if cls is StoredSet else Entries):
+        if args and type(args[0]) is (StoredMapping if cls is StoredSet else FieldEntries):
             return object.__new__(cls)
         return (dict if cls is StoredMapping else type(cls._empty))(*args, **named)
 
@@ -97,7 +97,9 @@ class StoredMapping(_View, MutableMapping[Any, Any]):
 
     __slots__ = ("_empty", "_entries", "_finder", "_keys", "_values")
 
-    def __init__(self, entries: Entries, finder: KeyFinder, keys: KeyCodec, values: ValueCodec, empty: Any) -> None:
+    def __init__(
+        self, entries: FieldEntries, finder: KeyFinder, keys: KeyCodec, values: ValueCodec, empty: Any
+    ) -> None:
         self._entries, self._finder, self._keys, self._values, self._empty = entries, finder, keys, values, empty
 
     def __len__(self) -> int:
@@ -425,7 +427,7 @@ class StoredSequence(_View, MutableSequence[Any]):
     __slots__ = ("_entries", "_start", "_tail", "_values")
     _empty: Any = []  # noqa: RUF012 -- it is never changed
 
-    def __init__(self, entries: Entries, values: ValueCodec) -> None:
+    def __init__(self, entries: FieldEntries, values: ValueCodec) -> None:
         self._entries, self._values = entries, values
         self._start = len(entries.data)
         self._tail: list[Any] = []

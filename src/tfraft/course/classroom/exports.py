@@ -53,7 +53,7 @@ _CANVAS_NUMBER: Final = re.compile(r"(-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}
 
 
 @record
-class Entry:
+class StudentUpload:
     """What one student has handed in. `files` have the paths that the student gave them.
 
     `feedback` is the path under which Moodle or Canvas accepts a file for this student."""
@@ -67,14 +67,14 @@ class Entry:
 
 def entries_of(
     source: Path, step: str, ignored: Collection[str] = (), *, in_any_language: bool = False
-) -> tuple[list[Entry], list[str]]:
+) -> tuple[list[StudentUpload], list[str]]:
     """An entry for each student in a folder or an archive, and the names of the files that belong to none.
 
     `ignored` are paths in the folder. Raises OSError or BadZipFile if `source` cannot be read."""
     files = {path: file for path, file in files_at(source).items() if path not in ignored}
     files = _unwrapped(files, is_packed=not source.is_dir())
     if not source.is_dir() and (f"{step}.py" in map(str.lower, files) or (step == NODE.name and _is_one_node(files))):
-        return [Entry(_name_in(source.name, step), files, "feedback.txt")], []  # The archive of one student.
+        return [StudentUpload(_name_in(source.name, step), files, "feedback.txt")], []  # The archive of one student.
     moodle, files = _moodle_entries(files)
     canvas, files = _canvas_entries(files)
     if in_any_language or step == NODE.name:
@@ -116,16 +116,16 @@ def _is_export(files: Files) -> bool:
     return any(_MOODLE.fullmatch(path) or _in_canvas(path) for path in files)
 
 
-def _moodle_entries(files: Files) -> tuple[list[Entry], Files]:
+def _moodle_entries(files: Files) -> tuple[list[StudentUpload], Files]:
     """The entries, and the remaining files."""
-    entries: dict[str, Entry] = {}
+    entries: dict[str, StudentUpload] = {}
     rest = {}
     for path, file in files.items():
         if not (found := _MOODLE.fullmatch(path)):
             rest[path] = file
             continue
         feedback = f"{found['student']}_assignsubmission_file_/feedback.txt"
-        entry = entries.setdefault(found["student"], Entry(found["name"], {}, feedback, found["id"] or ""))
+        entry = entries.setdefault(found["student"], StudentUpload(found["name"], {}, feedback, found["id"] or ""))
         if found["part"] == "submission_file":
             entry.files[found["path"]] = file
     return list(entries.values()), rest
@@ -135,7 +135,7 @@ def _in_canvas(path: str) -> re.Match[str] | None:
     return next(filter(None, (layout.fullmatch(path) for layout in _CANVAS)), None)
 
 
-def _canvas_entries(files: Files) -> tuple[list[Entry], Files]:
+def _canvas_entries(files: Files) -> tuple[list[StudentUpload], Files]:
     """The entries, and the remaining files."""
     matches = [found for path in sorted(files) if (found := _in_canvas(path))]
     # Each file has an id of its own, so names such as hw_2026_12_ann.py and hw_2026_12_bo.py are not from Canvas.
@@ -143,17 +143,17 @@ def _canvas_entries(files: Files) -> tuple[list[Entry], Files]:
     matches = [found for found in matches if prefixes[found["prefix"]] == 1]
     wanted = {found[0]: (found["id"], _CANVAS_NUMBER.sub("", found["path"])) for found in matches}
     uses = Counter(wanted.values())
-    entries: dict[str, Entry] = {}
+    entries: dict[str, StudentUpload] = {}
     for found in matches:
         name = found["name"] or f"student {found['id']}"
-        new = Entry(name, {}, f"{found['prefix']}_feedback.txt", found["id"], bool(found["late"]))
+        new = StudentUpload(name, {}, f"{found['prefix']}_feedback.txt", found["id"], bool(found["late"]))
         entry = entries.setdefault(found["id"], new)
         # Two versions of a file keep their full names, so that neither is taken for the only one.
         entry.files[wanted[found[0]][1] if uses[wanted[found[0]]] == 1 else found[0]] = files[found[0]]
     return list(entries.values()), {path: file for path, file in files.items() if path not in wanted}
 
 
-def _plain_entries(files: Files, step: str) -> tuple[list[Entry], list[str]]:
+def _plain_entries(files: Files, step: str) -> tuple[list[StudentUpload], list[str]]:
     """An entry for each folder, archive and Python file, and the names of the other files."""
     tops = _by_top_name(files)
     # If the names of files include the step, those that name only another step belong to that one.
@@ -162,10 +162,10 @@ def _plain_entries(files: Files, step: str) -> tuple[list[Entry], list[str]]:
     for top, inner in tops.items():
         is_for_another_step = has_steps and steps_in(top) and step not in steps_in(top)
         if top.endswith("/"):
-            entries.append(Entry(top[:-1], inner, f"{top[:-1]}.txt"))
+            entries.append(StudentUpload(top[:-1], inner, f"{top[:-1]}.txt"))
         elif is_archive(top) or (PYTHON.search(top) and not is_for_another_step):
             name = _name_in(top, step)
-            entries.append(Entry(name, {top if is_archive(top) else f"{step}.py": files[top]}, f"{name}.txt"))
+            entries.append(StudentUpload(name, {top if is_archive(top) else f"{step}.py": files[top]}, f"{name}.txt"))
         else:
             others.append(top)
     return entries, others

@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 
 from tfraft.course.check import FailedRun, Report
-from tfraft.course.classroom.exports import Entry
+from tfraft.course.classroom.exports import StudentUpload
 from tfraft.course.classroom.programs import language_in, read_program
 from tfraft.course.classroom.sandbox import ConfinedProcesses, Confinement
 from tfraft.course.classroom.submissions import Submission, read_submission
@@ -37,7 +37,7 @@ _TIME_IS_UP: Final = {
 class Graded:
     """The report on a student's file."""
 
-    entry: Entry
+    entry: StudentUpload
     file: str
     report: Report
 
@@ -58,12 +58,16 @@ class Graded:
 
 
 def grade_all(
-    entries: Sequence[Entry], settings: GradingSettings, how: Confinement, jobs: int, on_done: Callable[[Graded], None]
+    entries: Sequence[StudentUpload],
+    settings: GradingSettings,
+    how: Confinement,
+    jobs: int,
+    on_done: Callable[[Graded], None],
 ) -> list[Graded]:
     """The grades for the entries of a folder, in their order. `on_done` is called as each becomes known."""
     processes = ConfinedProcesses()
 
-    def grade(entry: Entry) -> Graded:
+    def grade(entry: StudentUpload) -> Graded:
         if settings.command or (settings.step == NODE.name and language_in(entry)):
             submission = read_program(entry, settings.command, settings.build)
         else:

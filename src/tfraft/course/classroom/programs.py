@@ -13,7 +13,7 @@ from itertools import takewhile
 from pathlib import Path, PurePosixPath
 from typing import Final
 
-from tfraft.course.classroom.exports import PROGRAM, PYTHON, Entry, steps_in
+from tfraft.course.classroom.exports import PROGRAM, PYTHON, StudentUpload, steps_in
 from tfraft.course.classroom.stored_files import Files
 from tfraft.course.classroom.submissions import MAX_FILE_BYTES, Submission, files_of
 from tfraft.course.final.builds import OUTPUT_FOLDER, commands_for, declarations_in, in_utf8, package_root
@@ -34,14 +34,14 @@ _COMPILED: Final = (b"\x7fELF", b"\xca\xfe\xba\xbe", b"\xcf\xfa\xed\xfe", b"MZ\x
 """The first bytes of programs and object files for Linux, Java, macOS and Windows, and of static libraries."""
 
 
-def language_in(entry: Entry) -> Language | None:
+def language_in(entry: StudentUpload) -> Language | None:
     """The language of an entry's whole node, or None for Python. Never raises."""
     with suppress(Exception):  # A damaged archive is reported when it is read.
         return _language_of(_main_file(_unpacked(entry)))
     return None
 
 
-def read_program(entry: Entry, command: Sequence[str] = (), build: Sequence[str] = ()) -> Submission:
+def read_program(entry: StudentUpload, command: Sequence[str] = (), build: Sequence[str] = ()) -> Submission:
     """The files of an entry's program as `modules`, with its commands. Never raises.
 
     Without a command, the commands are those of `language_in(entry)`."""
@@ -53,7 +53,7 @@ def read_program(entry: Entry, command: Sequence[str] = (), build: Sequence[str]
         return replace(empty, problem=getattr(error, "strerror", None) or str(error) or repr(error))
 
 
-def _for_commands(entry: Entry, empty: Submission) -> Submission:
+def _for_commands(entry: StudentUpload, empty: Submission) -> Submission:
     """If the commands name a source file that is missing, the only file with its ending gets that name."""
     words = [word.removeprefix("./") for word in (*empty.build, *empty.command)]
     sources = list(filter(PROGRAM.search, words))
@@ -68,7 +68,7 @@ def _for_commands(entry: Entry, empty: Submission) -> Submission:
     return replace(empty, file=place, modules=_contents(files, empty.command, empty.build))
 
 
-def _for_language(entry: Entry, empty: Submission) -> Submission:
+def _for_language(entry: StudentUpload, empty: Submission) -> Submission:
     files = _unpacked(entry)
     main = _main_file(files)
     language, file = _language_of(main), files.pop(main)
@@ -93,7 +93,7 @@ def _for_language(entry: Entry, empty: Submission) -> Submission:
 # --- Where the program is ---
 
 
-def _unpacked(entry: Entry, sources: Sequence[str] = ()) -> Files:
+def _unpacked(entry: StudentUpload, sources: Sequence[str] = ()) -> Files:
     """An archive beside the program itself has something else, such as an older version."""
     files = {path: file for path, file in entry.files.items() if path and not path.endswith("/")}
     if not any(

@@ -4,7 +4,7 @@ from contextlib import suppress
 from pathlib import PurePosixPath
 from typing import Final
 
-from tfraft.course.classroom.exports import PYTHON, Entry, steps_in
+from tfraft.course.classroom.exports import PYTHON, StudentUpload, steps_in
 from tfraft.course.classroom.stored_files import Files, files_in, is_archive
 from tfraft.record import record
 
@@ -29,7 +29,7 @@ class Submission:
     build: tuple[str, ...] = ()
 
 
-def read_submission(entry: Entry, step: str) -> Submission:
+def read_submission(entry: StudentUpload, step: str) -> Submission:
     """The submission in an entry. Never raises because of its content."""
     try:
         # An archive beside the file itself has something else, such as an older version.
@@ -44,7 +44,7 @@ def read_submission(entry: Entry, step: str) -> Submission:
         return Submission(entry.name, min(places, default=""), b"", {}, problem)
 
 
-def files_of(entry: Entry) -> Files:
+def files_of(entry: StudentUpload) -> Files:
     """All files of a student, without folders. An archive at the top is replaced by its files, below its name."""
     files = {path: file for path, file in entry.files.items() if path and not path.endswith("/")}
     for path in sorted(path for path in files if is_archive(path) and "/" not in path)[:_MAX_ARCHIVES]:
