@@ -314,3 +314,38 @@ async def test_invalidations_and_messages_reach_a_client_while_it_waits_for_an_i
         await reader.ask(b"", push([replies.bulk(word) for word in (b"message", b"news", b"x")]))
         await writer.ask(requests("RPUSH jobs a"), b":1\r\n")
         await reader.ask(b"", bulks([b"jobs", b"a"]))
+
+
+async def until_blocked(one):
+    await eventually(lambda: any(c.blocking and c.blocking.is_blocked for c in one.server.state.clients.values()))
+
+
+@pytest.mark.parametrize("command", ["BLMOVE jobs active LEFT RIGHT 0", "BRPOPLPUSH jobs active 0"])
+def test_waiting_command_gets_its_reply_before_the_invalidation_that_it_causes(command):
+    async def main():
+        async with lab() as one:
+            reader, writer = await tracking(one), await one.client()
+            await reader.ask(requests("LLEN active"), b":0\r\n")
+            reader.send(requests(command))
+            await until_blocked(one)
+            await writer.ask(requests("RPUSH jobs a"), b":1\r\n")
+            await reader.expect(replies.bulk(b"a") + invalid("active"))
+
+    run(main)
+
+
+def test_invalidation_that_arrives_before_a_wait_begins_is_sent_during_the_wait():
+    async def main():
+        async with lab() as one:
+            reader, writer = await tracking(one), await one.client()
+            await reader.ask(requests("GET k"), b"_\r\n")
+            one.gateway.holds = True
+            writer.send(requests("SET k 1"))
+            await eventually(lambda: len(one.gateway.held) == 1)
+            reader.send(requests("BLPOP jobs 0"))
+            await eventually(lambda: len(one.gateway.held) == 2)
+            one.gateway.holds = False
+            one.gateway.release()
+            await reader.expect(invalid("k"))
+
+    run(main)

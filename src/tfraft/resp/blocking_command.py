@@ -125,6 +125,8 @@ class BlockingCommand:
         """Continue soon, as the store has news for this client."""
         if not self._is_called:
             self._is_called = True
+            # As in Redis, the reply precedes the invalidations and notifications that the command causes.
+            self._slot.let_pushes_pass(False)
             self._server.loop.call_soon(self._on_called)
 
     def end(self, reply: bytes | None, *, at_once: bool = False) -> None:
@@ -172,8 +174,10 @@ class BlockingCommand:
         elif self._is_ending or self._client.is_closing or self._server.is_stopped:
             self._is_ending = True
             self._unblock()
-        else:
+        elif self._is_called:
             self._on_called()
+        else:
+            self._let_pushes_pass()
 
     def _on_failure(self, answer: Answer) -> None:
         # Only a TF.BLOCK can be repeated without taking a second item.
@@ -188,6 +192,11 @@ class BlockingCommand:
             self.abandon(answer.reason)
         else:
             self._retry_later()
+            self._let_pushes_pass()
+
+    def _let_pushes_pass(self) -> None:
+        # A client may cache the reply to XREAD, so no invalidation may precede that.
+        self._slot.let_pushes_pass(self._command.is_write(self._args))
 
     def _retry_later(self) -> None:
         if not self._is_retrying:
@@ -205,8 +214,6 @@ class BlockingCommand:
             return False
         self.is_blocked = True
         self._slot.stop_timing()  # The time of a command does not include waiting.
-        if self._command.is_write(self._args):  # A client may cache the reply to XREAD: no invalidation may precede it.
-            self._slot.let_pushes_pass(True)
         if wait.timeout_ms:
             timeout_s = min(wait.timeout_ms / 1000, MAX_TIMEOUT_S)
             self._timer = self._server.loop.call_later(timeout_s, self.end, TIMED_OUT)

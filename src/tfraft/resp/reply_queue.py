@@ -276,8 +276,14 @@ class ReplySlot:
             self._queue.statistics.timed = None
 
     def let_pushes_pass(self, may_pass: bool) -> None:
-        """Set whether new push messages are sent before this reply."""
-        self._queue.waiting = self if may_pass else None
+        """Set whether push messages are sent before this reply, including those that are queued behind it."""
+        queue, slots = self._queue, self._queue.slots
+        queue.waiting = self if may_pass else None
+        # No request is executed during a wait, so all later slots are push messages.
+        if may_pass and slots and slots[-1] is not self and not queue.dropped and self in slots:
+            slots.remove(self)
+            slots.append(self)
+            queue.on_change()
 
     def skip(self) -> None:
         """Drop the slot: send no reply, neither to this request nor to any later one."""
