@@ -1,15 +1,21 @@
 """The health of a cluster: the status of each node, the voters, and which of them can reach each other."""
 
 import asyncio
+from collections.abc import Callable
+from dataclasses import replace
 
 from tfraft.clusters.cluster import Cluster, Member, NodeState
 from tfraft.core.configuration import ServerId
 from tfraft.node.status import NodeStatus
 from tfraft.record import record
-from tfraft.server.cluster_status import shortages_among
+from tfraft.server.cluster_status import awaits_first_contact, shortages_among
 from tfraft.trace.step import Network
 
-_SILENT_S = 1.0
+SILENT_S = 1.0
+"""A follower that has not answered its leader for this long has missed several heartbeats."""
+_RECONNECT_S = 1.0
+"""A leader connects to a restarted server within this time: it tries twice a second."""
+_POLL_S = 0.02
 
 
 @record
@@ -78,11 +84,39 @@ class Quorum:
 
 
 async def request_health(cluster: Cluster) -> ClusterHealth:
-    """Query all nodes at the same time; takes about a second if one does not answer."""
-    members = tuple(cluster.members)
+    """Query all nodes at the same time. Takes up to a second if one does not answer, or has just been restarted."""
+    health = await _query(cluster)
+    leader = health.leader
+    restarted = [
+        server
+        for server, status in health.statuses.items()
+        if status and leader and awaits_first_contact(status, leader)
+        if are_connected(health.network, server, leader.server_id)
+    ]
+    return await query_while(cluster, health, lambda now: any(_is_unheard(now, one) for one in restarted), _RECONNECT_S)
+
+
+async def query_while(
+    cluster: Cluster, health: ClusterHealth, is_unsettled: Callable[[ClusterHealth], bool], limit_s: float
+) -> ClusterHealth:
+    """`health`, or a later one if it `is_unsettled`: the first that is not, or the last within `limit_s`."""
+    now = asyncio.get_running_loop().time
+    give_up_at_s = now() + limit_s
+    while is_unsettled(health) and now() < give_up_at_s:
+        await asyncio.sleep(_POLL_S)
+        health = await _query(cluster)
+    return health
+
+
+async def _query(cluster: Cluster) -> ClusterHealth:
+    members, is_local = tuple(cluster.members), cluster.info.is_ours
     statuses = await asyncio.gather(*(cluster.status(member.server_id) for member in members))
     by_id = dict(zip((member.server_id for member in members), statuses, strict=True))
-    return ClusterHealth(members, by_id, cluster.network, cluster.info.is_ours)
+    if not is_local:  # The state of a remote member is from the last survey, when it may still have been down.
+        members = tuple(
+            replace(one, state=NodeState.RUNNING, detail="") if by_id[one.server_id] else one for one in members
+        )
+    return ClusterHealth(members, by_id, cluster.network, is_local)
 
 
 async def quorum_of(cluster: Cluster) -> Quorum:
@@ -113,8 +147,12 @@ def _is_silent(health: ClusterHealth, server: ServerId) -> bool:
     """Whether the leader gets no answers from a server that is frozen or cut off."""
     status = health.statuses.get(server)
     is_suspect = status is None or (not health.is_local and (status.is_behind or status.leader_id is None))
-    peers = health.leader.peers if health.leader and is_suspect else ()
-    return any(peer.server_id == server and (peer.heard_s or 0) > _SILENT_S for peer in peers)
+    return is_suspect and _is_unheard(health, server)
+
+
+def _is_unheard(health: ClusterHealth, server: ServerId) -> bool:
+    peers = health.leader.peers if health.leader else ()
+    return any(peer.server_id == server and (peer.heard_s or 0) > SILENT_S for peer in peers)
 
 
 def are_connected(network: Network, one: ServerId, other: ServerId) -> bool:

@@ -11,7 +11,7 @@ from tfraft.doctor.facts import ClockReading, Facts, tolerated_failures
 from tfraft.errors import NotLetIn, Unavailable
 from tfraft.node.status import NodeStatus
 from tfraft.record import record
-from tfraft.server.cluster_status import ClusterStatus
+from tfraft.server.cluster_status import ClusterStatus, awaits_first_contact
 
 WAIT_TIMEOUTS: Final = 6
 """Without a leader, wait for this many election timeouts, as one may be elected at any moment."""
@@ -68,11 +68,12 @@ async def collect_settled(collect: Callable[[], Awaitable[Facts]]) -> Facts:
 
 
 def may_change(facts: Facts) -> bool:
-    """Whether there is no leader despite enough voters, or a leader that may just have lost its followers."""
+    """Whether there is no leader despite enough voters, or a leader that may just have lost its followers, or has
+    not yet connected to a restarted one."""
     latest, leader = facts.cluster.latest, facts.cluster.leader
     if latest is None or tolerated_failures(latest, facts.available_voters) < 0:
         return False
-    if leader is None:
+    if leader is None or any(awaits_first_contact(status, leader) for status in facts.cluster.statuses.values()):
         return True
     followers = [server for server in facts.available_voters if server != leader.server_id]
     late_s = LATE_HEARTBEATS * leader.heartbeat_interval_s

@@ -32,6 +32,11 @@ def members_of(status: NodeStatus) -> dict[ServerId, str]:
     return {**status.learners, **status.old_voters, **status.voters}
 
 
+def awaits_first_contact(status: NodeStatus, leader: NodeStatus) -> bool:
+    """Whether a node has had no message from `leader` since its start. That is normal for a moment after a restart."""
+    return status.leader_id is None and leader.server_id not in status.heard_s
+
+
 def shortage_of(status: NodeStatus) -> str:
     """The resource that a node lacks, so that the leader refuses writes: `disk` or `memory`; else empty."""
     reasons = (labels.get("reason", "") for name, labels, value in status.metrics if name == "writes_refused" and value)

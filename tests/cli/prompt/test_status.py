@@ -3,6 +3,7 @@
 import time
 from collections.abc import Callable
 from dataclasses import replace
+from itertools import count
 
 import pytest
 
@@ -91,6 +92,42 @@ def test_status_shows_how_far_a_follower_is_behind(shell: Shell, monkeypatch: py
 
     change_status(shell, monkeypatch, ahead)
     assert lines(shell.type("STATUS"))[2].endswith("3 entries behind")
+
+
+def test_status_does_not_count_entries_that_are_on_their_way(shell, monkeypatch):
+    """In each answer, the leader has three new entries, and the followers have those of the answer before."""
+    indexes = count(3, 3)
+
+    def busy(found):
+        index = next(indexes) if found.peers else found.last_index
+        peers = [replace(peer, match_index=index - 3) for peer in found.peers]
+        return replace(found, last_index=index, peers=peers, election_timeout_s=1.0)
+
+    change_status(shell, monkeypatch, busy)
+    assert lines(shell.type("STATUS"))[2].endswith("ok, last contact 12 ms ago")
+
+
+@pytest.mark.parametrize("trouble", ["is_behind", "catching_up"])
+def test_status_shows_a_follower_that_has_all_entries_but_lags_in_applying_them(shell, monkeypatch, trouble):
+    change_status(shell, monkeypatch, lambda found: replace(found, last_applied=0, **{trouble: True}))
+    assert lines(shell.type("STATUS"))[2].endswith("1 entry behind")
+
+
+def test_status_waits_until_the_leader_has_connected_to_a_restarted_node(shell, monkeypatch):
+    first_answers = {
+        "n1": {"peers": [PeerStatus("n2", 1, 2, 0, 0.0), PeerStatus("n3", 1, 2, 0, 5.0)]},
+        "n3": {"leader_id": None},
+    }
+    change_status(shell, monkeypatch, lambda found: replace(found, **first_answers.pop(found.server_id, {})))
+    assert lines(shell.type("STATUS"))[3].endswith("ok, last contact 12 ms ago")
+
+
+def test_status_trusts_the_answer_of_a_remote_server_more_than_the_last_survey(shell, monkeypatch):
+    cluster = shell.cluster
+    members = [*cluster.members[:2], replace(cluster.members[2], state=NodeState.FAILED)]
+    monkeypatch.setattr(cluster, "info", replace(cluster.info, is_ours=False))
+    monkeypatch.setattr(type(cluster), "members", members)
+    assert lines(shell.type("STATUS"))[-1].startswith("healthy")
 
 
 def test_status_shows_how_much_of_a_snapshot_has_arrived(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:

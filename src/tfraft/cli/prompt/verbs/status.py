@@ -7,22 +7,20 @@ from dataclasses import replace
 from tfraft.cli.output.answers import Table, TableRow
 from tfraft.cli.prompt.verb import Context
 from tfraft.clusters import health
-from tfraft.clusters.cluster import Member, NodeState
-from tfraft.clusters.health import ClusterHealth
+from tfraft.clusters.cluster import Cluster, Member, NodeState
+from tfraft.clusters.health import SILENT_S, ClusterHealth
 from tfraft.node.status import NodeStatus, PeerStatus
 from tfraft.server.addresses import host_of, is_loopback, port_of
 from tfraft.server.cluster_status import cluster_version_of, describe_version, shortage_of
 
 _COLUMNS = ("node", "role", "term", "log", "commit", "applied", "match", "health")
 _CHANGES_WITHIN_S = 600.0
-# A follower that has not answered its leader for this long has missed several heartbeats.
-_SILENT_AFTER_S = 1.0
 
 
 async def status(context: Context, args: list[str]) -> None:
     """Query all nodes and show their status."""
-    now = await health.request_health(context.cluster)
-    table = _table(now)
+    now, goal_index = await _after_entries_in_flight(context.cluster)
+    table = _table(now, goal_index)
     context.output.table(table if context.cluster.info.shows_logs else _without_logs(table))
     quorum = health.quorum_in(now)
     text = health.describe_health(now, quorum)
@@ -36,7 +34,31 @@ async def status(context: Context, args: list[str]) -> None:
     context.output.say(text)
 
 
-def _table(now: ClusterHealth) -> Table:
+async def _after_entries_in_flight(cluster: Cluster) -> tuple[ClusterHealth, int]:
+    """The health of the cluster, and the last index of the leader at the beginning.
+
+    While clients write, every follower lacks the newest entries most of the time. So a follower counts as behind only
+    if it has not reached that index an election timeout later."""
+    first = await health.request_health(cluster)
+    if first.leader is None:
+        return first, 0
+    goal_index = first.leader.last_index
+
+    def is_any_behind(now: ClusterHealth) -> bool:
+        peers = now.leader.peers if now.leader else ()
+        answering = [(status, peer) for peer in peers if (status := now.statuses.get(peer.server_id))]
+        return any(_reached_index(*one) < goal_index for one in answering if (one[1].heard_s or 0) <= SILENT_S)
+
+    limit_s = min(first.leader.election_timeout_s, SILENT_S)
+    return await health.query_while(cluster, first, is_any_behind, limit_s), goal_index
+
+
+def _reached_index(status: NodeStatus, peer: PeerStatus) -> int:
+    """The last entry that a follower has stored. If it reports that it lags, it must also have applied the entry."""
+    return min(peer.match_index, status.last_applied) if status.is_behind or status.catching_up else peer.match_index
+
+
+def _table(now: ClusterHealth, goal_index: int) -> Table:
     """A row for each node. There are columns for Redis addresses and for versions only if a node has one."""
     answers = {server: status for server, status in now.statuses.items() if status is not None}
     versions = {server: describe_version(status, answers.values()) for server, status in answers.items()}
@@ -47,7 +69,7 @@ def _table(now: ClusterHealth) -> Table:
     shown = {name: cells for name, cells in optional.items() if any(cells)}
     rows = [
         replace(row, cells=(*row.cells[:-1], *(cells[place] for cells in shown.values()), row.cells[-1]))
-        for place, row in enumerate(_rows(now))
+        for place, row in enumerate(_rows(now, goal_index))
     ]
     return Table((*_COLUMNS[:-1], *shown, "health"), rows, long="health")
 
@@ -63,7 +85,7 @@ def _shortest(address: str) -> str | None:
     return (str(port_of(address)) if is_loopback(host_of(address)) else address) if address else None
 
 
-def _rows(now: ClusterHealth) -> Iterator[TableRow]:
+def _rows(now: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
     leader = now.leader
     peers = {peer.server_id: peer for peer in leader.peers} if leader else {}
     for member in now.members:
@@ -75,7 +97,7 @@ def _rows(now: ClusterHealth) -> Iterator[TableRow]:
         is_leader = leader is not None and server_id == leader.server_id
         match = status.last_index if is_leader else peers[server_id].match_index if server_id in peers else None
         numbers = (status.current_term, status.last_index, status.commit_index, status.last_applied, match)
-        health = _health(status, leader, peers.get(server_id))
+        health = _health(status, leader, peers.get(server_id), goal_index)
         if server_id not in now.voters:
             is_learner = leader is not None and server_id in leader.learners
             health = f"{'learner' if is_learner else 'no vote'}, {health}"
@@ -88,7 +110,7 @@ def _absence(member: Member) -> str:
     return f"{member.state.value}: {member.detail}" if member.detail else member.state.value
 
 
-def _health(status: NodeStatus, leader: NodeStatus | None, peer: PeerStatus | None) -> str:
+def _health(status: NodeStatus, leader: NodeStatus | None, peer: PeerStatus | None, goal_index: int) -> str:
     """The most important problem of a node, or `ok`."""
     if status.saving_s > status.election_timeout_s:
         return f"waiting for its disk for {status.saving_s:.1f} s"
@@ -105,9 +127,11 @@ def _health(status: NodeStatus, leader: NodeStatus | None, peer: PeerStatus | No
             f"receiving a snapshot: {100 * peer.snapshot_sent // peer.snapshot_bytes} % of "
             f"{peer.snapshot_bytes:,} bytes"
         )
-    if peer.heard_s > _SILENT_AFTER_S:
+    if peer.heard_s > SILENT_S:
         return f"no contact for {peer.heard_s:.1f} s"
     if status.repairing:
         return "its disk is being repaired: no vote"
-    behind = leader.last_index - peer.match_index
-    return f"{behind} entries behind" if behind else f"ok, last contact {peer.heard_s * 1000:.0f} ms ago"
+    behind = leader.last_index - (reached_index := _reached_index(status, peer))
+    if behind > 0 and (reached_index < goal_index or status.is_behind):
+        return "1 entry behind" if behind == 1 else f"{behind} entries behind"
+    return f"ok, last contact {peer.heard_s * 1000:.0f} ms ago"

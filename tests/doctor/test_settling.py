@@ -1,0 +1,23 @@
+"""The doctor looks again while the state of a cluster may be about to change."""
+
+import pytest
+
+from tfraft.doctor.facts import Facts
+from tfraft.doctor.facts_from_cluster import may_change
+from tfraft.node.status import NodeStatus
+from tfraft.server.cluster_status import ClusterStatus
+
+
+def status(server_id, role, leader_id, heard_s):
+    voters = dict.fromkeys("abc", "")
+    return NodeStatus(server_id, role, 1, None, leader_id, 1, 1, 1, 1, voters, [], heard_s=heard_s)
+
+
+@pytest.mark.parametrize(("heard_s", "waits"), [({}, True), ({"a": 5.0}, False)], ids=["restarted", "cut off"])
+def test_doctor_waits_for_a_follower_only_if_it_has_had_no_contact_since_its_start(heard_s, waits):
+    statuses = {
+        "a": status("a", "leader", "a", {}),
+        "b": status("b", "follower", "a", {"a": 0.0}),
+        "c": status("c", "follower", None, heard_s),
+    }
+    assert may_change(Facts(ClusterStatus({}, statuses))) is waits
