@@ -10,47 +10,14 @@ from sphinx.application import Sphinx
 from website.frame import navigation, stylesheet
 
 TREE: Final = {
-    "Learn": [
-        "README",
-        "docs/systems",
-        "docs/site",
-        "docs/tutorial/index",
-        "docs/prompt",
-        "docs/dashboard",
-        "docs/learn",
-        "docs/node-protocol",
-        "docs/teaching",
-    ],
-    "How to": [
-        *(
-            "docs/operations",
-            "docs/limits",
-            "docs/deploy",
-            "docs/security",
-            "docs/backup",
-            "docs/upgrades",
-            "docs/redis",
-            "docs/move",
-            "docs/queues",
-            "docs/client",
-            "docs/outcomes",
-            "docs/watch",
-            "docs/locks",
-            "docs/objects",
-            "docs/fields",
-            "docs/embedded",
-            "docs/library",
-        ),
-        *("docs/simulator", "docs/chaos", "docs/histories", "CONTRIBUTING"),
-    ],
-    "Reference": [
-        *("docs/reference/cli", "docs/reference/settings", "docs/commands", "docs/reference/commands"),
-        *("docs/reference/python", "docs/reference/http", "docs/reference/metrics", "docs/trace", "CHANGELOG"),
-    ],
-    "Design and tests": ["docs/architecture", "docs/testing", "docs/reference/museum", "SECURITY"],
-    "How it compares": ["docs/benchmarks", "docs/comparison"],
+    "Learn": "README tutorial/index prompt dashboard learn node-protocol teaching site systems",
+    "Build": "client outcomes watch locks objects fields changing-a-class embedded library redis queues commands",
+    "Run": "operations deploy security limits backup move upgrades",
+    "Reference": "reference/index CHANGELOG",
+    "Internals": "reading-the-code architecture testing simulator chaos histories trace SECURITY benchmarks comparison "
+    "CONTRIBUTING",
 }
-"""The pages in the navigation, in order. Missing ones are skipped."""
+"""The pages in the navigation, in order. Those in capitals are in the root, and the others in docs/."""
 ROOT: Final = Path(__file__).parents[1]
 TITLES: Final = {"README": "Start here"}
 """Titles in the navigation that differ from the headings."""
@@ -103,11 +70,15 @@ def with_links_to_the_tab(page: str, text: str) -> str:
 
 
 def tree() -> Iterator[str]:
-    """All pages, by section; pages that are not in `TREE` are in the last section."""
-    placed = {page for pages in TREE.values() for page in pages}
-    others = sorted(f"docs/{path.stem}" for path in (ROOT / "docs").glob("*.md") if f"docs/{path.stem}" not in placed)
-    for part, pages in {**TREE, "More": others}.items():
-        yield from toctree([page for page in pages if (ROOT / f"{page}.md").exists()], part)
+    """All guides, by section."""
+    for part, names in TREE.items():
+        yield from toctree([name if name.isupper() else f"docs/{name}" for name in names.split()], part)
+
+
+def references() -> Iterator[str]:
+    """The pages of the reference. Its first page has a visible list of them already."""
+    names = sorted(path.stem for path in (ROOT / "docs" / "reference").glob("*.md"))
+    yield from toctree([f"docs/reference/{name}" for name in names if name != "index"])
 
 
 def lessons() -> Iterator[str]:
@@ -123,4 +94,8 @@ def toctree(pages: list[str], caption: str = "") -> Iterator[str]:
         yield from ("```{toctree}", *options, "", *entries, "```", "")
 
 
-NAVIGATION: Final[dict[str, Callable[[], Iterator[str]]]] = {"website/index": tree, "docs/tutorial/index": lessons}
+NAVIGATION: Final[dict[str, Callable[[], Iterator[str]]]] = {
+    "website/index": tree,
+    "docs/tutorial/index": lessons,
+    "docs/reference/index": references,
+}

@@ -17,9 +17,9 @@ ROOT: Final = Path(__file__).parents[1]
 MARK: Final = "<!-- `make reference` writes the rest of this page from the code. -->"
 
 GENERATED: Final[dict[str, Callable[[], Iterator[str]]]] = {
-    "docs/chaos.md": faults,
     "docs/reference/cli.md": commands,
     "docs/reference/commands.md": redis_commands,
+    "docs/reference/faults.md": faults,
     "docs/reference/http.md": http_api,
     "docs/reference/metrics.md": metrics,
     "docs/reference/museum.md": bugs,
