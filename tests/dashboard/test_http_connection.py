@@ -29,8 +29,8 @@ class RawClient:
         self._reader = reader
         self.writer = writer
 
-    async def is_greeted(self) -> bool:
-        self.writer.write(ASK)
+    async def is_greeted(self, request: bytes = ASK) -> bool:
+        self.writer.write(request)
         async with asyncio.timeout(DEADLINE_S):
             return (await self._reader.readuntil(b"hello")).startswith(b"HTTP/1.1 200 OK\r\n")
 
@@ -75,5 +75,19 @@ def test_incomplete_request_is_disconnected_after_a_timeout(
                     assert all([await connection.is_greeted() for _ in range(greeted)])
                     connection.writer.write(ASK[:-2])
                     assert await connection.is_hung_up_on()
+
+    run(story(), asyncio.new_event_loop)
+
+
+@pytest.mark.slow
+def test_body_of_an_answered_request_does_not_stop_the_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise clients that were refused could keep their connections."""
+    monkeypatch.setattr(http_server, "IDENTIFICATION_TIMEOUT_S", 0.5)
+
+    async def story() -> None:
+        async with GreetingServer("127.0.0.1:0") as server, connections(server, 1) as [connection]:
+            assert await connection.is_greeted(ASK[:-2] + b"Content-Length: 2\r\n\r\n")
+            connection.writer.write(b"x")
+            assert await connection.is_hung_up_on()
 
     run(story(), asyncio.new_event_loop)

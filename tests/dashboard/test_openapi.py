@@ -28,7 +28,7 @@ def test_all_referenced_schemas_exist() -> None:
 @pytest.mark.parametrize(
     ("method", "path", "needed"),
     [
-        ("get", "/livez", [{}, {"certificate": []}]),
+        ("get", "/livez", [{}]),
         ("get", "/metrics", [{}, {"login": ["read"]}, {"certificate": []}]),
         ("get", "/v1/backup", [{}, {"login": ["admin"]}, {"certificate": []}]),
         (

@@ -22,7 +22,7 @@ from tfraft.clusters.trace.feed import Feed, TraceBatch
 from tfraft.core.configuration import ServerId
 from tfraft.dashboard import metrics
 from tfraft.dashboard.cluster_view import ClusterView
-from tfraft.dashboard.guard import HttpGuard
+from tfraft.dashboard.guard import HttpGuard, has_certificate
 from tfraft.dashboard.openapi import description
 from tfraft.dashboard.operations import OPERATIONS, PREFIX, RESOURCES, ApiOperation, OperationCall
 from tfraft.dashboard.page_files import index_page, page_files, without_caching
@@ -143,6 +143,8 @@ def live(view: ClusterView) -> ASGIApp:
 
     async def readiness(request: Request) -> Response:
         reason = why_not_ready(await view.local_statuses())
+        if reason and view.guard.is_needed and not has_certificate(request.scope):
+            reason = "not ready"  # Anyone may ask, and the reason names servers and counts entries.
         return PlainTextResponse(f"{reason or 'ok'}\n", 503 if reason else 200)
 
     async def metrics_text(request: Request) -> Response:

@@ -5,7 +5,8 @@ them. Nor can it pretend to be ours by pointing its own host name to this server
 Host header must be known. IP addresses are safe: they cannot be redirected.
 
 If the node has users or certificates, its own access control applies as well: browsers log in with user name and
-password.
+password. Probes can present neither a password nor a certificate. So the TLS handshake accepts clients without a
+certificate, and this guard refuses them everything but the probes if the node requires one.
 """
 
 import hmac
@@ -30,7 +31,9 @@ TOKEN_HEADER: Final = "X-Tfraft-Token"
 ROLE_HEADER: Final = "X-Tfraft-Role"
 """A header in each response, so that the page offers only permitted actions."""
 _PROBES: Final = ("/livez", "/readyz")
-"""For supervisors and load balancers: any host name is accepted, and no password is needed."""
+"""For supervisors and load balancers: any host name is accepted, and no password or certificate is needed."""
+HAS_CERTIFICATE: Final = "has_certificate"
+"""A key in the state of a request: whether the TLS handshake has verified a certificate of the client."""
 _API: Final = "/v1/"
 _FOR_READERS: Final = re.compile(r"/v1/(status|doctor|nodes/[^/]+)")
 """All other parts of the API contain data written by clients."""
@@ -77,19 +80,25 @@ class HttpGuard:
         try:
             headers = Headers(scope=scope)
             path = scope["path"].removeprefix(scope.get("root_path", ""))
-            self._check(scope["method"], path, headers)
             required = minimum_rank(scope["method"], path)
-            if self._node_guard.is_needed and required is not Rank.UNAUTHENTICATED:
-                extra_headers[ROLE_HEADER] = (await self._log_in(scope, headers, required)).name.lower()
+            if required is not Rank.UNAUTHENTICATED:
+                self._check_certificate(scope)
+                self._check(scope["method"], path, headers)
+                if self._node_guard.is_needed:
+                    extra_headers[ROLE_HEADER] = (await self._log_in(scope, headers, required)).name.lower()
         except RequestRefused as refusal:
             await problem_response(refusal)(scope, receive, send_with_headers)
             return
         await self._app(scope, receive, send_with_headers)
 
+    def _check_certificate(self, scope: Scope) -> None:
+        """Raise `RequestRefused` if the node requires a certificate, and the client has none."""
+        if self._node_guard.tls is not None and self._node_guard.require_certificates and not has_certificate(scope):
+            hint = "create one with: tf-raft cert --client NAME"
+            raise RequestRefused(403, "a certificate is required", "this server requires a client certificate", hint)
+
     def _check(self, method: str, path: str, headers: Headers) -> None:
         """Raise `RequestRefused` if the request is not permitted."""
-        if path in _PROBES and method in _SAFE_METHODS:
-            return
         # Browsers always send a Host; the health checks of HAProxy do not.
         host = headers.get("host", "localhost")
         if not (self._is_ours(host) or _is_address(host)):
@@ -116,9 +125,9 @@ class HttpGuard:
 
     async def _log_in(self, scope: Scope, headers: Headers, required: Rank) -> Rank:
         """The rank of the client. Raises `RequestRefused` if it is unknown or below `required`."""
-        host, port = scope["client"] or ("", 0)
+        host, _ = scope["client"] or ("", 0)
         try:
-            admission = await self._node_guard.admit_http(f"{host}:{port}", headers.get("authorization", ""))
+            admission = await self._node_guard.admit_http(host, headers.get("authorization", ""))
         except Refused as error:
             raise RequestRefused(
                 401, "authentication is required", str(error), "log in with a user and a password"
@@ -131,6 +140,11 @@ class HttpGuard:
         """Whether the host is a loopback address or a known name."""
         host = _host_in(authority)
         return bool(host) and (is_loopback(host) or host in self._hosts)
+
+
+def has_certificate(scope: Scope) -> bool:
+    """Whether the client of this request has presented a valid certificate."""
+    return bool(scope.get("state", {}).get(HAS_CERTIFICATE))
 
 
 def minimum_rank(method: str, path: str) -> Rank:

@@ -21,6 +21,7 @@ from tfraft.adapters.network.access.handshake_limit import (
 )
 from tfraft.adapters.network.access.tls_listener import TlsListener
 from tfraft.adapters.network.wrong_port import NOT_FOR_REDIS
+from tfraft.dashboard.guard import HAS_CERTIFICATE
 
 SHUTDOWN_TIMEOUT_S: Final = 1
 """Maximum time for active requests when the server ends."""
@@ -39,8 +40,10 @@ class HttpConnection(H11Protocol):
         self._timeout: HandshakeTimeout | None = None
 
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
-        """Start the timeout for the first request."""
+        """Note whether the client has a certificate, and start the timeout for the first request."""
         super().connection_made(transport)
+        # A new dict, because all connections are given the same one.
+        self.app_state = {HAS_CERTIFICATE: bool(transport.get_extra_info("peercert"))}
         self._timeout = HandshakeTimeout(self._limit, transport, IDENTIFICATION_TIMEOUT_S)
 
     def data_received(self, data: bytes) -> None:
@@ -57,9 +60,9 @@ class HttpConnection(H11Protocol):
         super().connection_lost(exc)
 
     def handle_events(self) -> None:
-        """Stop the timeout when a request header is complete."""
+        """Stop the timeout when a request header is complete, but not for the body of a request that was refused."""
         super().handle_events()
-        if self.conn.their_state is not h11.IDLE:
+        if self.conn.our_state in (h11.SEND_RESPONSE, h11.SEND_BODY):
             self._stop_timeout()
 
     def on_response_complete(self) -> None:

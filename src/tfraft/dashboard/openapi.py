@@ -119,8 +119,9 @@ def _security(method: str, path: str) -> list[dict[str, list[str]]]:
     """The alternatives for authentication, depending on the configuration of the server."""
     token: dict[str, list[str]] = {} if method == "GET" else {"token": []}
     required = minimum_rank(method, path)
-    login = [] if required is Rank.UNAUTHENTICATED else [{**token, "login": [required.name.lower()]}]
-    return [token, *login, {**token, "certificate": []}]
+    if required is Rank.UNAUTHENTICATED:
+        return [token]
+    return [token, {**token, "login": [required.name.lower()]}, {**token, "certificate": []}]
 
 
 def _parameters(operation: ApiOperation) -> list[dict[str, Any]]:

@@ -42,9 +42,11 @@ class Guards:
         return cls(guard, redis, Credentials(tls, server_id=settings.id))
 
     def http_context(self) -> ssl.SSLContext | None:
-        """The TLS context for HTTP, which picks up renewed certificates; None without TLS."""
+        """The TLS context for HTTP, which picks up renewed certificates; None without TLS.
+
+        It accepts clients without a certificate, because probes have none. `HttpGuard` refuses their other requests."""
         tls = self.servers.tls
-        return None if tls is None else tls.reloading_server(require_certificates=self.servers.require_certificates)
+        return None if tls is None else tls.reloading_server(require_certificates=False)
 
     def refresh(self) -> None:
         """Reload users and certificates if they have changed."""
