@@ -12,12 +12,14 @@ from tfraft.resp import server as server_module
 from tfraft.resp.admission import required_rank
 from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.commands.registry import CONNECTION_COMMANDS
+from tfraft.security import login_delays
 from tfraft.security import users as users_module
 from tfraft.security.rank import Rank
 from tfraft.store.registry import COMMANDS
 
 NO_AUTH = b"-NOAUTH Authentication required.\r\n"
 OK = b"+OK\r\n"
+WRONG_PASSWORD = b"-WRONGPASS invalid username-password pair or user is disabled.\r\n"
 
 
 @pytest.fixture(autouse=True)
@@ -94,6 +96,37 @@ async def test_the_auth_option_of_hello_can_have_any_position(tmp_path: Path) ->
         client.send(request("HELLO", "3", "SETNAME", "me", "AUTH", "rita", password_of("rita")))
         assert await client.reader.readline() == b"%7\r\n"
         assert (await client.replies_to(requests("ACL WHOAMI\nCLIENT GETNAME"))).endswith(b"$4\r\nrita\r\n$2\r\nme\r\n")
+
+
+@on_both_loops
+async def test_only_the_last_auth_option_of_hello_counts(tmp_path):
+    async with lab(guard=Guard(users=users(tmp_path))) as server:
+        client = await server.client()
+        client.send(request("HELLO", "3", "AUTH", "ada", "x", "AUTH", "rita", password_of("rita")))
+        assert (await client.replies_to(request("ACL", "WHOAMI"))).endswith(b"$4\r\nrita\r\n")
+
+
+@on_both_loops
+async def test_a_repeated_wrong_password_does_not_keep_the_right_one_out(tmp_path):
+    async with lab(guard=Guard(users=users(tmp_path))) as server:
+        for _ in range(20):
+            await (await server.client()).ask(request("AUTH", "ada", "old"), WRONG_PASSWORD)
+        await logged_in(await server.client(), "ada")
+
+
+def test_guesses_hold_back_a_password_that_was_correct_before(tmp_path, monkeypatch):
+    monkeypatch.setattr(login_delays, "FIRST_DELAY_S", 1000)
+    monkeypatch.setattr(login_delays, "LONGEST_DELAY_S", 1000)
+
+    @on_both_loops
+    async def scenario():
+        async with lab(guard=Guard(users=users(tmp_path))) as server:
+            client = await logged_in(await server.client(), "ada")
+            for guess in "abc":
+                await (await server.client()).ask(request("AUTH", "ada", guess), WRONG_PASSWORD)
+            await client.ask(login("ada"), b"-BUSY too many wrong passwords from this address: try again later\r\n")
+
+    scenario()
 
 
 @on_both_loops

@@ -3,18 +3,17 @@
 import asyncio
 import logging
 import threading
-import time
 from pathlib import Path
 
 import pytest
 
 from tests.support.people import ROLES, cheap, password_of, users, users_file
 from tests.support.recorder import DEADLINE_S, eventually, run
-from tfraft.errors import Overloaded, SettingError
+from tfraft.errors import SettingError
 from tfraft.security import users as users_module
-from tfraft.security.passwords import matches
+from tfraft.security.passwords import hash_password, matches
 from tfraft.security.rank import Rank
-from tfraft.security.users import Users, read_users, write_users
+from tfraft.security.users import User, Users, read_users, write_users
 
 
 @pytest.fixture(autouse=True)
@@ -79,45 +78,51 @@ def test_correct_password_is_verified_only_once(tmp_path: Path, monkeypatch: pyt
 
     async def story() -> None:
         ours, secret = users(tmp_path), password_of("ada").encode()
-        assert ours.cached_login("ada", secret) is None
         for user in await asyncio.gather(*(ours.login("ada", secret, "a") for _ in range(9))):
             assert user is not None
             assert user.rank is Rank.ADMIN
-        assert ours.cached_login("ada", secret) is not None
-        assert ours.cached_login("ada", b"wrong") is None
+        assert ours.start_login("ada", secret, "b").result() is not None
         assert looked == [secret]
 
     run(story())
 
 
-def test_wrong_passwords_are_delayed_and_logged_without_the_password(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
-) -> None:
-    monkeypatch.setattr("tfraft.security.login_delays.FIRST_DELAY_S", 0.05)
-
-    async def story() -> None:
-        ours, began_s = users(tmp_path), time.monotonic()
-        for _ in range(5):
-            assert await ours.login("ada", b"hunter2", "10.0.0.9") is None
-        assert time.monotonic() - began_s >= 0.05
-        assert await ours.login("ada", password_of("ada").encode(), "10.0.0.9") is not None
-
-    run(story())
-    assert caplog.messages == ["wrong user or password from 10.0.0.9"] * 5
+def test_file_without_second_passwords_has_only_the_fields_that_earlier_releases_accept():
+    assert write_users([User("ada", Rank.READ, "x")]) == b'format = 1\n\n[users."ada"]\nrole = "read"\npassword = "x"\n'
 
 
-def test_login_is_refused_if_too_many_are_waiting(tmp_path: Path) -> None:
-    async def story() -> None:
-        ours = users(tmp_path)
-        for _ in range(20):
-            ours._login_delays.record_failure("a", time.monotonic())
-        waiting = [asyncio.create_task(ours.login("ada", b"x", "a")) for _ in range(3)]
-        with pytest.raises(Overloaded, match="too many wrong passwords"):
-            await waiting[2]
-        for task in waiting:
-            task.cancel()
+def test_login_stays_current_as_long_as_the_user_has_its_password(tmp_path):
+    old, new = hash_password(b"old"), hash_password(b"new")
+
+    def give(*hashes):
+        (tmp_path / "next").touch(0o600)
+        (tmp_path / "next").write_bytes(write_users([User("ada", Rank.READ, *hashes)]))
+        return (tmp_path / "next").replace(tmp_path / "users.toml")
+
+    async def story():
+        ours = Users(give(old))
+        first, too_early = [await ours.login("ada", password, "a") for password in (b"old", b"new")]
+        give(old, new)
+        logins = [first, await ours.login("ada", b"old", "a"), await ours.login("ada", b"new", "a")]
+        assert (too_early, [*map(ours.is_current, logins)]) == (None, [True, True, True])
+        give(new)
+        assert [*map(ours.is_current, logins)] == [False, False, True]
+        assert await ours.login("ada", b"old", "a") is None
 
     run(story())
+
+
+def test_wrong_password_takes_as_many_checks_for_each_name(tmp_path, monkeypatch):
+    path, checks = users_file(tmp_path / "users.toml"), []
+    path.write_bytes(path.read_bytes() + b'new_password = "%b"\n' % hash_password(b"new").encode())
+    monkeypatch.setattr(users_module, "matches", lambda password, _: checks.append(password))
+
+    async def story():
+        for name in ("ada", "rita", "unknown"):
+            await Users(path).login(name, name.encode(), "a")
+
+    run(story())
+    assert checks == [b"ada", b"ada", b"rita", b"rita", b"unknown", b"unknown"]
 
 
 def test_changes_of_the_users_file_take_effect(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
@@ -131,7 +136,6 @@ def test_changes_of_the_users_file_take_effect(tmp_path: Path, caplog: pytest.Lo
         users_file(tmp_path / "new", {"rita": Rank.ADMIN}).replace(tmp_path / "users.toml")
         assert not ours.is_current(rita)
         assert ours.names() == ["rita"]
-        assert ours.cached_login("rita", secret) is None  # The same password with a new hash counts as changed.
         (tmp_path / "users.toml").write_text("format = 7", encoding="utf-8")
         assert ours.names() == ["rita"]
 

@@ -31,7 +31,7 @@ class Authentication:
         self._address = address
         self._queue = queue
         self._login: Login | None = None
-        self._attempt: asyncio.Task[User | None] | None = None
+        self._attempt: asyncio.Future[User | None] | None = None
 
     @property
     def rank(self) -> Rank:
@@ -40,34 +40,36 @@ class Authentication:
 
     @property
     def is_current(self) -> bool:
-        """Whether the user still exists, unchanged since the login."""
+        """Whether the user still exists, with the role and the password of the login."""
         return self.user is None or self._users.is_current(self.user)
 
     def is_checked(self, login: Login) -> bool:
         """Whether the result of `log_in` is available. If not, `queue.on_change` is called as soon as it is."""
-        if self._users.cached_login(login.name, login.password) is not None:
-            return True
         if self._attempt is None or self._login != login:
             self._login = login
-            self._attempt = asyncio.create_task(self._users.login(login.name, login.password, self._address))
-            self._attempt.add_done_callback(self._checked)
+            self._attempt = self._users.start_login(login.name, login.password, self._address)
+            if self._attempt.done():
+                self._attempt.exception()  # Marks it as retrieved, since the command may fail before it logs in.
+            else:
+                self._attempt.add_done_callback(self._checked)
         return self._attempt.done()
 
     def log_in(self, login: Login) -> None:
         """Log the connection in, or raise CommandFailed if the password is wrong. Requires `is_checked`."""
         attempt, self._attempt = self._attempt, None
-        user = self._users.cached_login(login.name, login.password)
-        if user is None:
-            error = attempt.exception() if attempt is not None else None
-            raise CommandFailed(b"BUSY " + str(error).encode() if isinstance(error, Overloaded) else WRONG_PASSWORD)
+        try:
+            user = attempt.result() if attempt is not None and login == self._login else None
+        except Overloaded as error:
+            raise CommandFailed(b"BUSY " + str(error).encode()) from None
+        if user is None or not self._users.is_current(user):
+            raise CommandFailed(WRONG_PASSWORD)
         self.user = user
 
     def log_out(self) -> None:
         """Log the connection out."""
         self.user = None
 
-    def _checked(self, attempt: "asyncio.Task[User | None]") -> None:
+    def _checked(self, attempt: "asyncio.Future[User | None]") -> None:
         if not attempt.cancelled():
-            attempt.exception()  # Marks the exception as retrieved, even if the result is no longer needed.
             self._queue.on_change()
             attempt.get_loop().call_soon(lambda: self.on_checked())

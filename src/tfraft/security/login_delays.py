@@ -1,60 +1,137 @@
-"""Delays password attempts after wrong ones. Takes the time as an argument, and never sleeps."""
+"""Slows down the guessing of passwords.
 
-from typing import Final
+The logins from one address are checked in the order of their arrival, and each new wrong password makes the next login
+wait. Three rules keep this from being bypassed:
 
-from tfraft.record import record
+* A correct password waits like any other, even if it is cached. Otherwise a guesser would not wait for the reply: each
+  password that is not accepted at once would be wrong.
+* A correct password does not end the delays, because a guesser may have an account, or share a proxy with others.
+* A login is counted even if its client has gone.
+
+All clients behind a proxy have one address, and one of them may retry an outdated password forever. So a wrong password
+counts only once: its repetitions are refused at once, and delay nothing.
+"""
+
+import asyncio
+import ipaddress
+import logging
+from collections.abc import Awaitable, Callable
+from functools import lru_cache
+from typing import Final, Generic, TypeVar
+
+from tfraft.errors import Overloaded
+
+T = TypeVar("T")
+
+logger = logging.getLogger(__name__)
 
 FREE_ATTEMPTS: Final = 3
-"""Number of wrong passwords without a delay, since people mistype."""
+"""Number of passwords that are checked without a delay, since people mistype."""
 FIRST_DELAY_S: Final = 0.1
 LONGEST_DELAY_S: Final = 5.0
 """After that, each wrong password doubles the delay, from the first to the longest value."""
+LONGEST_WAIT_S: Final = 12.0
+"""A login that would wait longer is refused. This leaves time for the turn of one other login."""
 RESET_AFTER_S: Final = 600.0
-"""After this time without a wrong password, an address starts with a clean record."""
+"""After this time without a new wrong password, the count starts again."""
+MAX_WAITING: Final = 100
+"""Maximum number of different logins from one address that wait for their turn."""
+MAX_WRONG: Final = 64
+"""Number of wrong passwords that are remembered for an address."""
 MAX_ADDRESSES: Final = 10_000
 """Maximum number of addresses tracked; the least recently active are dropped."""
 
-
-@record
-class _Failures:
-    record_failure: int
-    next_attempt_s: float
+_TOO_MANY: Final = "too many wrong passwords from this address: try again later"
 
 
-class LoginDelays:
-    """Counts wrong passwords per address."""
+class LoginQueue(Generic[T]):
+    """The logins from one address. Each is identified by a `fingerprint` of its name and password."""
 
     def __init__(self) -> None:
-        self._by_address: dict[str, _Failures] = {}
+        self._failures = 0
+        self._next_turn_s = float("-inf")
+        self._turn = asyncio.Lock()
+        self._waiting: dict[bytes, asyncio.Task[T | None]] = {}
+        self._wrong: dict[bytes, int] = {}
 
-    def next_attempt_at(self, address: str, now_s: float) -> float | None:
-        """When to check the next password from `address`; None if too many attempts are waiting.
+    @property
+    def is_free(self) -> bool:
+        """Whether it would be the turn of a new login at once."""
+        return not self._waiting and self._next_turn_s <= asyncio.get_running_loop().time()
 
-        Simultaneous attempts get consecutive times, so that using many connections is no advantage."""
-        failures = self._by_address.get(address)
-        if failures is None or failures.record_failure < FREE_ATTEMPTS:
-            return now_s
-        attempt_at_s = max(now_s, failures.next_attempt_s)
-        if attempt_at_s > now_s + LONGEST_DELAY_S:
-            return None
-        delay_s = min(LONGEST_DELAY_S, FIRST_DELAY_S * 2.0 ** min(failures.record_failure - FREE_ATTEMPTS, 10))
-        self._store(address, _Failures(failures.record_failure, attempt_at_s + delay_s))
-        return attempt_at_s
+    def is_wrong(self, fingerprint: bytes, version: int) -> bool:
+        """Whether this login has failed before, with the same `version` of the users."""
+        return self._wrong.get(fingerprint) == version
 
-    def record_failure(self, address: str, now_s: float) -> None:
-        """Record a wrong password."""
-        failures = self._by_address.get(address)
-        if failures is None or now_s - failures.next_attempt_s > RESET_AFTER_S:
-            self._store(address, _Failures(1, now_s))
-        else:
-            self._store(address, _Failures(failures.record_failure + 1, max(now_s, failures.next_attempt_s)))
+    def add(
+        self, fingerprint: bytes, version: int, check: Callable[[], Awaitable[T | None]], address: str
+    ) -> "asyncio.Task[T | None]":
+        """Run `check` in its turn; None means a wrong password. Equal logins share a task, so do not cancel it.
 
-    def reset(self, address: str) -> None:
-        """Clear the record of `address` after a correct password."""
-        self._by_address.pop(address, None)
+        If too many logins are waiting, this call or the task raises `Overloaded`."""
+        # A full queue also refuses the logins that are in it. Otherwise it would tell a guesser which these are.
+        if len(self._waiting) >= MAX_WAITING or len(self._waiting) * self._delay_s() > LONGEST_WAIT_S:
+            raise Overloaded(_TOO_MANY)
+        if fingerprint not in self._waiting:
+            task = asyncio.create_task(self._take_turn(fingerprint, version, check, address), name="login")
+            task.add_done_callback(lambda _: task.cancelled() or task.exception())  # Its clients may have gone.
+            self._waiting[fingerprint] = task
+        return self._waiting[fingerprint]
 
-    def _store(self, address: str, failures: _Failures) -> None:
-        self._by_address.pop(address, None)
-        self._by_address[address] = failures  # Move it to the end of the order.
-        if len(self._by_address) > MAX_ADDRESSES:
-            del self._by_address[next(iter(self._by_address))]
+    async def _take_turn(
+        self, fingerprint: bytes, version: int, check: Callable[[], Awaitable[T | None]], address: str
+    ) -> T | None:
+        now_s = asyncio.get_running_loop().time
+        deadline_s = now_s() + LONGEST_WAIT_S
+        try:
+            async with self._turn:
+                if self._next_turn_s > max(deadline_s, now_s()):
+                    raise Overloaded(_TOO_MANY)
+                await asyncio.sleep(max(0.0, self._next_turn_s - now_s()))
+                result = await check()
+                if result is None:
+                    if fingerprint not in self._wrong:
+                        logger.warning("wrong user or password from %s", address)
+                        self._count_failure(now_s())
+                    self._wrong[fingerprint] = version
+                    if len(self._wrong) > MAX_WRONG:
+                        del self._wrong[next(iter(self._wrong))]
+                return result
+        finally:
+            del self._waiting[fingerprint]
+
+    def _count_failure(self, now_s: float) -> None:
+        self._failures = 1 if now_s - self._next_turn_s > RESET_AFTER_S else self._failures + 1
+        self._next_turn_s = now_s + self._delay_s()
+
+    def _delay_s(self) -> float:
+        if self._failures < FREE_ATTEMPTS:
+            return 0.0
+        return min(LONGEST_DELAY_S, FIRST_DELAY_S * 2.0 ** min(self._failures - FREE_ATTEMPTS, 10))
+
+
+class LoginQueues(Generic[T]):
+    """A queue for each address that was recently active."""
+
+    def __init__(self) -> None:
+        self._by_origin: dict[str, LoginQueue[T]] = {}
+
+    def of(self, address: str) -> LoginQueue[T]:
+        """The queue of this address, which has no port."""
+        origin = _origin_of(address)
+        queue = self._by_origin.pop(origin) if origin in self._by_origin else LoginQueue[T]()
+        self._by_origin[origin] = queue  # At the end of the order.
+        if len(self._by_origin) > MAX_ADDRESSES:
+            del self._by_origin[next(iter(self._by_origin))]
+        return queue
+
+
+@lru_cache(maxsize=1024)
+def _origin_of(address: str) -> str:
+    """One name for the addresses that a single machine can choose from: all of loopback, or a /64 of IPv6."""
+    try:
+        ip = ipaddress.ip_address(address.strip("[]"))
+    except ValueError:
+        return address
+    ip = getattr(ip, "ipv4_mapped", None) or ip
+    return "loopback" if ip.is_loopback else ip.packed[:8].hex()

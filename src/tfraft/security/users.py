@@ -5,6 +5,9 @@
     [users."ada"]
     role = "write"
     password = "scrypt$14$8$1$…"
+    new_password = "scrypt$14$8$1$…"
+
+`new_password` is written only while a password is being changed, because earlier releases refuse a file with it.
 
 Changes take effect within a second, also for connected clients.
 """
@@ -20,6 +23,7 @@ import time
 import tomllib
 from collections.abc import Iterable
 from dataclasses import field
+from functools import partial
 from pathlib import Path
 from typing import Annotated, Final, Literal
 
@@ -27,7 +31,7 @@ import msgspec
 
 from tfraft.errors import Overloaded, SettingError
 from tfraft.record import inspected, record
-from tfraft.security.login_delays import LoginDelays
+from tfraft.security.login_delays import LoginQueues
 from tfraft.security.passwords import HASHED_PATTERN, matches, unmatchable_hash
 from tfraft.security.rank import ROLES, Rank
 from tfraft.security.secret_files import file_version, read_secret
@@ -44,16 +48,23 @@ REFRESH_INTERVAL_S: Final = 1.0
 
 @record
 class User:
-    """A user; `password_hash` has the format of passwords.py."""
+    """A user, who has two passwords during a change. The hashes have the format of passwords.py."""
 
     name: str
     rank: Rank
     password_hash: str = field(repr=False)
+    new_password_hash: str | None = field(default=None, repr=False)
+
+    @property
+    def hashes(self) -> tuple[str, ...]:
+        """The hashes of all passwords, the older one first."""
+        return (self.password_hash, self.new_password_hash) if self.new_password_hash else (self.password_hash,)
 
 
 class _UserFields(msgspec.Struct, forbid_unknown_fields=True):
     role: Literal["read", "write", "admin"]
     password: Annotated[str, msgspec.Meta(pattern=HASHED_PATTERN)]
+    new_password: Annotated[str, msgspec.Meta(pattern=HASHED_PATTERN)] | None = None
 
 
 @inspected
@@ -72,7 +83,7 @@ def read_users(path: Path) -> dict[str, User]:
         raise SettingError(
             f"{path} is not a file of users{where and f': wrong {where}'}   (tf-raft user add)"
         ) from None
-    return {name: User(name, ROLES[fields.role], fields.password) for name, fields in file.users.items()}
+    return {name: User(name, ROLES[one.role], one.password, one.new_password) for name, one in file.users.items()}
 
 
 def write_users(users: Iterable[User]) -> bytes:
@@ -83,6 +94,8 @@ def write_users(users: Iterable[User]) -> bytes:
         parts.append(
             f'\n[users.{json.dumps(user.name)}]\nrole = "{role}"\npassword = {json.dumps(user.password_hash)}\n'
         )
+        if user.new_password_hash:
+            parts.append(f"new_password = {json.dumps(user.new_password_hash)}\n")
     return "".join(parts).encode()
 
 
@@ -102,53 +115,49 @@ class Users:
         self._path = path
         self._file_version = file_version(path)
         self._by_name = read_users(path)
+        self._reloads = 0
         self._refresh_at_s = time.monotonic() + REFRESH_INTERVAL_S
-        self._login_delays = LoginDelays()
+        self._queues = LoginQueues[User]()
         self._check_lock = asyncio.Lock()
-        self._check: asyncio.Task[User | None] | None = None
         # Correct passwords are remembered, because clients open hundreds of connections, and scrypt is slow. Only an
         # HMAC is stored, whose key exists only in this process.
         self._key = secrets.token_bytes(32)
-        self._verified: dict[str, bytes] = {}
+        self._verified: dict[tuple[str, str], bytes] = {}
 
     def names(self) -> list[str]:
         """The names of all users, sorted."""
         return sorted(self._current())
 
     def is_current(self, user: User) -> bool:
-        """Whether the user still exists, with the same role and password."""
-        return self._current().get(user.name) == user
+        """Whether a user who has logged in still exists, with the same role and the password of that login."""
+        now = self._current().get(user.name)
+        return now is not None and now.rank is user.rank and user.password_hash in now.hashes
 
-    def cached_login(self, name: str, password: bytes) -> User | None:
-        """The user, if this password was correct before; takes microseconds."""
-        user = self._current().get(name)
-        if user is None or name not in self._verified:
-            return None
-        return user if hmac.compare_digest(self._verified[name], self._fingerprint(user, password)) else None
+    def start_login(self, name: str, password: bytes, address: str) -> "asyncio.Future[User | None]":
+        """The result of `login`, which is often done at once. Other clients may share it, so do not cancel it.
+
+        This is no coroutine, because a guess must be in its queue before the next one is compared with the cache."""
+        self._current()  # A password that was wrong may be correct in a new file.
+        queue, fingerprint, version = self._queues.of(address), self._fingerprint(name, password), self._reloads
+        result: asyncio.Future[User | None] = asyncio.get_running_loop().create_future()
+        if queue.is_wrong(fingerprint, version):
+            result.set_result(None)
+        elif queue.is_free and (user := self._cached(name, fingerprint)):
+            result.set_result(user)
+        else:
+            try:
+                return queue.add(fingerprint, version, partial(self._check, name, password, fingerprint), address)
+            except Overloaded as error:
+                result.set_exception(error)
+        return result
 
     async def login(self, name: str, password: bytes, address: str) -> User | None:
-        """The user, if name and password are correct; None otherwise, without the reason.
+        """The user, with only the password that was given, if that is correct; None otherwise, without the reason.
 
-        After wrong passwords from this `address`, the check is delayed. Raises `Overloaded` if too many attempts are
-        waiting."""
-        if user := self.cached_login(name, password):
-            return user
-        attempt_at_s = self._login_delays.next_attempt_at(address, time.monotonic())
-        if attempt_at_s is None:
-            raise Overloaded("too many wrong passwords from this address: try again later")
-        await asyncio.sleep(attempt_at_s - time.monotonic())
-        # One at a time, so that password attempts use at most one core.
-        await self._check_lock.acquire()
-        self._check = asyncio.create_task(self._check_password(name, password), name="check of a password")
-        self._check.add_done_callback(lambda _: self._check_lock.release())
+        After wrong passwords from this `address`, which has no port, the check is delayed. Raises `Overloaded` if too
+        many attempts are waiting."""
         # The check outlives a client that gives up. Otherwise each attempt at a starved server would start again.
-        user = await asyncio.shield(self._check)
-        if user is None:
-            self._login_delays.record_failure(address, time.monotonic())
-            logger.warning("wrong user or password from %s", address)
-        else:
-            self._login_delays.reset(address)
-        return user
+        return await asyncio.shield(self.start_login(name, password, address))
 
     def refresh(self) -> None:
         """Read the file again if it has changed."""
@@ -159,27 +168,39 @@ class Users:
         self._file_version = version
         try:
             self._by_name = read_users(self._path)
+            self._reloads += 1
             logger.info("reloaded the users from %s", self._path)
         except SettingError as error:
             logger.error("the new users are invalid, and the old ones remain in use: %s", error)
 
-    async def _check_password(self, name: str, password: bytes) -> User | None:
-        if user := self.cached_login(name, password):
+    async def _check(self, name: str, password: bytes, fingerprint: bytes) -> User | None:
+        if user := self._cached(name, fingerprint):
             return user
+        async with self._check_lock:  # One at a time, so that password attempts use at most one core.
+            # A wrong password takes as long for an unknown name as for a user with one password, or with two.
+            count = max((len(user.hashes) for user in self._current().values()), default=1)
+            for password_hash in (*self._hashes_of(name), *[unmatchable_hash()] * count)[:count]:
+                if user := self._cached(name, fingerprint):
+                    return user
+                if await asyncio.to_thread(matches, password, password_hash):
+                    self._verified[name, password_hash] = fingerprint
+        return self._cached(name, fingerprint)
+
+    def _cached(self, name: str, fingerprint: bytes) -> User | None:
+        """The user, if this password was correct before; takes microseconds."""
+        for password_hash in self._hashes_of(name):
+            if hmac.compare_digest(self._verified.get((name, password_hash), b""), fingerprint):
+                return User(name, self._by_name[name].rank, password_hash)
+        return None
+
+    def _hashes_of(self, name: str) -> tuple[str, ...]:
         user = self._current().get(name)
-        # An unknown name takes as long as a known one.
-        is_right = await asyncio.to_thread(
-            matches, password, unmatchable_hash() if user is None else user.password_hash
-        )
-        if user is None or not is_right:
-            return None
-        self._verified[name] = self._fingerprint(user, password)
-        return user
+        return () if user is None else user.hashes
 
     def _current(self) -> dict[str, User]:
         if time.monotonic() >= self._refresh_at_s:
             self.refresh()
         return self._by_name
 
-    def _fingerprint(self, user: User, password: bytes) -> bytes:
-        return hmac.digest(self._key, user.password_hash.encode() + password, hashlib.sha256)
+    def _fingerprint(self, name: str, password: bytes) -> bytes:
+        return hmac.digest(self._key, ascii(name).encode() + password, hashlib.sha256)

@@ -39,6 +39,7 @@ from tfraft.core.requests import (
     TransferLeadership,
 )
 from tfraft.ports import PeerFactory
+from tfraft.security import login_delays
 from tfraft.security import users as users_module
 from tfraft.security.login import Login
 from tfraft.security.permissions import MINIMUM_RANKS, call_of, minimum_rank, why_forbidden
@@ -187,6 +188,23 @@ def test_client_without_a_login_is_refused_with_a_reason(credentials: Credential
                 await wire.send_all(hello(), frame(FrameKind.MESSAGE, encode(vote())))
                 assert [kind for kind, _ in await wire.receive_until_closed()] == [FrameKind.REFUSED]
             assert (handler.requests, handler.messages) == ([], [])
+
+    run(story(), None)
+
+
+@pytest.mark.parametrize("connect", [tcp.connect, connect_grpc], ids=["tcp", "grpc"])
+def test_guesses_over_several_connections_hold_back_a_password_that_was_correct_before(connect, tmp_path, monkeypatch):
+    monkeypatch.setattr(login_delays, "FIRST_DELAY_S", 1000)
+    monkeypatch.setattr(login_delays, "LONGEST_DELAY_S", 1000)
+
+    async def story():
+        async with serving(Recorder(answer=lambda _: OK), guarded_server(tmp_path)) as server:
+            answers = []
+            for password in (password_of("ada"), "a", "b", "c", password_of("ada")):
+                peer = connect("", server.address, credentials=Credentials.of("ada", password))
+                answers.append(await peer.request(READ, 20))
+                await peer.close()
+            assert [answer == OK for answer in answers] == [True, False, False, False, False]
 
     run(story(), None)
 

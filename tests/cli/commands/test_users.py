@@ -3,6 +3,7 @@
 import io
 import json
 import os
+import re
 import sys
 from pathlib import Path
 
@@ -52,6 +53,34 @@ def test_users_are_added_changed_listed_and_removed(capsys: Captured, monkeypatc
     assert read_users(path) == {}
 
 
+def add_two_passwords(monkeypatch):
+    for password, args in ((b"old", ["add", "ada", "--role", "read"]), (b"new", ["add-password", "ada"])):
+        type_in(monkeypatch, password)
+        assert main(["user", *args]) == 0
+
+
+@pytest.mark.parametrize(("options", "kept"), [([], b"new"), (["--new"], b"old")])
+def test_one_of_two_passwords_is_removed(options, kept, monkeypatch):
+    add_two_passwords(monkeypatch)
+    assert main(["user", "remove-password", "ada", *options]) == 0
+    assert [matches(kept, each) for each in read_users(Path("users.toml"))["ada"].hashes] == [True]
+
+
+def test_the_list_shows_who_has_two_passwords(capsys, monkeypatch):
+    add_two_passwords(monkeypatch)
+    assert main(["user", "list"]) == 0
+    assert capsys.readouterr().out.endswith(" read   (two passwords)\n")
+
+
+def test_a_user_keeps_one_or_two_different_passwords(capsys, monkeypatch):
+    add_two_passwords(monkeypatch)
+    type_in(monkeypatch, b"new")
+    verbs = ("add-password", "remove-password", "remove-password", "add-password")
+    assert [main(["user", verb, "ada"]) for verb in verbs] == [ExitCode.USAGE, 0, ExitCode.USAGE, ExitCode.USAGE]
+    problems = re.findall("two passwords|only one password|has this password", capsys.readouterr().err)
+    assert problems == ["two passwords", "only one password", "has this password"]
+
+
 @pytest.mark.parametrize(
     ("args", "stdin", "told"),
     [
@@ -60,6 +89,7 @@ def test_users_are_added_changed_listed_and_removed(capsys: Captured, monkeypatc
         (["user", "add", "ada", "--role", "read"], b"", "the password is empty; nothing was changed"),
         (["user", "add", "ada"], b"x\n", "missing option '--role'."),
         (["user", "remove", "ada"], b"", "there is no user 'ada' in users.toml"),
+        (["user", "add-password", "ada"], b"x\n", "there is no user 'ada' in users.toml"),
         (["user", "list"], b"", "users.toml cannot be read: No such file or directory"),
         (["cert", "N1"], b"", "'N1' is not a name: use 1 to 63 characters of a-z, 0-9 and -, but not ca"),
         (["cert", "ca"], b"", "'ca' is not a name"),

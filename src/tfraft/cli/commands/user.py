@@ -1,5 +1,6 @@
 """The command `user`: manages the file of users that `tf-raft serve --users` reads."""
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Final
 
@@ -9,7 +10,7 @@ from tfraft.cli.options import AsJson
 from tfraft.cli.output.results import print_line, print_result
 from tfraft.cli.passwords import new_password
 from tfraft.errors import SettingError
-from tfraft.security.passwords import hash_password
+from tfraft.security.passwords import hash_password, matches
 from tfraft.security.rank import ROLES
 from tfraft.security.users import User, checked_name, read_users
 from tfraft.server.user_file import edit_users, users_in
@@ -30,6 +31,14 @@ Examples:
 Running servers reload the file when it changes. Each server needs its own copy: copy it to every machine.
 """
 
+_CHANGE_EPILOG = """
+\b
+To change a password without an outage:
+  tf-raft user add-password web       both passwords work; copy the file to every server
+  (give all programs the new password)
+  tf-raft user remove-password web    only the new one works; copy the file again
+"""
+
 
 command = typer.Typer(rich_markup_mode=None, no_args_is_help=True, add_completion=False)
 
@@ -47,7 +56,7 @@ def add_command(
     ],
     users: File = _USERS,
 ) -> int:
-    """Add a user, or change the role and password of one."""
+    """Add a user, or replace the role and the passwords of one."""
     checked_name(name)
     if role not in ROLES:
         raise SettingError(f"{role!r} is not a role. Choose {', '.join(ROLES)}")
@@ -59,12 +68,43 @@ def add_command(
     return 0
 
 
+@command.command(name="add-password", epilog=_CHANGE_EPILOG)
+def add_password_command(name: Name, users: File = _USERS) -> int:
+    """Give a user a second password; the old one keeps working."""
+    _with_one_password(users_in(Path(users)), name, users)  # Report this before asking for the password.
+    password = new_password(name)
+    with edit_users(Path(users)) as all_users:
+        user = _with_one_password(all_users, name, users)
+        if matches(password, user.password_hash):
+            raise SettingError(f"{name} already has this password; nothing was changed")
+        all_users[name] = replace(user, new_password_hash=hash_password(password))
+    print_line(f"{name} has two passwords: {users}")
+    return 0
+
+
+@command.command(name="remove-password", epilog=_CHANGE_EPILOG)
+def remove_password_command(
+    name: Name,
+    new: Annotated[bool, typer.Option("--new", help="Remove the new password instead, to cancel the change.")] = False,
+    users: File = _USERS,
+) -> int:
+    """Remove the older of two passwords; logins with it end within seconds."""
+    with edit_users(Path(users)) as all_users:
+        user = _existing(all_users, name, users)
+        if user.new_password_hash is None:
+            raise SettingError(
+                f"{name} has only one password; nothing was changed   (tf-raft user add-password {name})"
+            )
+        all_users[name] = User(name, user.rank, user.password_hash if new else user.new_password_hash)
+    print_line(f"{name} has only the {'old' if new else 'new'} password: {users}")
+    return 0
+
+
 @command.command(name="remove")
 def remove_command(name: Name, users: File = _USERS) -> int:
     """Remove a user; existing logins end within seconds."""
     with edit_users(Path(users)) as all_users:
-        if all_users.pop(name, None) is None:
-            raise SettingError(f"there is no user {name!r} in {users}")
+        del all_users[_existing(all_users, name, users).name]
     print_line(f"{name} was removed from {users}")
     return 0
 
@@ -72,6 +112,21 @@ def remove_command(name: Name, users: File = _USERS) -> int:
 @command.command(name="list")
 def list_command(users: File = _USERS, as_json: AsJson = False) -> int:
     """List all users with their roles."""
-    roles = {name: user.rank.name.lower() for name, user in sorted(read_users(Path(users)).items())}
-    print_result(roles, [f"{name:<20} {role}" for name, role in roles.items()], as_json=as_json)
+    all_users = read_users(Path(users))
+    roles = {name: user.rank.name.lower() for name, user in sorted(all_users.items())}
+    notes = {name: "   (two passwords)" if user.new_password_hash else "" for name, user in all_users.items()}
+    print_result(roles, [f"{name:<20} {role}{notes[name]}" for name, role in roles.items()], as_json=as_json)
     return 0
+
+
+def _existing(all_users: dict[str, User], name: str, file: str) -> User:
+    if name not in all_users:
+        raise SettingError(f"there is no user {name!r} in {file}")
+    return all_users[name]
+
+
+def _with_one_password(all_users: dict[str, User], name: str, file: str) -> User:
+    user = _existing(all_users, name, file)
+    if user.new_password_hash is not None:
+        raise SettingError(f"{name} already has two passwords   (tf-raft user remove-password {name})")
+    return user

@@ -34,10 +34,13 @@ def _login_of_auth(args: list[bytes]) -> Login | None:
 
 
 def _login_of_hello(args: list[bytes]) -> Login | None:
-    at = 2
-    while at + 1 < len(args) and args[at].upper() == b"SETNAME":
-        at += 2
-    return _login(args[at + 1], args[at + 2]) if at + 2 < len(args) and args[at].upper() == b"AUTH" else None
+    """As in Redis, only the last AUTH option counts."""
+    login, at = None, 2
+    while at + 1 < len(args):
+        is_auth = args[at].upper() == b"AUTH" and at + 2 < len(args)
+        login = _login(args[at + 1], args[at + 2]) if is_auth else login
+        at += 3 if is_auth else 2
+    return login
 
 
 def _without_password(args: list[bytes]) -> list[bytes]:
@@ -66,7 +69,9 @@ def hello(client: ClientState, args: list[bytes]) -> bytes:
         if args[1] not in _PROTOCOLS:
             raise CommandFailed(b"NOPROTO unsupported protocol version")
         protocol = _PROTOCOLS[args[1]]
-    name = _options(client, args[2:])
+    name = _name_in(args[2:])
+    if login := _login_of_hello(args):
+        _log_in(client, login)
     if client.authentication is not None and client.authentication.user is None:
         raise CommandFailed(_NOT_YET)
     if name is not None:
@@ -80,14 +85,13 @@ def hello(client: ClientState, args: list[bytes]) -> bytes:
     return b"%%%d\r\n%b" % (len(fields) // 2, b"".join(fields))
 
 
-def _options(client: ClientState, words: list[bytes]) -> bytes | None:
-    """The client name from SETNAME, or None. AUTH logs the client in."""
+def _name_in(words: list[bytes]) -> bytes | None:
+    """The client name from SETNAME, or None. Raises CommandFailed for an invalid option."""
     name: bytes | None = None
     at = 0
     while at < len(words):
         option, left = words[at].upper(), len(words) - at - 1
         if option == b"AUTH" and left >= 2:
-            _log_in(client, _login(words[at + 1], words[at + 2]))
             at += 3
         elif option == b"SETNAME" and left >= 1:
             name = words[at + 1]

@@ -81,7 +81,9 @@ class Guard:
         return Admission(Rank.ADMIN) if self.users is None else None
 
     async def admit_http(self, address: str, authorization: str) -> Admission:
-        """Check an HTTP request by its Authorization header, which may be empty. Raises `Denied` or `Overloaded`."""
+        """Check an HTTP request by its Authorization header, which may be empty. Raises `Denied` or `Overloaded`.
+
+        `address` has no port: wrong passwords are counted over all connections."""
         remote = Remote(address)
         return self.admit(remote, None) or await self.log_in(remote, Login.in_header(authorization))
 
