@@ -27,6 +27,14 @@ WARN_BEFORE: Final = timedelta(days=30)
 _HTTP2: Final = "h2"
 """gRPC clients require that the server negotiates its protocol (RFC 7301)."""
 _HTTP1: Final = "http/1.1"
+_HANDSHAKE_PROBLEMS: Final = {
+    "WRONG_VERSION_NUMBER": "the other side does not use TLS",
+    "HTTP_REQUEST": "the other side uses http:// instead of https://",
+    "PEER_DID_NOT_RETURN_A_CERTIFICATE": "the client has sent no certificate",
+    "TLSV1_ALERT_UNKNOWN_CA": "the other side does not trust the authority of our certificate",
+    "UNSUPPORTED_PROTOCOL": "the other side does not support TLS 1.2 or newer",
+}
+"""By the names that OpenSSL has for them."""
 
 
 @record
@@ -175,6 +183,15 @@ class Tls:
             files = self._certificate, self._key, _no_password
             _with_setting_error(self._key, lambda: context.load_cert_chain(*files))
         return context
+
+
+def handshake_problem(error: Exception) -> str:
+    """Why a TLS handshake has failed; never empty. asyncio reports a closed connection without any text."""
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return f"the certificate of the other side is not trusted: {getattr(error, 'verify_message', error)}"
+    if isinstance(error, ConnectionResetError | BrokenPipeError | ssl.SSLEOFError):
+        return "the other side closed the connection; it may be a port check, or may not trust our certificate"
+    return _HANDSHAKE_PROBLEMS.get(getattr(error, "reason", "")) or str(error) or type(error).__name__
 
 
 def server_ids_of(connection: Any) -> frozenset[str]:

@@ -221,6 +221,28 @@ def test_client_without_a_tls_handshake_is_disconnected(
 
 
 @on_each_loop
+@pytest.mark.parametrize(
+    ("sent", "reason"),
+    [
+        (b"", "the other side closed the connection"),
+        (b"\x16\x03\x01", "the other side closed the connection"),
+        (b"*1\r\n$4\r\nPING\r\n", "the other side does not use TLS"),
+        (b"GET / HTTP/1.1\r\n\r\n", "the other side uses http://"),
+    ],
+)
+def test_failed_handshake_is_logged_with_a_reason(loop_factory, sent, reason, tmp_path, caplog):
+    async def story():
+        async with serving(Guard(of_server(tmp_path))) as (server, _):
+            _, writer = await asyncio.open_connection(*server.address.split(":"))
+            writer.write(sent)
+            writer.close()
+            await eventually(lambda: "TLS handshake with" in caplog.text)
+
+    run(story(), loop_factory)
+    assert f"are not logged): {reason}" in caplog.text
+
+
+@on_each_loop
 def test_silent_connections_lose_their_tls_handshakes_to_a_new_client(loop_factory, tmp_path, monkeypatch):
     monkeypatch.setattr(tls_listener, "MAX_HANDSHAKES", 2)
     monkeypatch.setattr(tls_listener, "HANDSHAKE_TIMEOUT_S", 1000)

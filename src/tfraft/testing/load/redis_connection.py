@@ -10,6 +10,7 @@ import hiredis
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.errors import CommandError, Unavailable
+from tfraft.security.tls import handshake_problem
 from tfraft.server.addresses import host_of, port_of
 from tfraft.terminal.escapes import safe
 from tfraft.testing.load.client import CONNECT_WAIT_S
@@ -63,7 +64,7 @@ async def connect(address: str, credentials: Credentials = NO_CREDENTIALS) -> As
     except TimeoutError:
         raise Unavailable(f"{address} does not answer") from None
     except ssl.SSLError as error:
-        raise Unavailable(f"{address}: TLS handshake failed: {error.reason}") from None
+        raise Unavailable(f"{address}: TLS handshake failed: {handshake_problem(error)}") from None
     except OSError:
         raise Unavailable(f"no server is listening at {address}") from None
     try:

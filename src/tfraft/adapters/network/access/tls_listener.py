@@ -13,6 +13,7 @@ from typing import Final
 
 from tfraft.adapters.network.access.handshake_limit import HandshakeLimit, within_file_limit
 from tfraft.adapters.network.access.log_limit import LogLimit
+from tfraft.security.tls import handshake_problem
 
 logger = logging.getLogger(__name__)
 
@@ -110,7 +111,8 @@ class TlsListener:
             )
         except (OSError, ValueError) as error:
             if self._log_limit.is_due(self._loop.time()):
-                logger.warning("TLS handshake with %s failed (similar failures are not logged): %s", address, error)
+                problem = handshake_problem(error)
+                logger.warning("TLS handshake with %s failed (similar failures are not logged): %s", address, problem)
         finally:
             self._handshake_limit.leave(address, task.cancel)
 
