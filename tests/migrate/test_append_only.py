@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.migrate.redis_files import RENEWED, files_in, joined, redis_with, resp, state_of, write_files
-from tests.support.redis_servers import FAR_MS
+from tests.support.redis_servers import FAR_MS, real_redis
 
 pytestmark = [pytest.mark.process, pytest.mark.usefixtures("loader")]
 
@@ -149,6 +149,32 @@ def test_files_beside_an_append_only_file_give_warnings(move, files):
     assert move("import", "appendonlydir", "--flush") == 0
     assert "warning: these are the data of only one node of a Redis Cluster" in move.out
     assert "warning: if Redis last ran with `appendonly no`, its data are in " in move.out
+
+
+def stop_cleanly(appends, *lines):
+    """Run a Redis in the working directory. It ends with a SAVE, as after SHUTDOWN."""
+    with real_redis("--dir", os.getcwd(), "--appendonly", appends, "--appendfsync", "no") as server:
+        server.run(*lines, "SAVE")
+
+
+@pytest.mark.parametrize("name", ["appendonlydir", "appendonly.aof"])
+def test_the_append_only_file_of_a_cleanly_stopped_redis_gives_no_warning(move, files, name):
+    stop_cleanly("yes", "SET last 1")
+    Path("appendonly.aof").write_bytes(joined(Path("appendonlydir")))
+    assert (move("import", name, "--flush"), "warning" in move.out) == (0, False)
+
+
+@pytest.mark.parametrize("later", ["SET new 1", "DEL jobs", "INCR count", "PERSIST session", "EXPIRE count 9999"])
+def test_an_append_only_file_that_lacks_a_later_write_gives_a_warning(move, files, later):
+    stop_cleanly("yes", "PING")
+    stop_cleanly("no", later)
+    assert move("import", "appendonlydir", "--flush") == 0
+    assert "warning: if Redis last ran with `appendonly no`, its data are in " in move.out
+
+
+def test_a_damaged_rdb_file_beside_an_append_only_file_gives_only_a_warning(move, files):
+    Path("dump.rdb").write_bytes(b"REDIS0012")
+    assert (move("import", "appendonlydir", "--flush"), "appendonly no" in move.out) == (0, True)
 
 
 def test_joined_rdb_files_are_refused(refusal):

@@ -398,6 +398,13 @@ def test_a_certificate_for_another_host_is_refused(move, tmp_path):
     assert "mismatch" in move.err
 
 
+@pytest.mark.parametrize(("policy", "warns"), [("allkeys-lru", True), ("volatile-ttl", True), ("noeviction", False)])
+def test_an_import_warns_if_the_source_may_evict_keys(move, source, policy, warns):
+    source.run("SET a 1", f"CONFIG SET maxmemory-policy {policy}")
+    assert move("import", source.url) == 0
+    assert (f"warning: the source has maxmemory-policy {policy}, but tf-raft never" in move.out) == warns
+
+
 def test_an_export_warns_if_the_target_evicts_its_other_keys(move, cluster, target):
     target.call_all([("SET", f"own{number}", "x" * 100_000, "PXAT", FAR_MS) for number in range(50)])
     cluster.mset({f"new{number}": "x" * 100_000 for number in range(20)})

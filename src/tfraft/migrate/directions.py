@@ -22,6 +22,7 @@ from tfraft.migrate.parts import KeyPart
 from tfraft.migrate.redis_cluster import RedisClusterEndpoint
 from tfraft.migrate.redis_endpoint import RedisEndpoint, RedisSide, in_resp, is_url, parse_redis_url
 from tfraft.migrate.redis_source import RedisSource
+from tfraft.migrate.same_data import has_same_data
 from tfraft.migrate.snapshot_source import parts_in_backup
 from tfraft.migrate.staging import StagedParts
 from tfraft.migrate.temporary_redis import serving
@@ -75,7 +76,8 @@ def import_data(source: str, settings: MoveSettings, observer: MoveObserver) -> 
             moved = _import_redis(server, cluster, settings, observer)
             # Each save resets the count.
             has_changed = any(new not in (old, "0") for old, new in zip(before, _change_counts(server), strict=True))
-            return replace(moved, source_has_changed=has_changed, warnings=[_MAY_LAG] if replicas else [])
+            warnings = [_MAY_LAG] * bool(replicas) + _eviction_warnings(server)
+            return replace(moved, source_has_changed=has_changed, warnings=warnings)
     if files := redis_files.in_directory(source):
         return _import_files(files, settings, observer)
     with local_files.opened(source) as file:
@@ -103,7 +105,28 @@ def _import_files(files: redis_files.RedisFiles, settings: MoveSettings, observe
     with _cluster(settings) as cluster:
         _check_target(cluster, settings)
         with serving(files, settings.redis_server, settings.timeout_s, observer) as server:
-            return replace(_import_redis(server, cluster, settings, observer), warnings=files.warnings)
+            warnings = list(files.warnings)
+            if files.rdb_beside and not _matches_rdb_file(server, files, settings, observer):
+                warnings.append(
+                    f"if Redis last ran with `appendonly no`, its data are in {files.rdb_beside} instead, which "
+                    "differs from the append-only file"
+                )
+            return replace(_import_redis(server, cluster, settings, observer), warnings=warnings)
+
+
+def _matches_rdb_file(
+    server: RedisSide, files: redis_files.RedisFiles, settings: MoveSettings, observer: MoveObserver
+) -> bool:
+    """Whether the dump.rdb beside the files has the data of `server`, as it does after a clean stop."""
+    name = str(files.rdb_beside)
+    rdb_file = replace(files, name=name, files={"dump.rdb": name}, settings={})
+    try:
+        with serving(rdb_file, settings.redis_server, settings.timeout_s, observer) as other:
+            return has_same_data(other, server, observer)
+    except (DataError, MoveFailed, Unavailable):
+        return False
+    finally:
+        server.connect()  # A comparison that ends early leaves replies unread.
 
 
 def _import_redis(server: RedisSide, cluster: Endpoint, settings: MoveSettings, observer: MoveObserver) -> Moved:
@@ -120,6 +143,16 @@ def _import_redis(server: RedisSide, cluster: Endpoint, settings: MoveSettings, 
     server.connect()  # A Redis with a `timeout` has closed the idle connection.
     transfer.verify(source.parts(), may_have_others=settings.existing is ExistingData.REPLACE)
     return Moved(server.name, transfer.keys, transfer.libraries, is_verified=True)
+
+
+def _eviction_warnings(server: RedisSide) -> list[str]:
+    """A cache relies on eviction, and would fill the cluster."""
+    policies = {each.info(b"default").get("maxmemory_policy", "noeviction") for each in server.servers}
+    return [
+        f"the source has maxmemory-policy {policy}, but tf-raft never evicts keys, and refuses more data when it is "
+        "full: give the keys of a cache an expiry time, or leave the cache in Redis"
+        for policy in sorted(policies - {"noeviction"})
+    ]
 
 
 def _change_counts(server: RedisSide) -> list[str]:

@@ -56,6 +56,9 @@ class RedisFiles:
     is_of_valkey: bool
     warnings: list[str]
     """Signs that the user may have meant more data, or other data."""
+    rdb_beside: Path | None
+    """The dump.rdb of the Redis that wrote this append-only file. If Redis last ran with `appendonly no`, it has the
+    later data. Times do not tell: Redis also saves it when it stops, and copies have new times."""
 
     def provide(self, directory: Path) -> None:
         """Put the files there. Redis writes to append-only files, so it gets copies of them."""
@@ -87,8 +90,10 @@ def in_directory(source: str) -> RedisFiles | None:
     files = {f"parts/{part.name}": str(part) for part in parts} | {f"parts/appendonly.aof{_MANIFEST}": str(manifest)}
     # Redis 6.2 refuses the second setting. Without it, it would find no file, and start empty.
     settings = {"appendonly": "yes", "appenddirname": "parts"}
-    warnings = _warnings(starts[0], manifest.parent.resolve().parent, is_append_only=True)
-    return RedisFiles(source, files, settings, starts[0].startswith(b"VALKEY"), warnings)
+    home = manifest.parent.resolve().parent
+    return RedisFiles(
+        source, files, settings, starts[0].startswith(b"VALKEY"), _warnings(starts[0], home), _rdb_file_in(home)
+    )
 
 
 def _manifest_in(directory: Path) -> Path:
@@ -168,20 +173,23 @@ def in_file(source: InputFile) -> RedisFiles | None:
         with mmap.mmap(source.file.fileno(), 0, access=mmap.ACCESS_READ) as data:
             is_rdb = _NEXT_RDB.search(data) is None
     name, settings = ("dump.rdb", {}) if is_rdb else ("appendonly.aof", {"appendonly": "yes"})
-    warnings = _warnings(start, path and path.parent, is_append_only=path is not None and path.name == "appendonly.aof")
-    return RedisFiles(source.name, {name: source.file.name}, settings, start.startswith(b"VALKEY"), warnings)
+    warnings = _warnings(start, path and path.parent)
+    rdb_beside = _rdb_file_in(path.parent) if path is not None and path.name == "appendonly.aof" else None
+    is_of_valkey = start.startswith(b"VALKEY")
+    return RedisFiles(source.name, {name: source.file.name}, settings, is_of_valkey, warnings, rdb_beside)
 
 
-def _warnings(start: bytes, directory: Path | None, *, is_append_only: bool) -> list[str]:
-    """`directory` is that of the Redis. The files do not say whether it still wrote its append-only file."""
-    warnings = []
+def _warnings(start: bytes, directory: Path | None) -> list[str]:
+    """`directory` is that of the Redis."""
     if _SLOT_INFO.search(start) or (directory and os.path.exists(directory / "nodes.conf")):
-        warnings.append(
+        return [
             "these are the data of only one node of a Redis Cluster: import those of the other masters with --replace"
-        )
-    if is_append_only and directory and os.path.exists(directory / "dump.rdb"):
-        warnings.append(f"if Redis last ran with `appendonly no`, its data are in {directory / 'dump.rdb'} instead")
-    return warnings
+        ]
+    return []
+
+
+def _rdb_file_in(directory: Path) -> Path | None:
+    return directory / "dump.rdb" if os.path.exists(directory / "dump.rdb") else None
 
 
 def _refuse_part(path: Path) -> None:

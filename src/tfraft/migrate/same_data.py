@@ -1,0 +1,42 @@
+"""Compares two Redis servers that have loaded different files of one Redis."""
+
+from tfraft.migrate.redis_endpoint import RedisSide
+from tfraft.migrate.redis_source import RedisSource
+from tfraft.migrate.transfer import DataTransfer, MoveObserver
+
+
+class _Differs(Exception):
+    """Ends the comparison at the first difference."""
+
+
+class _Comparison:
+    """A `MoveObserver` that shows only the progress."""
+
+    def __init__(self, observer: MoveObserver, total: int) -> None:
+        self._observer, self._total = observer, total
+
+    def begin_writing(self) -> None:
+        """A comparison writes nothing."""
+
+    def progress(self, phase: str, done: int, total: int | None) -> None:
+        self._observer.progress("keys compared", done, self._total)
+
+    def not_carried(self, what: str, reason: str) -> None:
+        """The import reports these."""
+
+    def differs(self, what: str) -> None:
+        raise _Differs
+
+
+def has_same_data(one: RedisSide, other: RedisSide, observer: MoveObserver) -> bool:
+    """Whether both have the same keys and function libraries, apart from those that cannot be carried.
+
+    Counts would not replace the second direction, since they include keys that have expired."""
+    try:
+        for source, target in ((one, other), (other, one)):
+            total = source.key_count().keys
+            transfer = DataTransfer(total, target, _Comparison(observer, total))
+            transfer.verify(RedisSource(source).parts(), may_have_others=True)
+    except _Differs:
+        return False
+    return True
