@@ -36,12 +36,15 @@ def test_the_commands_of_the_page_run_in_their_order(tmp_path: Path, monkeypatch
         eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
         assert site.tf_raft("prompt", at="n1", script="SET a 1\nSET b 2\nSET c 3\n").returncode == 0
         lines = [line.removeprefix("$ tf-raft ") for block in blocks("console") for line in block.splitlines()]
-        assert [line.split()[0] for line in lines] == ["backup", "restore", "restore", "log", "log", "recover"]
+        assert [line.split()[0] for line in lines] == ["backup", "restore", "restore", "serve", "log", "log", "recover"]
         for line in lines:
-            if line.startswith("log verify"):
+            words = [sys.executable, "-m", "tfraft", *shlex.split(here(line.removesuffix(" &")))]
+            if line.startswith("serve"):
                 assert server.end() == 0
+                site.processes.append(subprocess.Popen(words, env=site.environ, stderr=subprocess.DEVNULL))
+                continue
             done = subprocess.run(
-                [sys.executable, "-m", "tfraft", *shlex.split(here(line))],
+                words,
                 stdin=subprocess.DEVNULL,
                 capture_output=True,
                 text=True,
@@ -49,8 +52,9 @@ def test_the_commands_of_the_page_run_in_their_order(tmp_path: Path, monkeypatch
                 timeout=DEADLINE_S,
             )
             assert (done.returncode, line) == (0, line), done.stderr
+            assert "--check" not in line or done.stdout.startswith("monday.backup is complete")
+        site.serve("n1")
         for name in ("m1", "n1"):
-            site.serve(name)
             eventually(partial(leads, site, name), f"{name} to lead")
             assert site.tf_raft("prompt", at=name, script="GET c\n").stdout == "3\n"
 

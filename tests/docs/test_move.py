@@ -36,5 +36,7 @@ def test_the_commands_of_the_page_run_in_their_order(tmp_path):
             env=environ,
         )
         assert (done.returncode, done.stdout.splitlines()[-1]) == (0, "a"), done.stderr
+        [shown] = re.findall(r"`(imported .*?)`", text)
+        assert shown in re.sub(r"in [0-9.]+ s", "in 0.1 s", done.stdout)
         assert done.stdout.count(", and verified them") == 3
         assert redis.run("LRANGE jobs 0 -1") == [[b"a"]]

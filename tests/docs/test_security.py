@@ -23,35 +23,40 @@ def test_every_role_stands_in_the_page() -> None:
 
 @pytest.mark.process
 def test_the_lines_in_the_page_do_what_the_page_says(tmp_path: Path) -> None:
-    shown = ["--tls-ca", "certs/ca.crt", "--user", "ada", "--password-file", "ada.password"]
     with Site(tmp_path) as site:
-        founding, using = (local(block, site) for block in re.findall(r"^```console\n(.*?)^```$", PAGE, re.M | re.S))
+        blocks = [local(block, site) for block in re.findall(r"^```console\n(.*?)^```$", PAGE, re.M | re.S)]
+        founding, using, adding, removing = blocks
         path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
         environ = {**site.environ, **CALM_ENVIRON, "PATH": path}
 
-        def run(line: str) -> "subprocess.CompletedProcess[str]":
+        def run(line):
             return subprocess.run(
                 ["bash", "-c", line], capture_output=True, text=True, timeout=DEADLINE_S, cwd=tmp_path, env=environ
             )
 
-        def both_vote() -> bool:
-            done = run(f"tf-raft status --json --connect {site.address('n1')} {' '.join(shown)}")
-            return done.stdout.count('"health": "ok') == 2
+        def play(block):
+            for line, expected in re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", block, re.MULTILINE):
+                if line.endswith(" &"):
+                    words = ["bash", "-c", f"exec {line.removesuffix(' &')}"]
+                    site.processes.append(subprocess.Popen(words, cwd=tmp_path, env=environ, stderr=subprocess.DEVNULL))
+                elif line.startswith("export "):
+                    environ.update(word.split("=") for word in line.split()[1:])
+                    eventually(lambda: run("tf-raft status --json").stdout.count('"health": "ok') == 2, "both to vote")
+                else:
+                    done = run(line)
+                    assert (done.returncode, done.stderr) == (0, "")
+                    assert done.stdout == expected or not expected
 
-        for line in founding.splitlines():
-            command = line.removeprefix("$ ")
-            if command.endswith(" &"):
-                words = ["bash", "-c", f"exec {command.removesuffix(' &')}"]
-                site.processes.append(subprocess.Popen(words, cwd=tmp_path, env=environ, stderr=subprocess.DEVNULL))
-            else:
-                assert run(command).returncode == 0
-        lines = re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", using, re.MULTILINE)
-        assert run(lines[0][0]).returncode == 0
-        eventually(both_vote, "both to vote")
-        # It waits a second for each server, which must include the handshake and the check of the password.
-        eventually(lambda: run(lines[1][0]).returncode == 0, "both to answer in time")
-        for line, expected in lines[2:]:
-            done = run(line)
-            assert (done.returncode, done.stderr) == (0, "")
-            assert done.stdout == expected or not expected
-        assert run(f"tf-raft status --connect {site.address('n1')}").returncode == 3
+        def works(file):
+            return run(f"echo 'GET a' | tf-raft prompt --password-file {file}").stdout == "1\n"
+
+        play(founding)
+        play(using)
+        assert run("env -u TFRAFT_USER -u TFRAFT_PASSWORD_FILE tf-raft status").returncode == 3
+        run("cp -p ada.password old.password")
+        play(adding)
+        eventually(lambda: works("new.password"), "the new password to work")
+        assert works("old.password")
+        play(removing)
+        eventually(lambda: not works("old.password"), "the old password to be refused")
+        assert works("ada.password")

@@ -5,7 +5,8 @@ import re
 
 from tests.support.project import ROOT, syntax_tree
 
-ROWS = [line for line in (ROOT / "SECURITY.md").read_text(encoding="utf-8").splitlines() if line.startswith("| ")][1:]
+LINES = (ROOT / "SECURITY.md").read_text(encoding="utf-8").splitlines()
+ROWS = [line for line in LINES if line.startswith("| ") and not line.startswith("| attack |")]
 
 
 def test_each_threat_refers_to_an_existing_test() -> None:
