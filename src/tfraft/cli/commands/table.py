@@ -31,6 +31,10 @@ SUMMARIES: Final = {
     "ready": "Check whether the server on this machine is ready.",
     "prompt": "Open a prompt on a running cluster.",
     **{name: verb.summary for name, verb in _VERBS.items()},
+    # Unlike the prompt of a local cluster, these commands cannot start or stop a server.
+    "add": "Make a learner a voter. To add a new server, start it with serve --join.",
+    "remove": "Remove a server from the cluster for good. The server then exits.",
+    "change": "Replace the voters by these servers in one step. New servers must have joined before.",
     "lock": "Run a command on one machine at a time.",
     "backup": "Back up a running cluster, without interrupting it.",
     "restore": "Create the first server of a new cluster from a backup.",
