@@ -5,8 +5,8 @@ from typing import Final
 __version__ = "0.3.0"
 
 CLUSTER_VERSION: Final = 5
-"""The newest cluster version that changes existing behaviour (see `node/service/cluster_version.py`); docs/upgrades.md
-lists them. A version that only adds commands needs no change here: it follows from their `since`."""
+"""The newest cluster version that changes existing behaviour (see `node/service/cluster_version.py`). A version that
+only adds commands needs no change here: it follows from their `since`. docs/reference/versions.md lists them all."""
 
 LAST_UNLOGGED_VERSION: Final = 2
 """Servers that support only this cluster version, or the one before, cannot read an entry with a version."""

@@ -30,12 +30,16 @@ SHOWN = {
     "docs/dashboard.md": ("$ token=",),
     "docs/histories.md": ("$ tf-raft check",),
     "docs/learn.md": ("What happened",),
-    "docs/operations.md": ("$ printf", "$ tf-raft doctor", "raft.write "),
-    "docs/prompt.md": ("$ printf",),
-    "docs/queues.md": ("listen ",),
-    "docs/redis.md": ("127.0.0.1:", "redis  "),
-    "docs/security.md": ("$ (umask",),
+    "docs/operations.md": ("$ printf", "$ tf-raft doctor"),
+    "docs/prompt.md": ("$ printf", "n2★ t1> "),
+    "docs/queues.md": ("listen ", "    default-server ", "rediss://"),
+    "docs/redis.md": ("127.0.0.1:", "redis  ", "n1 accepts"),
+    "docs/reference/redis.md": ("127.0.0.1:",),
+    "docs/reference/servers.md": ("raft.write ",),
+    "docs/reference/course.md": ("What happened",),
+    "docs/security.md": ("$ tf-raft cert", "$ export", "$ (umask", "$ mv"),
     "docs/simulator.md": ("seed 0 FAILS",),
+    "docs/teaching.md": ("$ tf-raft learn grade",),
     "docs/trace.md": ("$ printf",),
 }
 """How the blocks begin that show what a program says: `test_shown.py` or the test of the page compares it."""
@@ -82,7 +86,7 @@ def test_the_turn_in_the_page_is_made_of_the_inputs_that_there_are() -> None:
 
 def test_the_spans_in_the_page_are_those_that_are_told() -> None:
     """Which server tells which of them, `tests/server/test_spans.py` says."""
-    told = re.findall(r"raft\.[a-z]+", the_block("docs/operations.md", "raft.write").text)
+    told = re.findall(r"raft\.[a-z]+", the_block("docs/reference/servers.md", "raft.write").text)
     source = (SOURCE / "server" / "spans.py").read_text()
     assert [name for name in told if f'"{name}"' not in source] == []
 
@@ -99,7 +103,7 @@ def test_data_in_a_page_can_be_read(tmp_path: Path) -> None:
             assert tomllib.loads(block.text)
         if block.language == "json":
             assert all(json.loads(line) for line in block.text.splitlines())
-    (tmp_path / "demo.trace").write_text(the_block("docs/trace.md", '{"trace"').text)
+    (tmp_path / "demo.trace").write_text(the_block("docs/reference/trace-format.md", '{"trace"').text)
     assert read_header(tmp_path / "demo.trace").servers == ["n1", "n2", "n3"]
 
 

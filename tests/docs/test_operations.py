@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.docs.blocks import BLOCKS, PAGES
 from tests.support.project import ROOT
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import CALM_ENVIRON, Site
@@ -26,14 +27,16 @@ def blocks(language: str) -> list[str]:
     return re.findall(rf"^```{language}\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
 
 
-def test_the_file_in_the_page_is_a_file_of_settings(tmp_path: Path) -> None:
-    (text,) = blocks("toml")
+@pytest.mark.parametrize("page", ["docs/operations.md", "docs/limits.md"])
+def test_the_file_in_the_page_is_a_file_of_settings(tmp_path: Path, page: str) -> None:
+    (text,) = (block.text for block in BLOCKS if (block.page, block.language) == (page, "toml"))
     (tmp_path / "n2.toml").write_text(text)
     assert set(from_file(tmp_path / "n2.toml")) == set(tomllib.loads(text))
 
 
 def test_every_exit_code_stands_in_the_page() -> None:
-    told = {int(code) for codes in re.findall(r"^\| ([0-9, ]+) \|", PAGE, re.MULTILINE) for code in codes.split(",")}
+    page = PAGES["docs/reference/servers.md"]
+    told = {int(code) for codes in re.findall(r"^\| ([0-9, ]+) \|", page, re.MULTILINE) for code in codes.split(",")}
     assert told == {code.value for code in ExitCode}
 
 
@@ -44,7 +47,7 @@ def test_every_verb_that_is_a_command_stands_in_the_page() -> None:
 @pytest.mark.process
 def test_the_lines_in_the_page_do_what_the_page_says(tmp_path: Path) -> None:
     with Site(tmp_path) as site:
-        founding, using = (local(block, site) for block in blocks("console"))
+        founding, *using = (local(block, site) for block in blocks("console"))
         bin_ = Path(sys.executable).parent
         environ = {**site.environ, **CALM_ENVIRON, "PATH": f"{bin_}{os.pathsep}{os.environ['PATH']}"}
         for line in founding.splitlines():
@@ -53,7 +56,7 @@ def test_the_lines_in_the_page_do_what_the_page_says(tmp_path: Path) -> None:
                 server = subprocess.Popen([bin_ / name, *words], cwd=tmp_path, env=environ, stderr=log)
             site.processes.append(server)
         site.wait_for_voters("n1", "n2", "n3")
-        for line, expected in re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", using, re.MULTILINE):
+        for line, expected in re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", "".join(using), re.MULTILINE):
             done = subprocess.run(
                 ["bash", "-c", line], capture_output=True, text=True, timeout=DEADLINE_S, cwd=tmp_path, env=environ
             )
@@ -68,5 +71,5 @@ def local(block: str, site: Site) -> str:
 
 
 def test_table_of_cluster_versions_ends_with_the_newest():
-    versions = re.findall(r"^\| (\d+) \|", (ROOT / "docs" / "upgrades.md").read_text(), re.MULTILINE)
+    versions = re.findall(r"^\| (\d+) \|", PAGES["docs/reference/versions.md"], re.MULTILINE)
     assert versions == [str(version) for version in range(1, Store().newest_version + 1)]

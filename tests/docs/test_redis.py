@@ -1,4 +1,4 @@
-"""What docs/redis.md shows is what redis-cli shows, at three servers."""
+"""What docs/redis.md and its reference show is what redis-cli shows, at three servers."""
 
 import re
 import shutil
@@ -18,7 +18,7 @@ from tests.support.server_processes import Site, eventually
 
 pytestmark = pytest.mark.process
 
-SHOWN = [block.text for block in BLOCKS if block.page == "docs/redis.md"]
+SHOWN = [block.text for block in BLOCKS if block.page in ("docs/redis.md", "docs/reference/redis.md")]
 TYPED = re.compile(r"^(?P<prompt>127\.0\.0\.1:(?P<port>\d+)>) (?P<line>.*)\n(?P<seen>(?:(?!127\.).*\n)*)", re.MULTILINE)
 
 
@@ -59,7 +59,7 @@ def test_each_line_of_the_page_is_answered_as_the_page_says(tmp_path: Path) -> N
 
 def test_start_and_serve_tell_the_ports_as_the_page_says(tmp_path: Path) -> None:
     """`start` takes others where these are taken."""
-    (text,) = (text for text in SHOWN if not TYPED.match(text))
+    text = "".join(text for text in SHOWN if not TYPED.match(text))
     with Site(tmp_path) as site:
         server = site.serve("n1", "--bootstrap", "--resp-listen", site.address("redis of n1"))
         by_start, by_serve = changed(text, ports(site)).splitlines()

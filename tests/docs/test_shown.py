@@ -42,7 +42,8 @@ def test_servers_are_asked_loaded_and_examined_as_the_pages_say(tmp_path: Path, 
     with served(tmp_path) as site:
         here = ports(site)
         shell.run(the_block("docs/dashboard.md", "$ token=").typed(here), failure_is_told=False)
-        shell.run(the_block("docs/operations.md", "tf-raft bench").typed(here | {"1m": "0.2s"}), failure_is_told=False)
+        bench = the_block("docs/reference/servers.md", "tf-raft bench")
+        shell.run(bench.typed(here | {"1m": "0.2s"}), failure_is_told=False)
         site.servers[2].end(signal.SIGKILL)
         shell.run(the_block("docs/operations.md", "$ tf-raft doctor").typed(here), failure_is_told=True)
 

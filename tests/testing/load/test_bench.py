@@ -148,9 +148,9 @@ def test_terminal_shows_the_progress_then_only_the_figures(state_home: Path) -> 
 def test_bench_commands_in_the_documentation_work(
     tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """docs/operations.md, with another address and a shorter duration."""
+    """docs/reference/servers.md, with another address and a shorter duration."""
     monkeypatch.chdir(tmp_path)
-    page = (ROOT / "docs" / "operations.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs" / "reference" / "servers.md").read_text(encoding="utf-8")
     lines = re.findall(r"^tf-raft (bench .*)$", page, re.MULTILINE)
     assert lines
     for line in lines:

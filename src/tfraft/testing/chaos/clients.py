@@ -23,7 +23,7 @@ from tfraft.testing.load.workload import packed
 RETRY_PAUSE_S: Final = 0.05
 """The pause after a request that failed."""
 LONG_TIMEOUT_S: Final = 15.0
-"""Within this time, a node reports the outcome of a request (docs/redis.md)."""
+"""Within this time, a node reports the outcome of a request (docs/reference/redis.md)."""
 SHORT_TIMEOUT_S: Final = 0.4
 
 Words = tuple[str | bytes, ...]

@@ -13,7 +13,7 @@ from tfraft.testing.chaos.fault_definition import ChaosFault, names_of, random_s
 from tfraft.testing.chaos.membership_faults import replace_server
 
 REFUSED: Final = (2, 7)
-"""The exit codes of a server that refuses to start with its data (docs/operations.md)."""
+"""The exit codes of a server that refuses to start with its data (docs/reference/servers.md)."""
 
 Damage = Callable[[Path, Random], str]
 """Damages a file; returns a short description."""

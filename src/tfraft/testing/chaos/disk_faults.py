@@ -26,7 +26,7 @@ EXIT_TIMEOUT_S: Final = 5.0
 """The time limit for that call: after it, the server is not affected."""
 DELAYS_MS: Final = (5, 50, 400)
 DISK_FAILED: Final = 1
-"""The exit code of a server after a disk failure (docs/operations.md)."""
+"""The exit code of a server after a disk failure (docs/reference/servers.md)."""
 
 
 async def crash(cluster: ChaosCluster, rng: Random) -> str:
