@@ -134,6 +134,14 @@ def test_each_user_can_make_only_the_requests_of_its_role(
     assert status_for(method, path, guard, host="localhost", **{TOKEN_HEADER: TOKEN}) == 401
 
 
+def test_wrong_passwords_are_counted_for_the_address_without_its_port(tmp_path, monkeypatch, caplog):
+    cheap(monkeypatch)
+    status_for(
+        "GET", "/", NodeGuard(users=users(tmp_path)), host="localhost", authorization=Login("ada", b"x").header()
+    )
+    assert caplog.messages == ["wrong user or password from ::1"]
+
+
 def test_health_checks_need_no_password(tmp_path: Path) -> None:
     assert status_for("GET", "/livez", NodeGuard(users=users(tmp_path)), host="localhost") == 200
 
