@@ -8,7 +8,7 @@ from zipfile import BadZipFile
 
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_result
-from tfraft.course.classroom.exports import Entry, entries_of
+from tfraft.course.classroom.exports import StudentUpload, entries_of
 from tfraft.course.classroom.feedback import as_archive
 from tfraft.course.classroom.grading import Graded, grade_all
 from tfraft.course.classroom.overview import as_csv, as_html, row_of, summary
@@ -75,7 +75,7 @@ def grade(folder: Path, settings: GradingSettings, secret: str, output: str, *, 
     return ExitCode.OK
 
 
-def _programs_for(entries: Sequence[Entry], settings: GradingSettings) -> list[str] | None:
+def _programs_for(entries: Sequence[StudentUpload], settings: GradingSettings) -> list[str] | None:
     """The paths of the tools that the class needs, or None if that is only Python. Raises SettingError."""
     if settings.command:
         # A program with a path, such as ./node, is a file of each submission.
