@@ -1,6 +1,7 @@
 """Programs written for redis-py work with this client, with the same results.
 
-This covers the methods for strings, hashes, sets and keys. Differences are in the tables here, and in docs/client.md.
+This covers the methods for strings, hashes, sets and keys. Differences are in the tables here, and in
+docs/reference/client.md.
 """
 
 import inspect

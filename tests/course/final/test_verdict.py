@@ -226,7 +226,7 @@ def test_unsafe_node_that_also_stalls_or_raises_gets_0(path, other):
 @pytest.mark.slow
 def test_course_page_shows_the_current_explanation_of_a_symptom(path):
     report = checked(path, MISTAKES["a repeated request is executed again"])
-    shown = the_block("docs/learn.md", "What happened in “a request")
+    shown = the_block("docs/reference/course.md", "What happened in “a request")
     assert shown.text.splitlines() == explanation(report.failure, path)
 
 
