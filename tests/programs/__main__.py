@@ -1,4 +1,4 @@
-"""Runs all programs, and writes the tables of results into docs/queues.md and docs/redis.md.
+"""Runs all programs, and writes the tables of results into queues.md and redis.md in docs/reference/.
 
 Arguments select programs and failures: `make programs ARGS="celery rq frozen"`. Only complete tables are written.
 The job queues use one address of HAProxy, and in a second table Redis Sentinel: `proxy` or `sentinel` selects one.
@@ -39,7 +39,7 @@ SMALL_IN_NODE = ("bee-queue", "connect-redis", "keyv", "rate-limit-redis", "rate
 WAYS = ("proxy", "sentinel")
 SENTINEL_FAILURES = ("killed", "frozen", "cut-off", "no-quorum", "rolling")
 """The columns of the second table."""
-NEED_A_SUPERVISOR = {("proxy", "arq"), ("sentinel", "rq")}
+NEED_A_SUPERVISOR = {("proxy", "arq"), ("proxy", "celery"), ("sentinel", "celery"), ("sentinel", "rq")}
 """The page says that these workers can exit. Such a cell shows as failed, but only another problem fails the run."""
 
 
@@ -111,9 +111,10 @@ async def check_way(way: str, chosen: set[str]) -> bool:
     columns = await run_matrix(programs, environments, failures, logs, with_sentinel=with_sentinel)
     print(*table_of(columns), sep="\n")
     if programs == rows and failures == usual:
-        write_table("queues.md", table_of(columns), f"make programs: {way}")
+        write_table("reference/queues.md", table_of(columns), f"make programs: {way}")
     cells = [(name, cell) for column in columns.values() for name, cell in column.items() if cell.problems]
-    return all((way, name) in NEED_A_SUPERVISOR and cell.problems == ["worker exits"] for name, cell in cells)
+    exits = (["worker exits"], ["worker can exit"])
+    return all((way, name) in NEED_A_SUPERVISOR and cell.problems in exits for name, cell in cells)
 
 
 async def check_small(chosen: set[str]) -> bool:
@@ -128,7 +129,7 @@ async def check_small(chosen: set[str]) -> bool:
     if not chosen:
         rows = [f"| {name} | {error} |" for name, error in errors.items() if error]
         working = ", ".join(name.replace("_", "-") for name, error in errors.items() if not error)
-        write_table("redis.md", ["| program | result |", "|---|---|", *rows, f"| {working} | work |"])
+        write_table("reference/redis.md", ["| program | result |", "|---|---|", *rows, f"| {working} | work |"])
     return not any(errors.values())
 
 

@@ -10,7 +10,7 @@ import math
 import time
 from collections.abc import Callable, Mapping
 from contextlib import AsyncExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
 
@@ -41,6 +41,8 @@ class Cell:
     has_started: bool = True
     """Whether the queue worked before the failure."""
     has_exited: bool = False
+    can_exit: bool = False
+    """Whether the worker is known to exit in some runs of this failure."""
     resumed_s: float | None = None
 
     @property
@@ -55,7 +57,7 @@ class Cell:
             problems.append("stuck")
         elif self.resumed_s > RESUME_S:
             problems.append(f"{math.ceil(self.resumed_s)} s")
-        return problems
+        return problems or ["worker can exit"] * self.can_exit
 
     def __str__(self) -> str:
         text = f"**fails: {', '.join(self.problems)}**" if self.problems else f"{math.ceil(self.resumed_s)} s"
@@ -169,7 +171,10 @@ async def run_column(
             cells = asyncio.gather(*map(observe, queues, started, events))
             for event in events:
                 await event.wait()
-        column = {queue.program.name: cell for queue, cell in zip(queues, await cells, strict=True)}
+        column = {
+            queue.program.name: replace(cell, can_exit=failure.name in queue.program.can_exit_in)
+            for queue, cell in zip(queues, await cells, strict=True)
+        }
     print(f"{failure.title}:", ", ".join(f"{name} {cell}" for name, cell in column.items()), flush=True)
     return column
 

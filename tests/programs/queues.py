@@ -22,10 +22,17 @@ class QueueProgram:
     worker: tuple[str, ...]
     has_sentinel: bool = True
     """Whether it also has a configuration for Redis Sentinel."""
+    can_exit_in: tuple[str, ...] = ()
+    """The failures in which its worker exits only in some runs. Their cells never pass."""
 
 
 QUEUES = [
-    QueueProgram("celery", ("python", "celery_jobs.py"), ("celery", "-A", "celery_jobs", "worker", "-c2", "-lWARNING")),
+    QueueProgram(
+        "celery",
+        ("python", "celery_jobs.py"),
+        ("celery", "-A", "celery_jobs", "worker", "-c2", "-lWARNING"),
+        can_exit_in=("no-quorum", "staggered"),
+    ),
     QueueProgram("rq", ("python", "rq_jobs.py"), ("python", "rq_jobs.py", "work")),
     QueueProgram("huey", ("python", "huey_jobs.py"), ("huey_consumer", "huey_jobs.huey", "-w2", "-q")),
     QueueProgram(

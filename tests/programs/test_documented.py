@@ -1,6 +1,6 @@
-"""The configurations in docs/queues.md work with the real queues, also with a password and TLS.
+"""The configurations in docs/queues.md and its reference work with the real queues, also with a password and TLS.
 
-The programs in jobs/ contain the blocks of that page, as `tests/docs/test_blocks.py` checks.
+The programs in jobs/ contain the blocks of those pages, as `tests/docs/test_blocks.py` checks.
 """
 
 import os

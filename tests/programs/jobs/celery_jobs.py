@@ -2,11 +2,12 @@
 
 import ssl
 import sys
+import time
 from urllib.parse import quote
 
 from celery import Celery
 from common import CA, login, nodes, url
-from recording import done, produce
+from recording import INTERVAL_S, done, produce
 
 app = Celery("jobs", broker=url, backend=url)
 timeouts = {"socket_timeout": 5, "health_check_interval": 2}
@@ -29,7 +30,8 @@ if nodes:
 
 @app.task(name="job")
 def job(number):
-    """One job."""
+    """One job. It outlasts the pause between two jobs, since only a busy worker can exit in an outage."""
+    time.sleep(INTERVAL_S + 0.1)
     done(number)
     return number
 
