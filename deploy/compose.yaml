@@ -3,7 +3,7 @@
 #   docker compose -f deploy/compose.yaml up --build --wait
 #   docker compose -f deploy/compose.yaml exec n1 tf-raft prompt
 #
-# Where they run on three machines, each of them needs its own certificate alone: see docs/deploy.md.
+# For three machines, use systemd or Kubernetes: see docs/deploy.md.
 name: tf-raft
 
 x-image: &image
@@ -64,6 +64,21 @@ services:
     entrypoint: [sh, -euc]
     command: ["tf-raft cert n1 n2 n3 --dir ."]
     volumes: ["secrets:/etc/tf-raft"]
+
+  # Puts the backup on its standard input into the empty volume of n1: see docs/deploy.md.
+  restore:
+    <<: *image
+    profiles: [restore]
+    network_mode: none
+    entrypoint: [sh, -euc]
+    # A backup is read twice, so it cannot come from a pipe. /tmp would keep it in memory.
+    command:
+      - |
+        umask 077
+        trap 'rm -f backup' EXIT
+        cat > backup
+        tf-raft restore backup --id n1 --advertise n1:7001
+    volumes: ["n1:/var/lib/tf-raft"]
 
   n1:
     <<: *server

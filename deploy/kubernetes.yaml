@@ -73,9 +73,13 @@ metadata:
 spec:
   serviceName: tf-raft
   replicas: 3
-  # They found the cluster together, so none may wait for another to be ready.
+  # No server is ready alone, in a new cluster or after all have stopped. OrderedReady would wait for the first for ever.
   podManagementPolicy: Parallel
-  # A server that is restarted has time to catch up before the next one goes.
+  # With Parallel, a rolling update stops a pod even if one with a lower number is not ready, which costs the quorum
+  # (kubernetes/kubernetes#96218), and it may ignore minReadySeconds (#119234). So you restart the pods yourself, as
+  # docs/deploy.md describes. The null lets `kubectl apply` change a StatefulSet that had rolling updates.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  # A pod counts in availableReplicas when it has been ready for this long.
   minReadySeconds: 10
   selector:
     matchLabels: {app.kubernetes.io/name: tf-raft}

@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import TracebackType
-from typing import Self
+from typing import IO, Self
 
 import pytest
 
@@ -72,14 +72,17 @@ class Container:
     def log(self) -> str:
         return self._log.read_text()
 
-    def run(self, *command: str, script: str = "") -> "subprocess.CompletedProcess[str]":
+    def run(
+        self, *command: str, script: str = "", stdout: IO[bytes] | int = subprocess.PIPE
+    ) -> "subprocess.CompletedProcess[str]":
         """Run a command inside, as `docker exec` and `kubectl exec` do."""
         enter = ["nsenter", f"--target={self._process.pid}", "--mount", "--net", "--root"]
         user = ["setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups"]
         return subprocess.run(
             [*enter, *user, "env", "-i", *_place(self.spec), *command],
             input=script,
-            capture_output=True,
+            stdout=stdout,
+            stderr=subprocess.PIPE,
             text=True,
             timeout=DEADLINE_S,
             cwd="/",
@@ -119,7 +122,7 @@ class Machine:
         for namespace in self._namespaces:
             _ip("netns", "delete", namespace)
 
-    def start(self, spec: Spec) -> Container:
+    def start(self, spec: Spec, stdin: IO[bytes] | int = subprocess.DEVNULL) -> Container:
         """Start a container at a new address, to which its name refers from now on."""
         number = len(self._namespaces)
         namespace, lab = f"{self._switch}-{number}", self._directory / f"container-{number}"
@@ -139,7 +142,7 @@ class Machine:
             process = subprocess.Popen(
                 ["ip", "netns", "exec", namespace, *inside, *spec.command],
                 env={**os.environ, **environ},
-                stdin=subprocess.DEVNULL,
+                stdin=stdin,
                 stdout=output,
                 stderr=output,
             )

@@ -42,13 +42,14 @@ class Compose:
         service = self._services[name]
         entrypoint = service.get("entrypoint", self._image.entrypoint)
         command = service.get("command", [] if "entrypoint" in service else self._image.command)
-        volumes = {place: self._volume(volume) for volume, place in map(_volume_of, service["volumes"])}
-        volumes |= {place: self._volume(f"{name}{place}") for place in service["tmpfs"]}
+        volumes = {place: self.volume(volume) for volume, place in map(_volume_of, service["volumes"])}
+        volumes |= {place: self.volume(f"{name}{place}") for place in service["tmpfs"]}
         environ = {**self._image.environ, **service.get("environment", {})}
         working_dir = service.get("working_dir", self._image.working_dir)
         return Spec(name, [*entrypoint, *command], environ, volumes, working_dir)
 
-    def _volume(self, name: str) -> Path:
+    def volume(self, name: str) -> Path:
+        """The directory of a volume, which is created if it is missing."""
         return made(self._directory / "volumes" / name.replace("/", "-"))
 
 
@@ -84,14 +85,35 @@ class Kubernetes:
         command = [*self._image.entrypoint, *self.container["args"]]
         return Spec(f"{name}.{self._set['serviceName']}", command, environ, volumes, self._image.working_dir)
 
+    def claim(self, name: str) -> Path:
+        """The directory of a volume claim. The name consists of those of the template and of the pod."""
+        template, _, pod = name.partition("-")
+        return made(self._directory / pod / template)
+
+    def restore_pod(self) -> Spec:
+        """The container of kubernetes-restore.yaml."""
+        _, pod = restore_documents()
+        name, (container,) = pod["metadata"]["name"], pod["spec"]["containers"]
+        kinds = {volume["name"]: volume for volume in pod["spec"]["volumes"]}
+        volumes = {one["mountPath"]: self._volume(name, kinds[one["name"]]) for one in container["volumeMounts"]}
+        environ = {**self._image.environ, **_variables(container["env"], {})}
+        return Spec(name, container["command"], environ, volumes, self._image.working_dir)
+
     def _volume(self, pod: str, volume: Mapping[str, Any]) -> Path:
         if "secret" in volume:
             return self._secrets
+        if "persistentVolumeClaim" in volume:
+            return self.claim(volume["persistentVolumeClaim"]["claimName"])
         path = made(self._directory / pod / volume["name"])
         if "configMap" in volume:
             for name, text in self.servers.items():
                 (path / name).write_text(text)
         return path
+
+
+def restore_documents() -> list[dict[str, Any]]:
+    """The claim and the pod of kubernetes-restore.yaml."""
+    return list(yaml.safe_load_all((DEPLOY / "kubernetes-restore.yaml").read_text()))
 
 
 def made(path: Path) -> Path:

@@ -1,13 +1,18 @@
 """The services of deploy/compose.yaml: they create certificates and a password, then form a cluster."""
 
+import shlex
+import shutil
+import subprocess
+import sys
 from functools import partial
 from pathlib import Path
 
 import pytest
 import yaml
 
-from tests.deploy.containers import Machine, needs_namespaces
+from tests.deploy.containers import Container, Machine, needs_namespaces
 from tests.deploy.manifests import DEPLOY, Compose, Image
+from tests.docs.blocks import the_block
 from tests.support.server_processes import eventually
 
 PROBE = """
@@ -23,6 +28,7 @@ access = {"username": "admin", "password": password, "ssl": True, "ssl_ca_certs"
 sentinel = redis.Sentinel([("n1", 6379)], sentinel_kwargs=access)
 print(sorted([sentinel.discover_master("mymaster"), *sentinel.discover_slaves("mymaster")]))
 """
+COMPOSE = "docker compose -f deploy/compose.yaml"
 SERVICES = yaml.safe_load((DEPLOY / "compose.yaml").read_text())["services"]
 
 
@@ -55,6 +61,55 @@ def test_three_services_form_a_healthy_cluster_that_works_from_each_of_them(tmp_
         assert certificate().stdout != before
         wait_for_a_healthy_status()
         assert [node.end() for node in nodes] == [0, 0, 0]
+
+
+class Project:
+    """Imitates the commands of docker that docs/deploy.md uses for a backup and a restore."""
+
+    def __init__(self, directory: Path, machine: Machine) -> None:
+        self._directory, self._machine, self._compose = directory, machine, Compose(directory)
+        self.running: dict[str, Container] = {}
+
+    def follow(self, commands: str) -> None:
+        for line in commands.splitlines():
+            self._run(*shlex.split(line.removeprefix("(umask 077; ").removesuffix(")").replace(COMPOSE, "compose")))
+
+    def _run(self, *words: str) -> None:
+        match words:
+            case ("compose", "up", "--wait"):
+                assert self._machine.start(self._compose.service("secrets")).exit_code() == 0
+                self.running = {name: self._machine.start(self._compose.service(name)) for name in ("n1", "n2", "n3")}
+                checks = [partial(node.run, *Image().healthcheck) for node in self.running.values()]
+                eventually(lambda: all(check().returncode == 0 for check in checks), "all to be healthy")
+            case ("compose", "down"):
+                assert [node.end() for node in self.running.values()] == [0, 0, 0]
+            case ("compose", "exec", "-T", name, *command, ">", file):
+                with (self._directory / file).open("wb") as output:
+                    assert self.running[name].run(*command, stdout=output).returncode == 0
+            case ("compose", "run", "--rm", "-T", name, "<", file):
+                with (self._directory / file).open("rb") as source:
+                    assert self._machine.start(self._compose.service(name), source).exit_code() == 0
+            case ("docker", "volume", "rm", "--force", *volumes):
+                for volume in volumes:
+                    shutil.rmtree(self._compose.volume(volume.removeprefix("tf-raft_")))
+            case ("tf-raft", *args):
+                subprocess.run([sys.executable, "-m", "tfraft", *args], cwd=self._directory, check=True)
+            case _:
+                raise AssertionError(f"{words} is not imitated")
+
+
+@pytest.mark.slow
+@pytest.mark.process
+@needs_namespaces
+def test_backup_is_restored_as_documented(tmp_path: Path) -> None:
+    with Machine(tmp_path) as machine:
+        project = Project(tmp_path, machine)
+        project.follow(f"{COMPOSE} up --wait")
+        assert project.running["n1"].run("tf-raft", "prompt", script="SET a saved\n").stdout == "OK\n"
+        project.follow(the_block("docs/deploy.md", "(umask 077; docker").text)
+        assert project.running["n1"].run("tf-raft", "prompt", script="SET a later\n").stdout == "OK\n"
+        project.follow(the_block("docs/deploy.md", "tf-raft restore --check").text)
+        assert project.running["n3"].run("tf-raft", "prompt", script="GET a\n").stdout == "saved\n"
 
 
 def test_only_one_service_builds_the_image():

@@ -15,13 +15,15 @@ import pytest
 
 from tests.deploy.containers import USER, Container, Machine, needs_namespaces
 from tests.deploy.manifests import Kubernetes
-from tests.support.project import ROOT
+from tests.docs.blocks import the_block
 from tests.support.server_processes import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.process, needs_namespaces]
 
-PAGE = (ROOT / "docs" / "deploy.md").read_text().partition("\n## Kubernetes\n")[2]
-FIRST, REPLACING = re.findall(r"^```console\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
+FIRST = the_block("docs/deploy.md", "$ tf-raft cert n1 n2 n3").text
+BACKUP = the_block("docs/deploy.md", "$ kubectl exec -it tf-raft-0 -- tf-raft backup").text
+RESTORE = the_block("docs/deploy.md", "$ tf-raft restore --check").text
+REPLACING = the_block("docs/reference/deploy.md", "$ kubectl exec").text
 PASSWORD = "a secret"
 
 
@@ -56,6 +58,37 @@ class Pods:
     def tf_raft(self, name: str, *args: str, script: str = "") -> "subprocess.CompletedProcess[str]":
         """Run a command in a pod, with the password that a user would type."""
         return self[name].run("tf-raft", *args, "--password-file", "/tmp/password", script=script)
+
+    def kubectl(self, *words: str) -> None:
+        """Do what these arguments of kubectl ask for."""
+        match words:
+            case ("scale", "statefulset/tf-raft", "--replicas=0"):
+                assert [self._running.pop(name).end() for name in self.kubernetes.pods()] == [0, 0, 0]
+            case ("scale", "statefulset/tf-raft", "--replicas=3"):
+                for name in self.kubernetes.pods():
+                    self.start(name)
+            case ("delete", "pvc", *claims, "--ignore-not-found"):
+                for claim in claims:
+                    shutil.rmtree(self.kubernetes.claim(claim))
+            case ("delete", "pod", name):
+                self._running.pop(name).end(signal.SIGKILL)
+            case ("apply", "-f", "deploy/kubernetes-restore.yaml"):
+                spec = self.kubernetes.restore_pod()
+                self._running[spec.name] = self._machine.start(spec)
+            case ("wait", pod, "--for=condition=Ready", _):
+                eventually(lambda: self[pod.removeprefix("pod/")].run("true").returncode == 0, f"{pod} to run")
+            case ("cp", source, target):
+                os.chown(shutil.copy(self._file(source), self._file(target)), USER, USER)
+            case ("exec", "-it", name, "--", "tf-raft", *args):
+                assert self.tf_raft(name, *args).returncode == 0
+            case ("exec", name, "--", *command):
+                assert self[name].run(*command).returncode == 0
+            case _:
+                raise AssertionError(f"kubectl {words} is not imitated")
+
+    def _file(self, argument: str) -> Path:
+        pod, is_inside, name = argument.partition(":/tmp/")
+        return self[pod].spec.volumes["/tmp"] / name if is_inside else self.directory / argument
 
     def are_healthy(self, *servers: str) -> bool:
         """Whether the cluster consists of exactly these servers, without problems."""
@@ -131,3 +164,21 @@ def test_pod_that_lost_its_volume_is_replaced_as_documented(pods: Pods) -> None:
     servers["tf-raft-0.toml"] = servers["tf-raft-0.toml"].replace("n1", "n4")
     pods.start("tf-raft-0")
     eventually(lambda: pods.are_healthy("n2", "n3", "n4"), "n4 to vote")
+
+
+def follow(commands: str, pods: Pods) -> None:
+    """Run all commands of a block in the documentation."""
+    for line in commands.splitlines():
+        if found := re.search(r"kubectl ([^)]*)", line):
+            pods.kubectl(*shlex.split(found[1]))
+        else:
+            prepared(line, pods.directory)
+
+
+def test_backup_is_restored_as_documented(pods: Pods) -> None:
+    assert pods.tf_raft("tf-raft-0", "prompt", script="SET a saved\n").stdout == "OK\n"
+    follow(BACKUP, pods)
+    assert pods.tf_raft("tf-raft-0", "prompt", script="SET a later\n").stdout == "OK\n"
+    follow(RESTORE, pods)
+    eventually(lambda: pods.are_healthy("n1", "n2", "n3"), "all to join")
+    assert pods.tf_raft("tf-raft-2", "prompt", script="GET a\n").stdout == "saved\n"

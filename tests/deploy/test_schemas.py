@@ -12,7 +12,7 @@ import yaml
 from jsonschema.validators import Draft202012Validator
 from referencing import Registry, Resource
 
-from tests.deploy.manifests import DEPLOY
+from tests.deploy.manifests import DEPLOY, restore_documents
 from tests.support.project import ROOT
 
 pytestmark = pytest.mark.slow
@@ -56,6 +56,8 @@ def kubernetes_faults(schema: Callable[[str], Any], document: dict[str, Any], ve
 def test_kubernetes_documents_match_their_schemas(version: str, schema: Callable[[str], Any]) -> None:
     documents = list(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text()))
     assert len(documents) == 5
+    assert documents[-1]["spec"]["updateStrategy"].pop("rollingUpdate") is None, "kubectl takes it for a deletion"
+    documents += restore_documents()
     assert [fault for document in documents for fault in kubernetes_faults(schema, document, version)] == []
     documents[0]["dat"] = documents[0].pop("data")
     assert kubernetes_faults(schema, documents[0], version) != []
