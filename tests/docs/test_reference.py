@@ -43,3 +43,19 @@ def test_nothing_tells_users_to_install_tf_raft_from_an_index():
     """It is not on PyPI."""
     texts = {**PAGES, **{str(path): path.read_text(encoding="utf-8") for path in source_files()}}
     assert [name for name, text in texts.items() if re.search(r"tf-raft\[|install '?tf-?raft", text)] == []
+
+
+def test_the_index_of_the_reference_links_to_all_of_its_pages():
+    index = "docs/reference/index.md"
+    assert {index, *(path for path, _ in links_in(index))} == {page for page in PAGES if "/reference/" in page}
+
+
+def test_the_readme_links_to_every_guide():
+    guides = {page for page in PAGES if re.fullmatch(r"docs/[^/]+\.md", page)}
+    assert guides - {path for path, _ in links_in("README.md")} == set()
+
+
+def test_the_guides_stay_short():
+    """A guide takes five minutes to read. Details belong in the reference."""
+    words = {page: len(text.split()) for page, text in PAGES.items() if re.fullmatch(r"docs/[^/]+\.md", page)}
+    assert {page: count for page, count in words.items() if count > 1200} == {}
