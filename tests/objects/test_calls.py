@@ -6,6 +6,7 @@ import subprocess
 import sys
 from collections.abc import MutableMapping
 from dataclasses import dataclass
+from enum import Enum
 
 import pytest
 
@@ -217,6 +218,24 @@ def test_a_repeated_key_returns_the_first_result_and_changes_nothing(bank):
     first = bank.once("p1").transfer.blocking("ada", "bob", 10)
     assert bank.once("p1").transfer.blocking(amount=10, source="ada", target="bob") == first
     assert bank.balances.blocking() == {"ada": 90, "bob": 10}
+
+
+Size = Enum("Size", "SMALL LARGE")
+
+
+@dataclass(eq=False)
+class Order:
+    size: Size
+
+
+def test_a_key_can_be_repeated_with_a_record_that_has_no_equality():
+    class Shop(Replicated):
+        @command
+        def order(self, order: Order) -> Order:
+            return order
+
+    shop, size = Shop.in_memory(), Size.LARGE
+    assert [shop.once("key").order.blocking(Order(size)).size for _ in range(2)] == [size, size]
 
 
 def test_a_key_cannot_be_used_for_another_call(bank):

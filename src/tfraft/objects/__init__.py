@@ -14,7 +14,8 @@ A method does what it would do on a plain object, or it raises and changes nothi
     fields.py       the fields during a call, made of `views.py`, `entries.py` and `hashes.py`, checked by `layout.py`
     sharing.py      objects that are stored in several places
     shapes.py       what differs between versions of a type; `stored_shapes.py` keeps that for the data
-    runner.py       the leader's side of a call, with `arguments.py` and `user_code.py`; `pending.py` collects writes
+    runner.py       the leader's side of a call, which `user_code.py` runs; `pending.py` collects the writes of several
+    arguments.py    decodes the arguments on the leader; `losses.py` finds what another version of a type would lose
     needs.py        whether a server may run a call during a deploy, or must pass leadership on
     migration.py    converts the data to a new schema, apart from the calls
     calls.py        the caller's side

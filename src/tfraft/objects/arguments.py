@@ -8,17 +8,10 @@ from tfraft.errors import TypeMismatch
 from tfraft.objects.calls import Extras
 from tfraft.objects.definition import RESULT, MethodSignature
 from tfraft.objects.hashes import Keyspace
+from tfraft.objects.losses import dropped_from, is_within
 from tfraft.objects.needs import Needs
 from tfraft.objects.raised import encode_error
-from tfraft.objects.shapes import (
-    Shape,
-    can_be_dropped,
-    conflict_between,
-    dropped_from,
-    is_within,
-    missing_from,
-    part_of,
-)
+from tfraft.objects.shapes import Shape, can_be_dropped, conflict_between, missing_from, part_of
 from tfraft.objects.values import SEPARATOR, ValueCodec, encode_unchecked
 from tfraft.store.failures import CommandFailed
 
@@ -35,9 +28,12 @@ def extras_in(encoded: bytes) -> Extras:
     return _EXTRAS.decode(rest) if rest else _NO_EXTRAS
 
 
-def decoded_arguments(method: MethodSignature, encoded: bytes) -> dict[str, Any]:
-    """The arguments by name. Raises TypeMismatch."""
-    return _decoded(method, _ARGUMENTS.decode(encoded.partition(SEPARATOR)[0]), extras_in(encoded))
+def are_same_arguments(method: MethodSignature, earlier: bytes, encoded: bytes, arguments: dict[str, Any]) -> bool:
+    """Whether an `earlier` call had these arguments. Records need no `__eq__` if their JSON is the same."""
+    data, extras = earlier.partition(SEPARATOR)[0], extras_in(earlier)
+    if data == encoded.partition(SEPARATOR)[0] and extras.forms == extras_in(encoded).forms:
+        return True
+    return _decoded(method, _ARGUMENTS.decode(data), extras) == arguments
 
 
 def checked_arguments(

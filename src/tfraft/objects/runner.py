@@ -24,7 +24,7 @@ from functools import partial
 from typing import Any, Final, TypeVar, cast
 
 from tfraft.errors import CommandError, ResultUnknown, SettingError, TypeMismatch
-from tfraft.objects.arguments import checked_arguments, decoded_arguments, extras_in, remembered_arguments
+from tfraft.objects.arguments import are_same_arguments, checked_arguments, extras_in, remembered_arguments
 from tfraft.objects.calls import PROBE
 from tfraft.objects.definition import RESULT, MethodSignature, ObjectType, ReplicatedBase, type_of
 from tfraft.objects.fields import PREFIX, ObjectState, stored_schema
@@ -223,7 +223,7 @@ class MethodCall:
 
     def _earlier_result(self, outcome: bytes, arguments: dict[str, Any]) -> bytes:
         name, encoded, result = codec.decode(outcome)
-        if name != self.args[2] or (encoded != self.args[3] and decoded_arguments(self.method, encoded) != arguments):
+        if name != self.args[2] or not are_same_arguments(self.method, encoded, self.args[3], arguments):
             key = self.args[5].decode(errors="backslashreplace")
             raise CommandError(f"nothing was executed: once({key!r}) was already used for another call")
         if conflict := conflict_between(self.method.shape, part_of(extras_in(encoded).shape or {}, [RESULT])):
@@ -265,7 +265,8 @@ class MethodCall:
             return writes
         self.writes += writes  # A long one has the limits of an entry for itself.
         migration.is_long = True
-        raise CommandFailed(f"TRYAGAIN {migration.title} is still running, so the call was not executed".encode())
+        state = "is being stored" if writes else "is still running"
+        raise CommandFailed(f"TRYAGAIN {migration.title} {state}, so the call was not executed".encode())
 
     def _after(self, writes: Writes) -> ObjectState:
         self.writes += writes

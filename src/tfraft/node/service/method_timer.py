@@ -19,8 +19,33 @@ from tfraft.store.scripting.runner import ScriptStopped
 TICK_S: Final = 0.05
 
 
+class Interruptible:
+    """Lets another thread raise Overdue in work that this thread runs, and nowhere else."""
+
+    def __init__(self) -> None:
+        self.lock = threading.Lock()
+        self.current: object = None
+        """Identifies the work that is running."""
+        self._thread_id = 0
+
+    def run(self, call: object, work: Callable[[], Any]) -> Any:
+        """The result of `work`, which `call` identifies. Overdue is raised only inside this function."""
+        try:
+            self._thread_id, self.current = threading.get_ident(), call
+            return work()
+        finally:
+            self.current = None
+            with self.lock:  # The other thread may be about to raise it.
+                pass
+            _receive_interruption()
+
+    def interrupt(self) -> None:
+        """Raise Overdue in the `current` work. Hold the `lock` from before you look at that."""
+        ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(self._thread_id), ctypes.py_object(Overdue))
+
+
 class MethodTimer:
-    """Limits work in the thread that creates it to `limit_s`, until the node of `busy` stops.
+    """Limits work to `limit_s`, until the node of `busy` stops.
 
     A long tick counts only in part, so that a pause of the whole process stops no method. Time in which methods wait
     counts as work for `busy` and `clock`, so that it causes no election, and rounds of drafts end in time."""
@@ -28,10 +53,7 @@ class MethodTimer:
     def __init__(self, limit_s: float, busy: BusyWatch, clock: WorkClock) -> None:
         self._limit_s = limit_s
         self._busy, self._clock = busy, clock
-        self._thread_id = threading.get_ident()
-        self._lock = threading.Lock()
-        self._current: object = None
-        """Identifies the work that is running."""
+        self._work = Interruptible()
         self._overdue: object = None
         threading.Thread(target=self._watch, name="method timer", daemon=True).start()
 
@@ -39,7 +61,7 @@ class MethodTimer:
         """The result of `work`. Raises ScriptStopped if it takes too long, whatever it does with the interruption."""
         call, began = object(), monotonic()
         try:
-            result = self._interruptible(call, work)
+            result = self._work.run(call, work)
         except BaseException:
             if self._overdue is not call:
                 raise
@@ -48,20 +70,9 @@ class MethodTimer:
                 return result
         finally:
             if (took_s := monotonic() - began) > RESOLUTION_S:
-                with self._lock:
+                with self._work.lock:
                     self._count(min(took_s, 2 * TICK_S))  # The other thread has counted the rest.
         raise ScriptStopped(f"it ran for more than {self._limit_s:g} s (script_time_limit_s)")
-
-    def _interruptible(self, call: object, work: Callable[[], Any]) -> Any:
-        """Overdue is raised only inside this function."""
-        try:
-            self._current = call
-            return work()
-        finally:
-            self._current = None
-            with self._lock:  # The other thread may be about to raise it.
-                pass
-            _receive_interruption()
 
     def _count(self, seconds: float) -> None:
         self._clock.waited_s = self._busy.waited_s = self._busy.waited_s + seconds
@@ -71,8 +82,8 @@ class MethodTimer:
         while not self._busy.is_stopped:
             sleep(TICK_S)
             tick_s, seen_at = min(monotonic() - seen_at, 4 * TICK_S), monotonic()
-            with self._lock:
-                call = self._current
+            with self._work.lock:
+                call = self._work.current
                 if call is None or call is not seen:
                     seen, running_s = call, 0.0
                     continue
@@ -80,12 +91,7 @@ class MethodTimer:
                 self._count(tick_s)
                 if running_s >= self._limit_s:
                     self._overdue = call
-                    interrupt(self._thread_id)
-
-
-def interrupt(thread_id: int) -> None:
-    """Raise Overdue in a thread."""
-    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread_id), ctypes.py_object(Overdue))
+                    self._work.interrupt()
 
 
 def _receive_interruption() -> None:

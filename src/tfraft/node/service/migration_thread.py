@@ -10,7 +10,7 @@ from time import monotonic
 from typing import Final
 
 from tfraft.node.busy import BusyWatch
-from tfraft.node.service.method_timer import TICK_S, interrupt
+from tfraft.node.service.method_timer import TICK_S, Interruptible
 from tfraft.objects.migration import Migration
 from tfraft.objects.user_code import Overdue
 
@@ -36,7 +36,8 @@ def start_migration(limit_s: float, busy: BusyWatch, migration: Migration) -> No
 
 def _watch(migration: Migration, limit_s: float, busy: BusyWatch) -> None:
     """A long tick counts only in part, so that a pause of the whole process stops no migration."""
-    worker = threading.Thread(target=_work, args=(migration,), name="migration", daemon=True)
+    work = Interruptible()
+    worker = threading.Thread(target=_run, args=(work, migration), name="migration", daemon=True)
     began, running_s = monotonic(), 0.0
     logger.info("%s begins", migration.title)
     with _short_pauses():
@@ -52,15 +53,17 @@ def _watch(migration: Migration, limit_s: float, busy: BusyWatch) -> None:
     elif migration.writes:
         logger.info("%s has taken %.1f s; the next command stores its result", migration.title, monotonic() - began)
     for _ in range(round(limit_s / TICK_S) + 1):  # It may catch the exception, or be in a call in C.
-        if worker.ident is None or not worker.is_alive():
+        if not worker.is_alive():
             break
-        interrupt(worker.ident)
+        with work.lock:
+            if work.current is not None:
+                work.interrupt()
         worker.join(TICK_S)
 
 
-def _work(migration: Migration) -> None:
+def _run(work: Interruptible, migration: Migration) -> None:
     with suppress(Overdue):
-        migration.run()
+        work.run(migration, migration.run)
 
 
 @contextmanager
