@@ -131,6 +131,19 @@ class Tls:
             self._expiries = self.version, _expiries_in(self._contexts.pem)
         return self._expiries[1]
 
+    def lacks_name(self, name: str) -> bool:
+        """Whether our certificate is known not to be valid for this name."""
+        from cryptography import x509  # Slow to import.
+
+        try:
+            own = x509.load_pem_x509_certificate(self._contexts.pem.certificate or b"")
+            names = own.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        except x509.ExtensionNotFound:
+            return True
+        except ValueError:  # OpenSSL accepts more.
+            return False
+        return name not in names.get_values_for_type(x509.DNSName)
+
     def samples(self) -> list[tuple[str, dict[str, str], float]]:
         """The expiry times as metrics."""
         self.refresh()

@@ -62,6 +62,9 @@ class Guards:
                 "there are users, but no certificates: anyone who can connect to the port for servers can act as "
                 "a server   (--tls-cert, --tls-key, --tls-ca)"
             )
+        if self.servers.tls is not None and self.servers.tls.lacks_name(own := self.credentials.server_id):
+            text = "the certificate is not valid for the id %s, so other servers refuse this one   (tf-raft cert %s)"
+            logger.warning(text, own, own)
         while self.servers.tls is not None:
             if warning := self.servers.tls.warning():
                 logger.warning("%s", warning)

@@ -189,7 +189,7 @@ class RetryPauses:
     async def next(self, reason: str) -> None:
         """Log `reason`, unless it was the last reason logged, and wait before the next attempt."""
         if reason != self._last_reason:
-            logger.warning("%s has not joined yet: %s. It keeps trying", self._server_id, reason)
+            logger.warning("%s has not joined yet: %s. It keeps trying", self._server_id, reason.rstrip("."))
             self._last_reason = reason
         await asyncio.sleep(self._backoff.next_s())
 

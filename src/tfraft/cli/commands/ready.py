@@ -1,5 +1,6 @@
 """The command `ready`: a health check for containers, which succeeds if the server is ready for clients."""
 
+import os
 import socket
 from http.client import HTTPConnection, HTTPException
 from typing import Annotated, Final
@@ -37,6 +38,8 @@ def command(
     ] = None,
 ) -> int:
     """For health checks. A server without a leader, or one that has not caught up, is not ready."""
+    if config is None and not any(name.startswith("TFRAFT_") for name in os.environ):
+        raise SettingError("the settings of the server are missing: give its --config FILE, or its TFRAFT_ variables")
     is_ready, message = request_readiness(settings_of(context, config, {}))
     print_line(message)
     return ExitCode.OK if is_ready else ExitCode.UNHEALTHY

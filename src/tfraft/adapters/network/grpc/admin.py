@@ -63,8 +63,11 @@ def refusal_reason(error: grpc.aio.AioRpcError, credentials: Credentials) -> str
         return "its certificate is not valid for this address"
     if "Tls handshake failed" in details:
         return "the TLS handshake failed: it may not use TLS"
-    if credentials.tls is None and ("Socket closed" in details or "Connection reset" in details):
-        return "it closed the connection: it may require TLS   (--tls-ca FILE)"
+    if any(text in details for text in ("Socket closed", "Connection reset", "Broken pipe", "CERTIFICATE_REQUIRED")):
+        if credentials.tls is None:
+            return "it closed the connection: it may require TLS   (--tls-ca FILE)"
+        if credentials.tls.pem().certificate is None:
+            return "it closed the connection: it may require a client certificate   (--tls-cert FILE --tls-key FILE)"
     return ""
 
 

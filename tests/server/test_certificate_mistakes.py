@@ -1,0 +1,41 @@
+"""Mistakes with certificates are named."""
+
+import subprocess
+import sys
+
+import pytest
+
+from tests.support.server_processes import Site, eventually
+from tfraft import EmbeddedNode
+
+pytestmark = pytest.mark.process
+
+
+def tf_raft(*arguments, cwd):
+    command = [sys.executable, "-m", "tfraft", *arguments]
+    return subprocess.run(command, cwd=cwd, capture_output=True, text=True, timeout=60)
+
+
+@pytest.fixture
+def node_with_the_certificate_of_n1(tmp_path):
+    tf_raft("cert", "n1", cwd=tmp_path)
+    files = {"tls_ca": "ca.crt", "tls_cert": "n1.crt", "tls_key": "n1.key"}
+    tls = {name: str(tmp_path / "certs" / file) for name, file in files.items()}
+    with Site(tmp_path) as site:
+        yield lambda name: (EmbeddedNode(name, {name: site.address(name)}, data=site.data(name), **tls), site)
+
+
+def test_a_server_warns_of_a_certificate_for_another_id(node_with_the_certificate_of_n1, caplog):
+    with node_with_the_certificate_of_n1("m1")[0]:
+        eventually(lambda: "not valid for the id m1" in caplog.text, "the warning")
+
+
+def test_status_without_a_required_client_certificate_names_the_options(node_with_the_certificate_of_n1, tmp_path):
+    node, site = node_with_the_certificate_of_n1("n1")
+    with node:
+        done = tf_raft("status", "--connect", site.address("n1"), "--tls-ca", "certs/ca.crt", cwd=tmp_path)
+    assert "it may require a client certificate   (--tls-cert FILE --tls-key FILE)" in done.stderr
+
+
+def test_ready_without_any_settings_says_where_they_come_from(tmp_path):
+    assert "give its --config FILE, or its TFRAFT_ variables" in tf_raft("ready", cwd=tmp_path).stderr
