@@ -13,6 +13,7 @@ import pytest
 from tests.cli.test_main import restored_logging
 from tests.support.cluster_lab import run, until
 from tests.support.hosted import Hosted
+from tfraft.cli.commands.table import SUMMARIES
 from tfraft.cli.commands.verbs import NEEDS_A_SESSION, NEEDS_OUR_PROCESSES, remote_verbs
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
@@ -38,14 +39,21 @@ def test_every_verb_for_remote_clusters_is_a_command() -> None:
 
 
 @pytest.mark.parametrize("verb", remote_verbs(), ids=lambda verb: verb.name)
-def test_help_of_a_verb_comes_from_the_table_of_verbs(verb: object, capsys: pytest.CaptureFixture[str]) -> None:
+def test_help_of_a_verb_has_its_summary_and_the_common_options(
+    verb: object, capsys: pytest.CaptureFixture[str]
+) -> None:
     name = getattr(verb, "name", "")
     assert main([name.lower(), "--help"]) == 0
     shown = " ".join(capsys.readouterr().out.split())
-    assert VERBS[name].summary in shown
+    assert SUMMARIES[name.lower()] in shown
     assert "--connect HOST:PORT,…" in shown
     assert "--json" in shown
     assert "Exit codes: 0 " in shown
+
+
+def test_the_help_of_add_says_how_a_new_server_joins(capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["add", "--help"]) == 0
+    assert "start it with serve --join" in " ".join(capsys.readouterr().out.split())
 
 
 def test_the_help_of_serve_has_every_setting(capsys: pytest.CaptureFixture[str]) -> None:
