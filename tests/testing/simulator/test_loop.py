@@ -3,6 +3,7 @@
 import pytest
 
 from tfraft.testing.simulator.node_loop import SimulatedNodeLoop
+from tfraft.testing.simulator.task_loop import TaskLoop
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
@@ -111,3 +112,16 @@ def test_cancelled_timer_of_a_node_does_not_run_even_if_it_is_due() -> None:
     loop.run(until=2.0)
     assert ran == []
     assert late.when() == 1.0
+
+
+@pytest.mark.parametrize("schedule", [TaskLoop.call_soon, TaskLoop.call_in_order])
+def test_callback_that_is_cancelled_while_a_pause_delays_it_does_not_run(schedule):
+    """In seed 9100340, the gateway sent an empty batch because of that."""
+    loop, delayed, ran = VirtualLoop(), [], []
+    node = TaskLoop(loop, 1.0, lambda: 0.0, lambda kind, *call: delayed.append(call), lambda: 0.0)
+    handle = schedule(node, ran.append, "cancelled")
+    loop.run(until=1.0)
+    handle.cancel()
+    ((callback, *args),) = delayed
+    callback(*args)
+    assert ran == []

@@ -26,9 +26,11 @@ class SimulatedNodeLoop:
         """The current time on the node's clock."""
         return self._loop.now * self._rate
 
-    def call_soon(self, callback: Callback, *args: Any) -> Timer:
+    def call_soon(self, callback: Callback, *args: Any) -> "NodeTimer":
         """Run `callback` in the next turn of the loop."""
-        return self._loop.call_later(self._turn_delay(), self._run, "turn", callback, *args)
+        timer = NodeTimer(self.time(), callback, args)
+        timer.scheduled = self._loop.call_later(self._turn_delay(), self._run, "turn", timer)
+        return timer
 
     def call_at(self, when: float, callback: Callback, *args: Any) -> "NodeTimer":
         """Run `callback` when the node's clock reaches `when`."""
@@ -41,7 +43,7 @@ class SimulatedNodeLoop:
 
 
 class NodeTimer:
-    """A callback scheduled on a node's clock. After `cancel`, it has no effect, even if it is already due."""
+    """A callback of a node. After `cancel`, it has no effect, even if it has become due during a pause."""
 
     __slots__ = ("_args", "_callback", "_when", "scheduled")
 

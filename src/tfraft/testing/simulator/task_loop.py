@@ -11,8 +11,8 @@ from contextlib import suppress
 from contextvars import Context
 from typing import Any, TypeVar
 
-from tfraft.testing.simulator.node_loop import Run, SimulatedNodeLoop
-from tfraft.testing.simulator.virtual_loop import Callback, Timer, VirtualLoop
+from tfraft.testing.simulator.node_loop import NodeTimer, Run, SimulatedNodeLoop
+from tfraft.testing.simulator.virtual_loop import Callback, VirtualLoop
 
 T = TypeVar("T")
 
@@ -37,7 +37,7 @@ class TaskLoop(SimulatedNodeLoop):
         self._latest = 0.0
         self._tasks: list[asyncio.Task[Any]] = []
 
-    def call_soon(self, callback: Callback, *args: Any, context: Context | None = None) -> Timer:
+    def call_soon(self, callback: Callback, *args: Any, context: Context | None = None) -> NodeTimer:
         """Run `callback` in the next turn of the loop. Those of tasks and futures have a context, and run in order."""
         if context is None:
             return super().call_soon(callback, *args)
@@ -47,10 +47,12 @@ class TaskLoop(SimulatedNodeLoop):
         """A loop of the same node on which all callbacks run in order, as servers for clients require."""
         return OrderedLoop(self._virtual, self._rate, self._task_delay, self._run_event, self._task_delay)
 
-    def call_in_order(self, callback: Callback, *args: Any) -> Timer:
+    def call_in_order(self, callback: Callback, *args: Any) -> NodeTimer:
         """Run `callback` soon, after all earlier callbacks of this kind."""
         self._latest = max(self._latest, self._virtual.now + self._task_delay())
-        return self._virtual.call_at(self._latest, self._run_event, "task", self.run_inside, callback, args)
+        timer = NodeTimer(self.time(), callback, args)
+        timer.scheduled = self._virtual.call_at(self._latest, self._run_event, "task", self.run_inside, timer)
+        return timer
 
     def call_later(self, delay: float, callback: Callback, *args: Any, context: Context | None = None) -> Any:
         """Run `callback` in `delay` seconds on the node's clock."""
@@ -117,7 +119,7 @@ class TaskLoop(SimulatedNodeLoop):
 class OrderedLoop(TaskLoop):
     """An event loop on which all callbacks run in order."""
 
-    def call_soon(self, callback: Callback, *args: Any, context: Context | None = None) -> Timer:
+    def call_soon(self, callback: Callback, *args: Any, context: Context | None = None) -> NodeTimer:
         """Run `callback` after all earlier ones."""
         return (
             self.call_in_order(callback, *args)
