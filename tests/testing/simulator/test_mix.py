@@ -128,6 +128,8 @@ ONCE_FAILED = {
     "more Python programs than a slow cluster with two sessions can serve": 5701257,
     "burst that takes longer than a shortened timeout": 5702094,
     "read before QUIT whose leader fails": 5702109,
+    "callback that is cancelled during a pause": 9100340,
+    "backlog of a leader that sends one entry at a time": 9200194,
 }
 
 
