@@ -2,7 +2,7 @@
 
 from typing import Final
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 
 CLUSTER_VERSION: Final = 5
 """The newest cluster version that changes existing behaviour (see `node/service/cluster_version.py`). A version that
