@@ -5,7 +5,7 @@ from itertools import count
 from tfraft import CommandError
 from tfraft.objects.calls import Caller
 from tfraft.objects.definition import type_of
-from tfraft.objects.needs import DECLINED, Search
+from tfraft.objects.deploys.needs import DECLINED, Search
 from tfraft.objects.runner import MethodRunner
 from tfraft.store import codec, replies
 from tfraft.store.database import Database

@@ -13,7 +13,7 @@ from tests.objects.hosts import Hosts
 from tests.support.bank import Bank
 from tfraft import CommandError, Refused, Replicated, query
 from tfraft.node import settings
-from tfraft.objects import migration
+from tfraft.objects.deploys import migration
 
 
 def bank_with(migrate):

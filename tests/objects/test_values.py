@@ -22,7 +22,7 @@ from tests.objects.holder import Holder, holder
 from tfraft import CommandError, Refused, Replicated, TypeMismatch, command, query
 from tfraft.objects.calls import Caller
 from tfraft.objects.definition import type_of
-from tfraft.objects.values import SEPARATOR
+from tfraft.objects.values.codec import SEPARATOR
 
 BERLIN = ZoneInfo("Europe/Berlin")
 NINE = datetime(2026, 3, 28, 9, tzinfo=BERLIN)

@@ -23,10 +23,10 @@ from tfraft.errors import (
     Unavailable,
 )
 from tfraft.objects.definition import DeclaredField, MethodSignature, ObjectType
-from tfraft.objects.forms import Form
 from tfraft.objects.raised import decode_error
-from tfraft.objects.shapes import Shape
-from tfraft.objects.values import SEPARATOR, encode_unchecked
+from tfraft.objects.values.codec import SEPARATOR, encode_unchecked
+from tfraft.objects.values.forms import Form
+from tfraft.objects.values.shapes import Shape
 from tfraft.record import inspected, record
 
 PROBE: Final = b"?"

@@ -16,7 +16,7 @@ from typing import Any, Final
 
 import msgspec
 
-from tfraft.objects.records import declared_names
+from tfraft.objects.values.records import declared_names
 from tfraft.record import record
 
 NO_DEFAULT: Final = object()

@@ -37,11 +37,11 @@ import msgspec
 from tfraft.errors import SettingError, TypeMismatch
 from tfraft.objects.class_state import ClassState
 from tfraft.objects.defaults import NO_DEFAULT, Default, default_of
-from tfraft.objects.forms import Containers, Form
-from tfraft.objects.keys import KeyCodec
-from tfraft.objects.records import is_model
-from tfraft.objects.shapes import Shape, digest_of, is_outer_kind, shape_of
-from tfraft.objects.values import SEPARATOR, PlainArguments, ValueCodec, types_in
+from tfraft.objects.values.codec import SEPARATOR, PlainArguments, ValueCodec, types_in
+from tfraft.objects.values.forms import Containers, Form
+from tfraft.objects.values.keys import KeyCodec
+from tfraft.objects.values.records import is_model
+from tfraft.objects.values.shapes import Shape, digest_of, is_outer_kind, shape_of
 
 P = ParamSpec("P")
 T = TypeVar("T")

@@ -11,9 +11,9 @@ from typing import Any, Final
 
 from tfraft.errors import CommandError
 from tfraft.objects.definition import ReplicatedBase
-from tfraft.objects.fields import stored_schema
-from tfraft.objects.migration import Migration, excess_of
-from tfraft.objects.needs import Need, Search
+from tfraft.objects.deploys.migration import Migration, excess_of
+from tfraft.objects.deploys.needs import Need, Search
+from tfraft.objects.fields.state import stored_schema
 from tfraft.objects.runner import MethodRunner, effects_of
 from tfraft.record import record
 from tfraft.store import replies

@@ -16,8 +16,8 @@ from typing import Any, Final
 import msgspec
 
 from tfraft.errors import MethodFailed
-from tfraft.objects.validation_errors import Invalid, describe_invalid, recreate_invalid
-from tfraft.objects.values import encode_unchecked
+from tfraft.objects.values.codec import encode_unchecked
+from tfraft.objects.values.validation_errors import Invalid, describe_invalid, recreate_invalid
 from tfraft.record import inspected
 
 MAX_CHARACTERS: Final = 4_000

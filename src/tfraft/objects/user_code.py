@@ -6,8 +6,8 @@ from typing import TypeVar
 
 from tfraft.objects.calls import running
 from tfraft.objects.definition import ObjectType
-from tfraft.objects.fields import ObjectState
-from tfraft.objects.pending import Writes
+from tfraft.objects.fields.pending import Writes
+from tfraft.objects.fields.state import ObjectState
 
 T = TypeVar("T")
 

@@ -1,9 +1,9 @@
 """Runs a TF.EACH that has only calls of methods, and logs their writes together.
 
 Each call sees the writes of those before it, and has the same limits, reply and result as if it came alone. But the
-writes are collected (see `objects/pending.py`), and the log gets one TF.EFFECTS with the net changes, whose reply is
-that of the TF.EACH. On the draft, one TF.EVAL stands for the whole request. A call that raises or is stopped has no
-writes, so the draft needs no rewind.
+writes are collected (see `objects/fields/pending.py`), and the log gets one TF.EFFECTS with the net changes, whose
+reply is that of the TF.EACH. On the draft, one TF.EVAL stands for the whole request. A call that raises or is stopped
+has no writes, so the draft needs no rewind.
 
 Some calls keep their writes apart, such as large ones, which may have to be compressed to fit. The log then gets a
 TF.EACH with a TF.EFFECTS for each call, most of them without writes.
@@ -20,8 +20,8 @@ import msgspec
 from tfraft.core.config import MAX_ENTRY_BYTES
 from tfraft.node.service.script_stops import FRAME_BYTES, TOO_LATE, report_stop, room_after
 from tfraft.node.service.slow_log import SlowLog
-from tfraft.objects.fields import ObjectState
-from tfraft.objects.pending import PendingWrites, Writes
+from tfraft.objects.fields.pending import PendingWrites, Writes
+from tfraft.objects.fields.state import ObjectState
 from tfraft.objects.runner import MethodRunner, effects_of
 from tfraft.record import record
 from tfraft.store import codec, registry

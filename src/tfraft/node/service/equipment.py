@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from tfraft.node.service.limits import Resources
 from tfraft.node.service.scripts import ScriptServer
 from tfraft.objects.definition import ReplicatedBase
-from tfraft.objects.migration import Migration
+from tfraft.objects.deploys.migration import Migration
 from tfraft.record import record
 
 

@@ -11,7 +11,7 @@ from typing import Final
 
 from tfraft.node.busy import BusyWatch
 from tfraft.node.service.method_timer import TICK_S, Interruptible
-from tfraft.objects.migration import Migration
+from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.user_code import Overdue
 
 logger = logging.getLogger(__name__)

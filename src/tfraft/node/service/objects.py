@@ -1,8 +1,8 @@
 """Lets a node run the methods of replicated objects.
 
 Only the leader needs the code of a method. If it lacks a part of it, as during a rolling upgrade of the application, it
-asks the other servers, and transfers leadership to one that has it (see `objects/needs.py`). Meanwhile callers are told
-to try again.
+asks the other servers, and transfers leadership to one that has it (see `objects/deploys/needs.py`). Meanwhile
+callers are told to try again.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ from tfraft.core.state import Role
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.plain import NodeParts
 from tfraft.node.work_clock import WorkClock
-from tfraft.objects.needs import DECLINED, Need, Search
+from tfraft.objects.deploys.needs import DECLINED, Need, Search
 from tfraft.objects.runner import MethodRunner
 from tfraft.store import replies
 from tfraft.store.store import Store

@@ -4,7 +4,7 @@ from typing import Any
 
 from tfraft.core.requests import ClientRequest
 from tfraft.node.service.drafts import DraftStage
-from tfraft.objects.fields import ObjectState
+from tfraft.objects.fields.state import ObjectState
 from tfraft.objects.runner import MethodCall
 from tfraft.store import codec
 from tfraft.testing.museum.exhibit import CLASSIC, Chapter

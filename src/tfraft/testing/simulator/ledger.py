@@ -10,8 +10,8 @@ from typing import Final
 import msgspec
 
 from tfraft.objects.definition import OldData, ReplicatedBase, command, query
-from tfraft.objects.fields import PREFIX
-from tfraft.objects.migration import Migration
+from tfraft.objects.deploys.migration import Migration
+from tfraft.objects.fields.state import PREFIX
 from tfraft.ports import Scheduler
 from tfraft.store import codec, replies
 from tfraft.store.store import Store

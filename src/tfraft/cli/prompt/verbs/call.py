@@ -11,7 +11,7 @@ from tfraft.cli.prompt.verb import Context
 from tfraft.errors import CommandError, TypeMismatch
 from tfraft.objects.definition import MethodSignature, ObjectType, type_of
 from tfraft.objects.raised import Raised
-from tfraft.objects.values import ValueCodec
+from tfraft.objects.values.codec import ValueCodec
 from tfraft.store import replies
 from tfraft.terminal.escapes import safe
 

@@ -4,7 +4,7 @@ from collections import deque
 from collections.abc import Iterator
 from typing import Any
 
-from tfraft.objects.records import declared_names, is_model, json_names
+from tfraft.objects.values.records import declared_names, is_model, json_names
 
 
 def dropped_from(parsed: Any, value: Any, path: str, *, trusts_hooks: bool) -> Iterator[str]:

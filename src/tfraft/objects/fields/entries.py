@@ -15,10 +15,11 @@ from zlib import crc32
 import msgspec
 
 from tfraft.errors import CommandError
-from tfraft.objects.forms import ATOMS, Form
-from tfraft.objects.hashes import ChangedHash, Keyspace
-from tfraft.objects.sharing import Sharing, has_parts, mutables_in, paths_in
-from tfraft.objects.values import ValueCodec, encode_unchecked
+from tfraft.objects.fields.hashes import ChangedHash, Keyspace
+from tfraft.objects.fields.sharing import Sharing
+from tfraft.objects.values.codec import ValueCodec, encode_unchecked
+from tfraft.objects.values.forms import ATOMS, Form
+from tfraft.objects.values.mutables import has_parts, mutables_in, paths_in
 from tfraft.store.types.values import MAX_VALUE_BYTES
 
 

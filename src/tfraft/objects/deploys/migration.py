@@ -15,9 +15,9 @@ from typing import Any, Final
 from tfraft.core.config import MAX_ENTRY_BYTES
 from tfraft.errors import CommandError
 from tfraft.objects.definition import ObjectType
-from tfraft.objects.fields import ObjectState
-from tfraft.objects.hashes import Keyspace
-from tfraft.objects.pending import Writes
+from tfraft.objects.fields.hashes import Keyspace
+from tfraft.objects.fields.pending import Writes
+from tfraft.objects.fields.state import ObjectState
 from tfraft.objects.raised import encode_error
 from tfraft.objects.user_code import Overdue, UserCode
 from tfraft.store import codec

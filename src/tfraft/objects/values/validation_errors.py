@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import msgspec
 
-from tfraft.objects.values import pack_simple, unpack_simple
+from tfraft.objects.values.codec import pack_simple, unpack_simple
 
 MAX_ERRORS: Final = 100
 

@@ -3,7 +3,7 @@
 A batch of calls collects its writes here, so that the log gets one command for each hash instead of one for each call.
 """
 
-from tfraft.objects.hashes import ChangedHash, Keyspace
+from tfraft.objects.fields.hashes import ChangedHash, Keyspace
 from tfraft.store.types.values import HashValue, Value
 
 Writes = list[list[bytes]]

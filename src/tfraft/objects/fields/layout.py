@@ -8,8 +8,8 @@ import msgspec
 
 from tfraft.errors import TypeMismatch
 from tfraft.objects.definition import DeclaredField
-from tfraft.objects.forms import Form
-from tfraft.objects.hashes import ChangedHash
+from tfraft.objects.fields.hashes import ChangedHash
+from tfraft.objects.values.forms import Form
 
 
 class Layout(msgspec.Struct, omit_defaults=True):
@@ -48,3 +48,11 @@ def fits(field: DeclaredField, entries: ChangedHash, stored: Layout | None) -> b
         key = field.keys.key_of(name)
         return field.keys.has_many_names or field.keys.name_of(key) == name.rstrip()
     return False
+
+
+def other_type(title: str, stored_as: str) -> TypeMismatch:
+    """The error for a field that does not fit its data."""
+    return TypeMismatch(
+        f"{title} was stored {stored_as}: raise the schema of the class, and in migrate(), "
+        "take the field with the type that it had"
+    )

@@ -17,8 +17,8 @@ from typing import (
     get_type_hints,
 )
 
-from tfraft.objects.forms import ATOMS
-from tfraft.objects.records import annotations_of, declared_names, is_model
+from tfraft.objects.values.forms import ATOMS
+from tfraft.objects.values.records import annotations_of, declared_names, is_model
 
 _QUALIFIERS: Final = (Annotated, Final, Required, NotRequired)
 

@@ -9,7 +9,7 @@ from copy import deepcopy
 from typing import Any
 
 from tfraft.errors import CommandError
-from tfraft.objects.sharing import contents_of, mutables_in
+from tfraft.objects.values.mutables import contents_of, mutables_in
 
 
 class Taken:

@@ -20,8 +20,8 @@ from collections.abc import Collection, Iterator, Mapping
 from enum import Enum, EnumType
 from typing import Any, Final, Literal, get_args
 
-from tfraft.objects.records import is_model, json_names
-from tfraft.objects.type_parts import (
+from tfraft.objects.values.records import is_model, json_names
+from tfraft.objects.values.type_parts import (
     attribute_types,
     class_of,
     is_named_tuple,

@@ -18,7 +18,7 @@ from zoneinfo import ZoneInfo
 
 import msgspec
 
-from tfraft.objects.records import (
+from tfraft.objects.values.records import (
     declared_names,
     fields_of,
     is_model,

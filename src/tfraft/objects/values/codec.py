@@ -16,12 +16,12 @@ import msgspec
 from msgspec import inspect
 
 from tfraft.errors import SettingError, TypeMismatch
-from tfraft.objects.forms import ATOMS, Altered, Containers, Form, form_of, restored
-from tfraft.objects.hooks import Originals, complaints_about, has_hooks, may_derive, parts_in
-from tfraft.objects.models import Reading
-from tfraft.objects.rebuilding import Rebuilder
-from tfraft.objects.records import declared_names, derived_of, is_model, model_as_json, model_from_json
-from tfraft.objects.type_parts import annotations_in, attribute_types, is_union, labels_in, records_in
+from tfraft.objects.values.forms import ATOMS, Altered, Containers, Form, form_of, restored
+from tfraft.objects.values.hooks import Originals, complaints_about, has_hooks, may_derive, parts_in
+from tfraft.objects.values.models import Reading
+from tfraft.objects.values.rebuilding import Rebuilder
+from tfraft.objects.values.records import declared_names, derived_of, is_model, model_as_json, model_from_json
+from tfraft.objects.values.type_parts import annotations_in, attribute_types, is_union, labels_in, records_in
 
 SEPARATOR: Final = b"\r\t"
 """Separates JSON from what is said about it, such as its form. With nothing after it, it is only white space."""

@@ -11,8 +11,8 @@ from typing import Final
 import msgspec
 
 from tfraft.objects.definition import ObjectType
-from tfraft.objects.shapes import Shape
-from tfraft.objects.values import ValueCodec, encode_unchecked
+from tfraft.objects.values.codec import ValueCodec, encode_unchecked
+from tfraft.objects.values.shapes import Shape
 
 SHAPES: Final = b"$shapes"
 

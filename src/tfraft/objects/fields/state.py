@@ -18,18 +18,19 @@ from typing import Any, Final
 
 from tfraft.errors import CommandError, TypeMismatch
 from tfraft.objects.definition import DeclaredField, MethodSignature, ObjectType
-from tfraft.objects.entries import FieldEntries
-from tfraft.objects.forms import Altered, Form, check_factory, container_form, restored
-from tfraft.objects.hashes import ChangedHash, Keyspace
-from tfraft.objects.keys import KeyFinder, other_type
-from tfraft.objects.layout import Layout, decode_layout, fits
-from tfraft.objects.records import is_cached
-from tfraft.objects.shapes import conflict_between
-from tfraft.objects.sharing import Sharing, mutables_in
-from tfraft.objects.stored_shapes import SHAPES, StoredShapes, differing_fields, shapes_in, updated
-from tfraft.objects.taken import Taken
-from tfraft.objects.values import ValueCodec, encode_unchecked
-from tfraft.objects.views import StoredMapping, StoredSequence, StoredSet
+from tfraft.objects.fields.entries import FieldEntries
+from tfraft.objects.fields.hashes import ChangedHash, Keyspace
+from tfraft.objects.fields.key_finder import KeyFinder
+from tfraft.objects.fields.layout import Layout, decode_layout, fits, other_type
+from tfraft.objects.fields.sharing import Sharing
+from tfraft.objects.fields.stored_shapes import SHAPES, StoredShapes, differing_fields, shapes_in, updated
+from tfraft.objects.fields.taken import Taken
+from tfraft.objects.fields.views import StoredMapping, StoredSequence, StoredSet
+from tfraft.objects.values.codec import ValueCodec, encode_unchecked
+from tfraft.objects.values.forms import Altered, Form, check_factory, container_form, restored
+from tfraft.objects.values.mutables import mutables_in
+from tfraft.objects.values.records import is_cached
+from tfraft.objects.values.shapes import conflict_between
 from tfraft.store.types.values import HashValue
 
 PREFIX: Final = b"tf-raft:object:"

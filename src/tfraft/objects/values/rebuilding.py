@@ -17,10 +17,10 @@ from typing import Annotated, Any, Final, Union, get_args
 
 import msgspec
 
-from tfraft.objects.hooks import kept_as_it_is, run_hooks
-from tfraft.objects.models import Read, Reading, model_reader, part_reader
-from tfraft.objects.records import declared_names, is_model, json_names, set_attribute
-from tfraft.objects.type_parts import (
+from tfraft.objects.values.hooks import kept_as_it_is, run_hooks
+from tfraft.objects.values.models import Read, Reading, model_reader, part_reader
+from tfraft.objects.values.records import declared_names, is_model, json_names, set_attribute
+from tfraft.objects.values.type_parts import (
     annotations_in,
     attribute_types,
     class_of,

@@ -18,8 +18,8 @@ from traceback import walk_tb
 from types import SimpleNamespace
 from typing import Any, Final, Literal, get_origin
 
-from tfraft.objects.forms import ATOMS
-from tfraft.objects.records import (
+from tfraft.objects.values.forms import ATOMS
+from tfraft.objects.values.records import (
     declared_names,
     fields_of,
     is_model,

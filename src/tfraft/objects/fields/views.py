@@ -27,9 +27,10 @@ from types import CodeType
 from typing import Any, Self, SupportsIndex
 
 from tfraft.errors import TypeMismatch
-from tfraft.objects.entries import MISSING, FieldEntries
-from tfraft.objects.keys import KeyCodec, KeyFinder
-from tfraft.objects.values import ValueCodec
+from tfraft.objects.fields.entries import MISSING, FieldEntries
+from tfraft.objects.fields.key_finder import KeyFinder
+from tfraft.objects.values.codec import ValueCodec
+from tfraft.objects.values.keys import KeyCodec
 
 
 class _View:

@@ -9,85 +9,20 @@ value there are members of groups (see `entries`), and one hash has the number o
 """
 
 import os
-from collections import Counter, deque
+from collections import Counter
 from collections.abc import (
     Callable,
-    Collection,
     Hashable,
-    ItemsView,
     Iterable,
-    Iterator,
     Mapping,
-    MappingView,
-    ValuesView,
 )
 from functools import cached_property
-from itertools import chain
-from typing import Any, Final
+from typing import Any
 
 from tfraft.errors import CommandError
-from tfraft.objects.forms import ATOMS, STAND_INS
-from tfraft.objects.hashes import ChangedHash
-from tfraft.objects.hooks import Originals
-from tfraft.objects.records import declared_names, fields_of, is_frozen, other_attributes_of, reader_of
-
-MUTABLE: Final = (list, dict, set, deque, bytearray)
-_CONTAINERS: Final = (*MUTABLE, tuple, frozenset, *STAND_INS, MappingView)
-
-
-def has_parts(value: Any) -> bool:
-    """Whether a value, or something in it, may be changed in place."""
-    if type(value) in ATOMS:
-        return False
-    return declared_names(value.__class__) is not None or isinstance(value, _CONTAINERS)
-
-
-def mutables_in(value: Any, found: list[Any] | None = None) -> list[Any]:
-    """All objects in a value that can be changed in place, including itself, as often as they occur."""
-    found, cls = [] if found is None else found, value.__class__
-    if cls is list:
-        parts, is_mutable = value, True
-    elif (values_of := reader_of(cls)) is not None:
-        parts, is_mutable = values_of(value) or fields_of(value).values(), not is_frozen(cls)
-    else:
-        parts, is_mutable = _parts_of(value), isinstance(value, MUTABLE)
-    if is_mutable:
-        found.append(value)
-    if not ATOMS.issuperset(map(type, parts)):
-        for part in parts:
-            if type(part) not in ATOMS:
-                mutables_in(part, found)
-    return found
-
-
-def _parts_of(container: Any) -> Collection[Any]:
-    if isinstance(container, dict):
-        return container.values()
-    if isinstance(container, (list, tuple, deque, ValuesView, ItemsView)):
-        return container
-    if type(container) in STAND_INS:
-        return list(container.values() if isinstance(container, Mapping) else container)
-    return ()
-
-
-def paths_in(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
-    """A value and all that is in it, except atoms, each with its path."""
-    yield path, value
-    is_record = declared_names(value.__class__) is not None
-    for label, part in fields_of(value).items() if is_record else enumerate(_parts_of(value)):
-        if type(part) not in ATOMS:
-            yield from paths_in(part, f"{path}/{label}")
-
-
-def contents_of(value: Any) -> list[Any]:
-    """What is directly in a mutable object. Parts that have parts count by their identity."""
-    if declared_names(value.__class__) is not None:
-        others = [(name, id(one), [one]) for name, one in other_attributes_of(value).items()]
-        return [*contents_of(fields_of(value)), *others, *sorted(getattr(value, "__pydantic_fields_set__", ()))]
-    if isinstance(value, set):
-        return [frozenset(value), sorted(id(member) for member in value if type(member) not in ATOMS)]
-    parts = chain.from_iterable(value.items()) if isinstance(value, Mapping) else value
-    return [(id(part), [part]) if mutables_in(part) else repr(part) for part in parts]
+from tfraft.objects.fields.hashes import ChangedHash
+from tfraft.objects.values.hooks import Originals
+from tfraft.objects.values.mutables import contents_of
 
 
 class Sharing:

@@ -15,9 +15,9 @@ from typing import Annotated, Any, Final, Literal, Union, get_args, get_origin
 
 import msgspec
 
-from tfraft.objects.hooks import converted, default_of_field, kept_as_it_is, parts_in, run_hooks
-from tfraft.objects.records import json_names, model_as_json, model_from_json, set_attribute, set_derived
-from tfraft.objects.type_parts import is_union, unwrapped
+from tfraft.objects.values.hooks import converted, default_of_field, kept_as_it_is, parts_in, run_hooks
+from tfraft.objects.values.records import json_names, model_as_json, model_from_json, set_attribute, set_derived
+from tfraft.objects.values.type_parts import is_union, unwrapped
 
 _TIMES: Final[dict[str, type]] = {
     **dict.fromkeys(("FutureDatetime", "PastDatetime"), datetime),

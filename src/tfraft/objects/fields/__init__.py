@@ -1,0 +1,1 @@
+"""The fields of an object during a call, and the hashes in which they are stored."""

@@ -1,0 +1,149 @@
+"""Finds the entry for a key that may have many names (see `values/keys.py`).
+
+Such a key has an *identity*, which is the same for equal keys. An index leads from there to the name, unless the two
+are the same.
+"""
+
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from datetime import UTC, date, datetime, time
+from functools import cached_property
+from itertools import chain, islice
+from typing import Any, Final
+
+from tfraft.errors import TypeMismatch
+from tfraft.objects.fields.entries import FieldEntries
+from tfraft.objects.fields.hashes import ChangedHash
+from tfraft.objects.fields.layout import other_type
+from tfraft.objects.values.codec import encode_unchecked
+from tfraft.objects.values.keys import KeyCodec, in_one_form, mark_in, parts_of
+from tfraft.objects.values.records import compared_names, declared_names
+
+MAX_INDEXED_LATER: Final = 20_000
+"""How many keys are indexed in a field that was stored without an index. Others are found only by their name."""
+
+_IS_COMPLETE: Final = b""
+"""This member of an index says that it has been built."""
+
+
+class _OwnEquality(Exception):
+    """Only the class of a key can tell which keys are equal."""
+
+
+def _compared(part: Any) -> Any:
+    if isinstance(part, bool) or (isinstance(part, float) and part.is_integer()):
+        return int(part)
+    if isinstance(part, time) and part.utcoffset() is not None:
+        return datetime.combine(date(2000, 1, 2), part).astimezone(UTC)
+    if isinstance(part, list):
+        return in_one_form(tuple(part), _compared)
+    if declared_names(part.__class__) is None:
+        return part
+    names = compared_names(part.__class__)
+    if names is None:
+        raise _OwnEquality
+    return {name: in_one_form(getattr(part, name), _compared) for name in names}
+
+
+class KeyFinder:
+    """Finds the entries of one field among its `entries`. `open_index` returns the index of that field."""
+
+    def __init__(self, codec: KeyCodec, entries: FieldEntries, open_index: Callable[[], ChangedHash]) -> None:
+        self._codec, self._entries, self._names, self._open_index = codec, entries, entries.data, open_index
+        self._is_checked = not codec.has_records
+        if codec.is_plain or codec.is_text:
+            self.find = codec.name_of  # type: ignore[method-assign]  # Such keys have only one name.
+
+    def find(self, key: Any) -> bytes:
+        """The name of the entry whose key equals `key`; if there is none, the name for a new one."""
+        name = self._codec.name_of(key)
+        if name in self._names:
+            return name
+        if not self._is_checked:
+            self._check_first()
+        found = self._lookup(key, name)
+        if found is None and self._entries.has_old_names and mark_in(name):
+            found = self._lookup_without_zones(key)
+        return found or name
+
+    def add(self, key: Any, name: bytes) -> None:
+        """Note a new entry, after `find` has returned its name."""
+        if self._is_indexed(key):
+            try:
+                self._add_to(self._index, name)
+            except _OwnEquality:
+                self._by_equality[key] = name
+
+    def remove(self, key: Any, name: bytes) -> None:
+        """Note that an entry is gone."""
+        if self._is_indexed(key):
+            with suppress(_OwnEquality):
+                self._index.update_to(self._identity(name), None)
+
+    def clear(self) -> None:
+        """Note that all entries are gone."""
+        if self._codec.has_many_names:
+            self._open_index().clear()
+            vars(self).pop("_index", None)
+
+    def _lookup(self, key: Any, name: bytes) -> bytes | None:
+        others = self._other_names(key, name) if self._codec.has_many_names else ()
+        return next(filter(self._names.__contains__, chain([name], others)), None)
+
+    def _lookup_without_zones(self, key: Any) -> bytes | None:
+        """Release 0.2 has stored an unclear time without a mark, and without a note on its zone."""
+        key = self._codec.key_of(encode_unchecked(key))
+        found = self._lookup(key, self._codec.name_of(key))
+        return None if found is None or self._entries.note_of(found).key else found
+
+    def _check_first(self) -> None:
+        """If a record in the keys has changed its attributes, stored keys would seem to be missing."""
+        first, is_found = next(iter(self._names), b""), True
+        with suppress(TypeMismatch):  # There may be none, and during a migration, the old entries may have any type.
+            key = self._codec.key_of(first)
+            is_found = self._lookup(key, self._codec.name_of(key) + mark_in(first)) is not None
+        if not is_found:
+            raise other_type(self._codec.name, "with another type")
+        self._is_checked = True
+
+    def _is_indexed(self, key: Any) -> bool:
+        return self._codec.has_many_names and not (key is None or isinstance(key, str | int | float))
+
+    def _other_names(self, key: Any, name: bytes) -> Iterator[bytes]:
+        if isinstance(key, int | float):
+            whole = int(key)
+            numbers = [whole, *([float(whole)] if abs(whole) < 1e308 else []), bool(whole), -0.0]
+            yield from (encode_unchecked(number) for number in numbers if number == key)
+        elif self._is_indexed(key):
+            try:
+                yield (identity := self._identity(name))
+                yield self._index.get(identity, name)
+            except _OwnEquality:
+                yield self._by_equality.get(key, name)
+
+    def _identity(self, name: bytes) -> bytes:
+        key = self._codec.key_of(name)
+        identity = in_one_form(key, _compared)
+        if self._codec.has_union_of_records:
+            classes = sorted(
+                type(part).__name__ for part in parts_of(key) if declared_names(part.__class__) is not None
+            )
+            identity = [identity, *classes] if classes else identity
+        return encode_unchecked(identity) + mark_in(name)
+
+    def _add_to(self, index: ChangedHash, name: bytes) -> None:
+        identity = self._identity(name)
+        index.update_to(identity, None if identity == name else name)
+
+    @cached_property
+    def _index(self) -> ChangedHash:
+        index = self._open_index()
+        if _IS_COMPLETE not in index:
+            for name in islice(self._names, MAX_INDEXED_LATER):
+                self._add_to(index, name)
+            index[_IS_COMPLETE] = b""
+        return index
+
+    @cached_property
+    def _by_equality(self) -> dict[Any, bytes]:
+        return {self._codec.key_of(name): name for name in self._names}

@@ -1,0 +1,1 @@
+"""How values are checked against their types, encoded as JSON, and decoded again."""

@@ -1,0 +1,131 @@
+"""The keys of mappings and the members of sets. Keys that are equal in Python must find the same entry.
+
+The *name* of an entry is the JSON of its key, with decimals and times in one form. For most types, equal keys then have
+the same name. A number is looked for under each of its few names. Other keys, such as a dataclass with a `Decimal`, may
+have any number of names (see `fields/key_finder.py`).
+
+A local time that a change of the clocks repeats or skips is *unclear*. In Python, it equals only the same reading of
+the clock in the same zone, whatever its `fold`. So it is named by its first fold, and a *mark* of white space after the
+JSON keeps it apart from other times at that moment.
+"""
+
+from collections.abc import Callable, Hashable, Iterator
+from dataclasses import fields, is_dataclass
+from datetime import UTC, datetime
+from decimal import MAX_PREC, Context, Decimal
+from typing import Any, Final
+from zlib import crc32
+
+from msgspec import inspect, structs
+
+from tfraft.errors import TypeMismatch
+from tfraft.objects.values.codec import ValueCodec, encode_unchecked, types_in
+from tfraft.objects.values.forms import Form
+from tfraft.objects.values.records import compared_names, declared_names, set_attribute
+
+_MARK_DIGITS: Final = bytes.maketrans(b"01", b" \t")
+_RECORDS: Final = (inspect.DataclassType, inspect.StructType)
+_WITH_MANY_NAMES: Final = (inspect.AnyType, inspect.CustomType, inspect.FloatType, inspect.UnionType, inspect.TimeType)
+_WITH_ONE_FORM: Final = (inspect.DecimalType, inspect.DateTimeType, inspect.FrozenSetType)
+
+
+class KeyCodec(ValueCodec):
+    """The keys of a mapping. Text has no quotes, so that Redis clients see `ada`, not `"ada"`."""
+
+    def __init__(self, name: str, annotation: Any) -> None:
+        super().__init__(name, annotation)
+        self.is_plain = self._plain_type is not None
+        self.is_text = isinstance(self.info, inspect.StrType)
+        types = list(types_in(self.info))
+        records = [one.cls for one in types if isinstance(one, _RECORDS)]
+        self.has_records = bool(self.records) or any(isinstance(one, inspect.CustomType) for one in types)
+        self.has_union_of_records = self._decode_at_once is None
+        loose = (*_WITH_MANY_NAMES, *_WITH_ONE_FORM) if records else _WITH_MANY_NAMES
+        self.has_many_names = any(isinstance(one, loose) for one in types) or any(
+            compared_names(cls) != declared_names(cls) for cls in records
+        )
+
+    def name_of(self, key: Any) -> bytes:
+        """Raises TypeMismatch."""
+        if type(key) is self._plain_type and (text := str(key)).isascii():  # Saves a tenth of a typical call.
+            return text.encode()
+        data, form = self.encode(key)
+        if not isinstance(key, Hashable) or (declared_names(key.__class__) is not None and _is_by_identity(key)):
+            raise TypeMismatch(f"{self.name} must be hashable by its value, unlike a `{type(key).__name__}`")
+        if self.is_text and isinstance(key, str):
+            return key.encode()
+        if mark := _mark_of(key) if form else b"":
+            data = encode_unchecked(self.decode(data, form and _with_first_folds(form)))
+        read = self.decode(data)
+        if not self.has_its_classes(read, form):
+            raise TypeMismatch(f"{self.name}: the records of a union in a key need attributes that tell them apart")
+        if self.has_records:
+            _set_defaults(read)
+        return encode_unchecked(in_one_form(read)) + mark
+
+    def key_of(self, name: bytes) -> Any:
+        """The key with this name. Raises TypeMismatch."""
+        return str(name, "utf-8") if self.is_text else _hashable(self.decode(name))
+
+    def original_of(self, key: Any, name: bytes) -> str:
+        """What `unpack` needs to return `key`; nothing if `key_of` does that."""
+        if self.is_text or type(key) is self._plain_type:
+            return ""
+        packed = self.pack(key)
+        return "" if packed == name else packed.decode()
+
+
+def parts_of(key: Any) -> Iterator[Any]:
+    """A key, and all that is in it and counts for its equality."""
+    yield key
+    names = declared_names(key.__class__)
+    parts = key if isinstance(key, tuple | frozenset) else ()
+    for part in [getattr(key, name) for name in compared_names(key.__class__) or names] if names else parts:
+        yield from parts_of(part)
+
+
+def _set_defaults(key: Any) -> None:
+    """msgspec leaves a missing attribute of a dataclass to its class, and then omits it from the JSON."""
+    for record in filter(is_dataclass, parts_of(key)):
+        for field in fields(record):
+            if field.init:
+                set_attribute(record, field.name, getattr(record, field.name))
+
+
+def _mark_of(key: Any) -> bytes:
+    times = (part for part in parts_of(key) if isinstance(part, datetime))
+    unclear = [one for one in times if one.replace(fold=0).utcoffset() != one.replace(fold=1).utcoffset()]
+    readings = sorted(f"{one.tzinfo} {one.replace(tzinfo=None)}" for one in unclear)
+    return f"{crc32(repr(readings).encode()):032b}".encode().translate(_MARK_DIGITS) if unclear else b""
+
+
+def mark_in(name: bytes) -> bytes:
+    return name[len(name.rstrip()) :]
+
+
+def _with_first_folds(form: Form) -> Form:
+    parts = {label: _with_first_folds(part) for label, part in form.parts.items()}
+    return structs.replace(form, detail=[form.detail[0], 0] if form.type == "zone" else form.detail, parts=parts)
+
+
+def _is_by_identity(record: Any) -> bool:
+    return bool(hash(record) == object.__hash__(record))
+
+
+def _hashable(key: Any) -> Any:
+    return tuple(map(_hashable, key)) if type(key) is list else key
+
+
+def in_one_form(key: Any, other: Callable[[Any], Any] = lambda key: key) -> Any:
+    """The form in which a key is named. `other` converts the parts that are not known here."""
+    match key:
+        case Decimal():
+            return Decimal(f"{key.normalize(Context(prec=MAX_PREC)) or Decimal():f}")
+        case datetime() if key.tzinfo is not None:
+            return key.astimezone(UTC)
+        case tuple():
+            return [in_one_form(part, other) for part in key]
+        case frozenset():
+            return sorted((in_one_form(part, other) for part in key), key=encode_unchecked)
+        case _:
+            return other(key)
