@@ -5,7 +5,7 @@ import sys
 import tomllib
 from collections.abc import Iterable
 from contextlib import suppress
-from importlib.metadata import PackageNotFoundError, requires, version
+from importlib.metadata import PackageNotFoundError, packages_distributions, requires, version
 
 import pytest
 from packaging.requirements import Requirement
@@ -111,3 +111,47 @@ def test_lowest_constraints_have_each_dependency_at_its_lower_bound():
         if bound.operator == ">="
     }
     assert {name: lowest.get(name) for name in bounds} == bounds
+
+
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+PART_OF_NAMESPACE = {
+    "google.protobuf": "protobuf",
+    "opentelemetry.exporter": "opentelemetry-exporter-otlp-proto-http",
+    "opentelemetry.sdk": "opentelemetry-sdk",
+    "opentelemetry.trace": "opentelemetry-api",
+}
+"""Several distributions share the first part of these names."""
+BROUGHT_BY_USERS = {"pydantic", "pydantic-core", "pytest"}
+"""Imported only for programs that use them: for their models, and for the contract tests of their adapters."""
+WITH_PRIVATE_INTERFACE = ("hiredis", "lupa", "msgspec", "uvicorn")
+"""We rely on more than these packages document."""
+
+
+def imported_modules():
+    """The modules of other packages that the source imports, also inside functions."""
+    statements = set()
+    for file in (ROOT / "src").rglob("*.py"):
+        # Parsing all files would take seconds.
+        found = re.findall(r"^ *(from [\w.]+ import|import [\w.]+)\b", file.read_text(encoding="utf-8"), re.MULTILINE)
+        statements.update(found)
+    modules = {statement.split()[1] for statement in statements}
+    return {module for module in modules if module.partition(".")[0] not in {"", "tfraft", *sys.stdlib_module_names}}
+
+
+@pytest.mark.ci
+def test_every_imported_package_is_declared():
+    extras = [text for name, texts in PROJECT["optional-dependencies"].items() if name != "dev" for text in texts]
+    declared = {canonicalize_name(Requirement(text).name) for text in PROJECT["dependencies"] + extras}
+    installed = packages_distributions()
+    imported = set()
+    for module in imported_modules():
+        parts = module.split(".")
+        usual = installed.get(parts[0], parts)[0]
+        imported.add(canonicalize_name(PART_OF_NAMESPACE.get(".".join(parts[:2]), usual)))
+    assert imported - declared - BROUGHT_BY_USERS == set()
+
+
+def test_dependencies_whose_private_interface_we_use_have_an_upper_bound():
+    requirements = map(Requirement, PROJECT["dependencies"])
+    bounded = {one.name for one in requirements if any(bound.operator == "<" for bound in one.specifier)}
+    assert set(WITH_PRIVATE_INTERFACE) - bounded == set()

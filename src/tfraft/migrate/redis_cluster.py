@@ -10,12 +10,12 @@ from typing import Any, Final
 
 import redis
 from redis import exceptions
-from redis.crc import REDIS_CLUSTER_HASH_SLOTS, key_slot
 
 from tfraft.errors import CommandError, DataError, MoveFailed, SettingError
 from tfraft.migrate.endpoint import KeyCount, Replies, code_of
 from tfraft.migrate.parts import Words, as_dict
 from tfraft.migrate.redis_endpoint import RedisEndpoint, RedisSide, url_of
+from tfraft.resp.protocol.slots import SLOTS, slot_of
 from tfraft.terminal.escapes import quoted
 
 _Step = tuple[int, Words]
@@ -105,7 +105,7 @@ class RedisClusterEndpoint(RedisSide):
                 return [self._step(words)], _first
 
     def _step(self, words: Words) -> _Step:
-        return self._owners[key_slot(words[2 if words[0] in _KEY_IS_THIRD else 1])], words
+        return self._owners[slot_of(words[2 if words[0] in _KEY_IS_THIRD else 1])], words
 
     def _scan(self, words: Words) -> _Plan:
         """Scans one master after the other. A cursor is the number of a master, a colon, and the cursor there."""
@@ -146,7 +146,7 @@ def _find_owners(seed: RedisEndpoint, name: str) -> list[tuple[str, int]]:
     try:
         with closing(redis.RedisCluster(**_for_client(seed.options), require_full_coverage=True)) as client:
             slots = client.nodes_manager.slots_cache
-            masters = (slots[slot][0] for slot in range(REDIS_CLUSTER_HASH_SLOTS))
+            masters = (slots[slot][0] for slot in range(SLOTS))
             # With `cluster-preferred-endpoint-type unknown-endpoint`, all have the host at which the seed was reached.
             return [(master.host or seed.options["host"], int(master.port)) for master in masters]
     except (exceptions.RedisClusterException, exceptions.RedisError, OSError) as error:

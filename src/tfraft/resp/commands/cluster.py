@@ -6,7 +6,6 @@ replicas. Servers that have no port for Redis clients or do not answer are left 
 """
 
 import hashlib
-from binascii import crc_hqx
 from collections.abc import Callable, Mapping
 
 from tfraft.core.configuration import ServerId
@@ -15,6 +14,7 @@ from tfraft.record import record
 from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.declaration import Declarations, DelayedReply
 from tfraft.resp.protocol.answers import cluster_down
+from tfraft.resp.protocol.slots import SLOTS, slot_of
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.rank import Rank
 from tfraft.store import replies
@@ -22,7 +22,7 @@ from tfraft.store import replies
 command = Declarations("cluster")
 command.container("CLUSTER", "A container for Redis Cluster commands. The whole cluster is one shard.")
 
-_LAST_SLOT = 16383
+_LAST_SLOT = SLOTS - 1
 _EVERYWHERE = ("", "0.0.0.0", "::")
 
 
@@ -81,10 +81,7 @@ def keyslot(client: ClientState, args: list[bytes]) -> bytes:
     """Return the hash slot of a key.
 
     If the key has a hash tag in braces, only the tag counts."""
-    key = args[2]
-    _, _, tag = key.partition(b"{")
-    tag, brace, _ = tag.partition(b"}")
-    return replies.integer(crc_hqx(tag if tag and brace else key, 0) & _LAST_SLOT)
+    return replies.integer(slot_of(args[2]))
 
 
 @command("CLUSTER NODES", arity=2, flags="stale", rank=Rank.READ)
