@@ -12,6 +12,7 @@ from textwrap import dedent
 from typing import Any, get_args
 
 import tfraft
+from tests.upgrade.public_names import public_names as released_or_listed
 
 FIRST = ("aconnect", "connect", "AsyncClient", "Client")
 """Most readers look for these."""
@@ -76,7 +77,7 @@ def methods_of(kind: type) -> Iterator[tuple[str, Any]]:
     for name in dir(kind):
         member = inspect.getattr_static(kind, name, None)
         function = getattr(member, "fget", None) or getattr(member, "__func__", member)
-        if not name.startswith("_") and is_ours(function):
+        if is_ours(function) and f"tfraft.{kind.__name__}.{name}" in released_or_listed():
             yield name, function
 
 

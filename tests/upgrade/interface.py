@@ -1,7 +1,7 @@
 """The released interface: all names that programs and scripts rely on, as plain data.
 
 `python -m tests.upgrade.interface COMMIT` writes COMMIT.interface.json before a release. test_interface.py checks
-that each later version still offers all of it.
+that each later version still offers all of it. A Python name is recorded only if it is public: see public_names.py.
 """
 
 import inspect
@@ -13,6 +13,7 @@ from importlib import import_module
 
 import typer
 
+from tests.upgrade.public_names import public_names
 from tests.upgrade.releases import HERE
 from tfraft.cli.app import app
 from tfraft.dashboard.metrics import METRICS
@@ -34,7 +35,7 @@ def interface():
     """All public names, sorted, so that two versions can be compared."""
     commands = [name.decode().upper() for name in (*CONNECTION_COMMANDS, *COMMANDS)]
     return {
-        "python": {name: members_of(import_module(name)) for name in DOCUMENTED_MODULES},
+        "python": {name: public_members_of(import_module(name)) for name in DOCUMENTED_MODULES},
         "command line": options_of(typer.main.get_command(app), "tf-raft"),
         "settings": sorted(inspect.signature(ServeSettings).parameters),
         "routes": {path: sorted(methods) for path, methods in sorted(description()["paths"].items())},
@@ -43,8 +44,14 @@ def interface():
     }
 
 
+def public_members_of(module):
+    """Those of `members_of` that have been released, or are listed for the next release."""
+    members = members_of(module)
+    return {name: members[name] for name in members if f"{module.__name__}.{name}" in public_names()}
+
+
 def members_of(module):
-    """All public functions and classes of a module with their parameters, and the methods of the classes."""
+    """The functions and classes of a module with their parameters, and the members of the classes, without `_` ones."""
     own = [name for name, value in vars(module).items() if getattr(value, "__module__", None) == module.__name__]
     found = {}
     for name in sorted(getattr(module, "__all__", [name for name in own if not name.startswith("_")])):

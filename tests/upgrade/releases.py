@@ -32,7 +32,13 @@ class Release(NamedTuple):
         extract(io.BytesIO(done.stdout), directory)
 
 
-RELEASES = (Release("1eab1ef", "0.1.0", 1), Release("94f19aab", "0.1.0", 2), Release("d5fd09ed", "0.2.0", 4))
+RELEASES = (
+    Release("1eab1ef", "0.1.0", 1),
+    Release("94f19aab", "0.1.0", 2),
+    Release("d5fd09ed", "0.2.0", 4),
+    Release("d258b337", "0.3.0", 4),
+    Release("9c916b74", "0.3.0", 5),
+)
 """Each has two files here, named after its commit: see `keep.py` and `interface.py`."""
 
 

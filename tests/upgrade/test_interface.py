@@ -5,7 +5,9 @@ import re
 
 import pytest
 
-from tests.upgrade.interface import interface
+import tfraft
+from tests.upgrade.interface import interface, public_members_of
+from tests.upgrade.public_names import listed_names, public_names
 from tests.upgrade.releases import HERE, RELEASES
 from tfraft import __version__
 
@@ -73,6 +75,21 @@ def test_released_settings_and_commands_still_exist(released, part, current):
 @pytest.mark.parametrize("released", RELEASED)
 def test_released_metrics_keep_their_types(released, current):
     assert {name: current["metrics"].get(name) for name in released["metrics"]} == released["metrics"]
+
+
+def test_new_method_is_not_recorded_unless_it_is_listed(monkeypatch):
+    monkeypatch.setattr(tfraft.Store, "new_method", lambda self: None, raising=False)
+    assert "Store.new_method" not in public_members_of(tfraft)
+
+
+def test_each_name_that_is_listed_for_the_next_release_exists(current):
+    recorded = {f"{module}.{name}" for module, names in current["python"].items() for name in names}
+    assert listed_names() - recorded == set()
+
+
+def test_each_name_that_the_package_exports_is_public():
+    """Add a new one to public_names.txt, with those of its members that users may rely on."""
+    assert {f"tfraft.{name}" for name in tfraft.__all__} - public_names() == set()
 
 
 @pytest.mark.parametrize("release", RELEASES, ids=str)
