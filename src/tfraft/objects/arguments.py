@@ -7,12 +7,13 @@ import msgspec
 from tfraft.errors import TypeMismatch
 from tfraft.objects.calls import Extras
 from tfraft.objects.definition import RESULT, MethodSignature
+from tfraft.objects.deploys.comparison import can_be_dropped, conflict_between, missing_from
 from tfraft.objects.deploys.needs import Needs
 from tfraft.objects.fields.hashes import Keyspace
 from tfraft.objects.raised import encode_error
 from tfraft.objects.values.codec import SEPARATOR, ValueCodec, encode_unchecked
 from tfraft.objects.values.losses import dropped_from, is_within
-from tfraft.objects.values.shapes import Shape, can_be_dropped, conflict_between, missing_from, part_of
+from tfraft.objects.values.shapes import Shape, part_of
 from tfraft.store.failures import CommandFailed
 
 _ARGUMENTS: Final = ValueCodec("the arguments", dict[str, msgspec.Raw])

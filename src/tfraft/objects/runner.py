@@ -27,6 +27,7 @@ from tfraft.errors import CommandError, ResultUnknown, SettingError, TypeMismatc
 from tfraft.objects.arguments import are_same_arguments, checked_arguments, extras_in, remembered_arguments
 from tfraft.objects.calls import PROBE
 from tfraft.objects.definition import RESULT, MethodSignature, ObjectType, ReplicatedBase, type_of
+from tfraft.objects.deploys.comparison import conflict_between
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.needs import Needs
 from tfraft.objects.fields.hashes import Keyspace
@@ -35,7 +36,7 @@ from tfraft.objects.fields.state import PREFIX, ObjectState, stored_schema
 from tfraft.objects.raised import encode_error
 from tfraft.objects.user_code import Overdue, UserCode
 from tfraft.objects.values.codec import SEPARATOR
-from tfraft.objects.values.shapes import conflict_between, part_of
+from tfraft.objects.values.shapes import part_of
 from tfraft.store import codec, registry, replies
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed

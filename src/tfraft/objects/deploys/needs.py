@@ -22,13 +22,14 @@ import msgspec
 
 from tfraft.objects.calls import PROBE
 from tfraft.objects.definition import DeclaredField, MethodSignature, ObjectType
+from tfraft.objects.deploys.comparison import can_be_dropped, missing_from
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.fields.hashes import Keyspace
 from tfraft.objects.fields.state import conflict_in, has_data, stored_schema, stored_shapes
 from tfraft.objects.fields.stored_shapes import differing_fields, shapes_in
 from tfraft.objects.raised import encode_error
 from tfraft.objects.values.codec import SEPARATOR, ValueCodec, encode_unchecked
-from tfraft.objects.values.shapes import Shape, can_be_dropped, missing_from
+from tfraft.objects.values.shapes import Shape
 from tfraft.record import record
 from tfraft.store import codec, replies
 from tfraft.store.arguments import to_integer

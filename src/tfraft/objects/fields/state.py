@@ -18,6 +18,7 @@ from typing import Any, Final
 
 from tfraft.errors import CommandError, TypeMismatch
 from tfraft.objects.definition import DeclaredField, MethodSignature, ObjectType
+from tfraft.objects.deploys.comparison import conflict_between
 from tfraft.objects.fields.entries import FieldEntries
 from tfraft.objects.fields.hashes import ChangedHash, Keyspace
 from tfraft.objects.fields.key_finder import KeyFinder
@@ -30,7 +31,6 @@ from tfraft.objects.values.codec import ValueCodec, encode_unchecked
 from tfraft.objects.values.forms import Altered, Form, check_factory, container_form, restored
 from tfraft.objects.values.mutables import mutables_in
 from tfraft.objects.values.records import is_cached
-from tfraft.objects.values.shapes import conflict_between
 from tfraft.store.types.values import HashValue
 
 PREFIX: Final = b"tf-raft:object:"

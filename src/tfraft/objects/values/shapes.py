@@ -8,18 +8,20 @@ stand for another member, and pydantic reads "007" as 7. The *shape* of a type l
     wish.status=2       a member of an enum, or a literal
     wish|Booked         a record in a union, which also has paths of its own
     wish#Wish           the name of a record, which counts only when its place becomes a union
+    wish.price!cost     the attribute is `NotRenamedFrom("cost")`
 
 Each path has a list of what the JSON means there, if it does not say so itself: the names of a member whose value is
-not text, the position in a named tuple, or the key in a struct.
+not text, the position in a named tuple, or the key in a struct. `deploys/comparison.py` compares two shapes.
 """
 
 import hashlib
 import re
 from collections import deque
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, MutableSequence, MutableSet, Sequence, Set
 from enum import Enum, EnumType
 from typing import Any, Final, Literal, get_args
 
+from tfraft.objects.values.markers import NotRenamedFrom
 from tfraft.objects.values.records import is_model, json_names
 from tfraft.objects.values.type_parts import (
     attribute_types,
@@ -36,31 +38,37 @@ Shape = dict[str, list[str]]
 MAX_PATHS: Final = 10_000
 """Records that refer to each other can have millions of paths. The longest ones are left out."""
 
-_CHANGED_BY: Final = {
-    "str": ("int", "float", "bool", "bytes", "bytes in a model"),
-    "int": ("bool", "datetime", "date", "timedelta"),
-    "bytes": ("str", "bytes in a model"),
-    "bytes in a model": ("str", "bytes"),
-    "Decimal": ("float", "int"),
-    "datetime": ("date",),
-    "list": ("set", "frozenset"),
+_KINDS: Final = {
+    *("NoneType", "bool", "int", "float", "Decimal", "str", "bytes", "UUID"),
+    *("datetime", "date", "time", "timedelta", "list", "set", "frozenset"),
 }
-"""For a kind of value, those that may accept its JSON, but make something else of it."""
-_KINDS: Final = {"NoneType", "UUID", "time", *_CHANGED_BY, *(one for some in _CHANGED_BY.values() for one in some)}
 
 
 def shape_of(root: str, annotation: Any) -> Shape:
     """The shape of a type, whose paths start with `root`."""
     shape: Shape = {}
+    for path, part, outer in _places_in(root, annotation):
+        for suffix, meanings in _entries_of(part, outer):
+            shape[path + suffix] = sorted({*shape.get(path + suffix, ()), *meanings})
+        if len(shape) >= MAX_PATHS:
+            break
+    return shape
+
+
+def annotation_at(root: str, annotation: Any, path: str) -> Any:
+    """The declared type of the attribute with this path in the `shape_of` a type."""
+    return next(unwrapped(part)[0] for found, part, _ in _places_in(root, annotation) if found == path)
+
+
+def _places_in(root: str, annotation: Any) -> Iterator[tuple[str, Any, tuple[Any, ...]]]:
+    """A type and those in it, the outermost first. Each comes with its path, and the types around it."""
     remaining: deque[tuple[str, Any, tuple[Any, ...]]] = deque([(root, annotation, ())])
-    while remaining and len(shape) < MAX_PATHS:
+    while remaining:
         path, wrapped, outer = remaining.popleft()
+        yield path, wrapped, outer
         one, _ = unwrapped(wrapped)
         if one not in outer:
-            for suffix, meanings in _entries_of(one, outer):
-                shape[path + suffix] = sorted({*shape.get(path + suffix, ()), *meanings})
             remaining += ((path + suffix, part, (*outer, one)) for suffix, part in _parts_of(one))
-    return shape
 
 
 def digest_of(shape: Shape) -> str:
@@ -70,7 +78,12 @@ def digest_of(shape: Shape) -> str:
 
 def part_of(shape: Shape, roots: Collection[str]) -> Shape:
     """The paths that start with one of these roots."""
-    return {path: one for path, one in shape.items() if re.split(r"[.:=|#\[]", path, maxsplit=1)[0] in roots}
+    return {path: one for path, one in shape.items() if root_of(path) in roots}
+
+
+def root_of(path: str) -> str:
+    """The field or the parameter with which a path starts."""
+    return re.split(r"[.:=|#!\[]", path, maxsplit=1)[0]
 
 
 def is_outer_kind(path: str) -> bool:
@@ -78,13 +91,14 @@ def is_outer_kind(path: str) -> bool:
     return re.match(r"[^.=|]*:", path) is not None
 
 
-def can_be_dropped(path: str) -> bool:
-    """Whether a class that lacks this path would silently lose data. A missing member or kind makes it raise."""
-    return re.search("[:=#]", path) is None
-
-
-def _entries_of(annotation: Any, outer: tuple[Any, ...]) -> Iterator[tuple[str, list[str]]]:
+def _entries_of(wrapped: Any, outer: tuple[Any, ...]) -> Iterator[tuple[str, list[str]]]:
     """What the shape has of the type itself, which is within the `outer` ones."""
+    annotation, metadata = unwrapped(wrapped)
+    for marker in metadata:
+        if isinstance(marker, NotRenamedFrom):
+            yield from ((f"!{name}", []) for name in marker.names)
+    if annotation in outer:
+        return
     cls = class_of(annotation)
     if isinstance(cls, EnumType):
         members: Mapping[str, Any] = cls.__members__
@@ -100,6 +114,10 @@ def _entries_of(annotation: Any, outer: tuple[Any, ...]) -> Iterator[tuple[str, 
         yield ":bytes in a model", []  # pydantic does not use Base64.
     elif getattr(cls, "__name__", "") in _KINDS:
         yield f":{cls.__name__}", []
+    elif cls in (tuple, deque, Collection, Sequence, MutableSequence):
+        yield ":list", []
+    elif cls in (Set, MutableSet):
+        yield ":set", []
 
 
 def _entries_of_record(cls: Any, names: list[str]) -> Iterator[tuple[str, list[str]]]:
@@ -137,38 +155,3 @@ def _records_among(union: Any) -> list[tuple[str, Any]]:
     """If a union has several records, each also has a path of its own."""
     records = [*filter(is_record, (unwrapped(one)[0] for one in members_of(union)))]
     return [(f"|{one.__name__}", one) for one in records if len(records) > 1]
-
-
-def missing_from(own: Shape, other: Shape) -> Shape:
-    """The part of `other` that `own` lacks, or gives another meaning."""
-    missing = {path: one for path, one in other.items() if path not in own or _differ(own[path], one)}
-    return {path: one for path, one in missing.items() if not re.search(r"^[^=]*#", path)}
-
-
-def conflict_between(own: Shape, other: Shape) -> str:
-    """Says how `own` would misread the JSON of `other`; empty if it would not."""
-    for path, meanings in other.items():
-        place, mark, name = re.split("([:#]|$)", path, maxsplit=1)
-        taken_for = own[path][:1] if _differ(own.get(path, []), meanings) else []
-        if mark == ":" and path not in own:
-            taken_for = [kind for kind in _CHANGED_BY.get(name, ()) if f"{place}:{kind}" in own]
-        elif mark == "#" and f"{place}|{name}" not in other and "|" not in place:
-            taken_for = [twin for twin in _twins_of(_below(other, place), own, place) if twin != name]
-        if taken_for:
-            what = f"{path} means {meanings[0]}" if meanings else f"{place} is a {name}"
-            return f"{what}, but the other version of the class would take it for {taken_for[0]}"
-    return ""
-
-
-def _twins_of(record: set[str], shape: Shape, place: str) -> list[str]:
-    """The members of the union at `place` that have the same JSON as a record."""
-    members = [path.removeprefix(f"{place}|") for path in shape if path.startswith(f"{place}|")]
-    return [name for name in members if name.isidentifier() and _below(shape, f"{place}|{name}") == record]
-
-
-def _below(shape: Shape, place: str) -> set[str]:
-    return {path.removeprefix(place) for path in shape if path.startswith(f"{place}.")}
-
-
-def _differ(some: list[str], others: list[str]) -> bool:
-    return bool(some and others) and {*some}.isdisjoint(others)
