@@ -1,7 +1,7 @@
 """Replicated: the base class of replicated objects, and the ways to get an instance (see `tfraft.objects`)."""
 
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Generic, Self, TypeVar, cast
 from uuid import UUID
@@ -16,7 +16,7 @@ from tfraft.embedded.node import EmbeddedNode
 from tfraft.errors import SettingError
 from tfraft.objects.calls import Caller, CommandChannel
 from tfraft.objects.definition import ReplicatedBase, type_of
-from tfraft.user_text import items_in
+from tfraft.server.addresses import addresses_in
 
 R = TypeVar("R", bound=ReplicatedBase)
 
@@ -36,10 +36,9 @@ class Replicated(ReplicatedBase):
         return ObjectContext(cls, node.clients, node)
 
     @classmethod
-    def connect(cls, addresses: Mapping[str, str] | str, **options: Any) -> "ObjectContext[Self]":
-        """Like `node`, but only as a client. It takes the arguments of `tfraft.connect`, or members."""
-        each = items_in(addresses) if isinstance(addresses, str) else addresses.values()
-        return ObjectContext(cls, LazyClients(",".join(one.rpartition("=")[2] for one in each), options))
+    def connect(cls, addresses: str | Sequence[str] | Mapping[str, str], **options: Any) -> "ObjectContext[Self]":
+        """Like `node`, but only as a client. It takes the arguments of `tfraft.connect`."""
+        return ObjectContext(cls, LazyClients(",".join(addresses_in(addresses)), options))
 
     @classmethod
     def using(cls, source: Client | AsyncClient | EmbeddedNode | StoreCommands) -> Self:

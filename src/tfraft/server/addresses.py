@@ -2,6 +2,7 @@
 
 import ipaddress
 import re
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from tfraft.adapters.network.wire.names import ADDRESS_PATTERN
@@ -11,13 +12,31 @@ from tfraft.user_text import items_in
 ADDRESS_FORM: Final = "host:port with a port from 1 to 65535, such as 10.0.0.1:7001 or [::1]:7001"
 
 
-def addresses_in(text: str) -> tuple[str, ...]:
-    """The distinct addresses in `host:port,host:port`. Raises SettingError, which quotes the invalid one."""
-    addresses = items_in(text)
-    for address in addresses:
+def addresses_in(given: str | Iterable[str] | Mapping[str, str]) -> tuple[str, ...]:
+    """The distinct addresses in `host:port,host:port`, in a list, or in members: `n1=host:port,…` or a dict.
+
+    Raises SettingError, which quotes the invalid one."""
+    addresses = []
+    for item in _items_of(given):
+        server_id, equals, address = item.partition("=")
+        address = address.strip() if equals and server_id else item
         if not re.fullmatch(ADDRESS_PATTERN, address):
-            raise SettingError(f"{address[:200]!r} is not an address: use {ADDRESS_FORM}")
+            raise SettingError(f"{item[:200]!r} is not an address: use {ADDRESS_FORM}")
+        addresses.append(address)
     return tuple(dict.fromkeys(addresses))
+
+
+def _items_of(given: object) -> list[str]:
+    if isinstance(given, Mapping):
+        texts = list(given.values())
+    elif isinstance(given, Iterable) and not isinstance(given, str | bytes):
+        texts = list(given)
+    else:
+        texts = [given]
+    for text in texts:
+        if not isinstance(text, str):
+            raise SettingError(f"{text!r:.200} is not an address: use a string, {ADDRESS_FORM}")
+    return items_in(",".join(texts))
 
 
 def host_of(address: str) -> str:

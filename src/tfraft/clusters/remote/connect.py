@@ -1,6 +1,6 @@
 """connect and aconnect: create a client of a running cluster from the address of any of its nodes."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -18,7 +18,7 @@ from tfraft.server.addresses import addresses_in
 
 
 async def aconnect(
-    addresses: str | Sequence[str],
+    addresses: str | Sequence[str] | Mapping[str, str],
     *,
     timeout_s: float = 10.0,
     user: str | None = None,
@@ -31,6 +31,8 @@ async def aconnect(
 ) -> AsyncClient:
     """A client of the cluster at `addresses`, "host:port,host:port" or a list; one server that answers is enough.
 
+    The members of an embedded node work, too: "n1=host:port,n2=host:port" or a dict. Their ids are ignored.
+
     Connecting waits at most `timeout_s` for a cluster that is starting, and each call takes at most as long. The client
     follows changes of the leader and the members. If the cluster requires authentication, pass `user` and `password`;
     if it uses TLS, pass the file of the certificate authority, and those of a client certificate if the cluster
@@ -42,12 +44,12 @@ async def aconnect(
     Raises `SettingError` for invalid addresses and missing files, and `Unavailable` if no server answers."""
     settings = CallSettings(timeout_s, decode_responses=decode_responses, once_ttl_s=once_ttl_s)
     credentials = Credentials.of(user, password, tls_ca, tls_cert, tls_key)
-    cluster, close = await open_connection(_seeds_in(addresses), credentials, timeout_s)
+    cluster, close = await open_connection(addresses_in(addresses), credentials, timeout_s)
     return AsyncClient(cluster, replace(settings, usage=Usage.in_this_loop(lambda: cluster.is_closed, close)), close)
 
 
 def connect(
-    addresses: str | Sequence[str],
+    addresses: str | Sequence[str] | Mapping[str, str],
     *,
     timeout_s: float = 10.0,
     user: str | None = None,
@@ -63,13 +65,9 @@ def connect(
     After a fork, the client in the child process opens new connections at its first call, with a session of its own."""
     settings = CallSettings(timeout_s, decode_responses=decode_responses, once_ttl_s=once_ttl_s)
     credentials = Credentials.of(user, password, tls_ca, tls_cert, tls_key)
-    seeds = _seeds_in(addresses)
+    seeds = addresses_in(addresses)
     connection = ForkSafeConnection(partial(open_connection, seeds, credentials, timeout_s))
     return Client(connection, replace(settings, usage=Usage(connection.is_closed_here, connection.close_soon)))
-
-
-def _seeds_in(addresses: str | Sequence[str]) -> Sequence[str]:
-    return addresses_in(addresses if isinstance(addresses, str) else ",".join(addresses))
 
 
 async def open_connection(
