@@ -3,6 +3,7 @@
 Each test runs a program with the address of a server. `child` forks it, and returns the result of the child.
 """
 
+import os
 import sys
 from asyncio import subprocess
 
@@ -40,12 +41,13 @@ client = connect(address)
 def printed_by(program):
     """The output of a program that gets the address of a cluster of one server."""
     printed = []
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("GRPC_")}
 
     async def main():
         async with Hosted("n1") as hosted:
             await hosted.leader()
             process = await subprocess.create_subprocess_exec(
-                sys.executable, "-c", START + program, hosted.address("n1"), stdout=subprocess.PIPE
+                sys.executable, "-c", START + program, hosted.address("n1"), stdout=subprocess.PIPE, env=environment
             )
             output, _ = await process.communicate()
             assert process.returncode == 0
@@ -231,3 +233,33 @@ print(child(lambda: asyncio.run(tfraft.TcpServer().start(None))))
     first, second = printed_by(program).splitlines()
     assert first == second
     assert first.startswith("SettingError: gRPC does not work in a process forked from one that has used it")
+
+
+@pytest.mark.ci
+def test_own_grpc_client_of_the_program_works_in_a_child_beside_ours():
+    program = """
+import grpc
+channels = []
+def ask():
+    channels.append(grpc.insecure_channel(address))
+    try:
+        channels[-1].unary_unary("/no.Service/method")(b"", timeout=15)
+    except grpc.RpcError as error:
+        return error.code().name
+print(ask())
+print(child(lambda: (ask(), client.incr("n"))))
+"""
+    assert printed_by(program) == "UNIMPLEMENTED\n('UNIMPLEMENTED', 1)\n"
+
+
+def test_child_collects_the_garbage_of_a_parent_that_has_used_grpc():
+    program = """
+import gc
+from tfraft.clusters.remote.cluster import RemoteCluster
+async def use_grpc():
+    async with RemoteCluster([address]):
+        pass
+asyncio.run(use_grpc())
+print(child(gc.get_freeze_count) == str(gc.get_freeze_count()))
+"""
+    assert printed_by(program) == "True\n"

@@ -1,9 +1,11 @@
-"""The HTTP server: uvicorn in the event loop of the cluster, without its signal handlers."""
+"""The HTTP server: uvicorn in the event loop of the cluster, without its signal handlers.
+
+The process may be a user's web application that runs on uvicorn, too. So the loggers of uvicorn are left as they are.
+"""
 
 import asyncio
+import logging
 import socket
-from collections.abc import Iterator
-from contextlib import contextmanager
 from functools import partial
 from ssl import SSLContext
 from typing import Any, Final, cast
@@ -25,8 +27,12 @@ from tfraft.dashboard.guard import HAS_CERTIFICATE
 
 SHUTDOWN_TIMEOUT_S: Final = 1
 """Maximum time for active requests when the server ends."""
+POLL_INTERVAL_S: Final = 0.1
 MAX_REQUESTS: Final = 256
 """Maximum number of simultaneous requests; further ones get an error. Half as many connections may wait for one."""
+
+logger = logging.getLogger(__name__)
+logger.setLevel(logging.ERROR)  # The warnings of uvicorn are about invalid requests, and clients could fill the log.
 
 
 class HttpConnection(H11Protocol):
@@ -36,6 +42,8 @@ class HttpConnection(H11Protocol):
 
     def __init__(self, limit: HandshakeLimit, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
+        self.logger = logger
+        self.access_log = False
         self._limit = limit
         self._timeout: HandshakeTimeout | None = None
 
@@ -76,22 +84,25 @@ class HttpConnection(H11Protocol):
             self._timeout.end()
 
 
+class ConfigWithoutLogging(uvicorn.Config):
+    """Settings that concern only one server."""
+
+    def configure_logging(self) -> None:
+        """uvicorn would change the levels and handlers of all its servers in this process."""
+
+
 class HttpServer(uvicorn.Server):
     """Serves `app` until `end` is called; uses TLS if `tls` is given."""
 
     def __init__(self, app: ASGIApp, tls: SSLContext | None = None) -> None:
         max_requests = within_file_limit(MAX_REQUESTS, 16)
-        config = uvicorn.Config(
+        config = ConfigWithoutLogging(
             app,
             ws="none",
             lifespan="off",
-            log_config=None,
-            log_level="error",  # Its warnings are about invalid requests, and clients could fill the log with them.
-            access_log=False,
             proxy_headers=False,
             server_header=False,
             limit_concurrency=max_requests,
-            timeout_graceful_shutdown=SHUTDOWN_TIMEOUT_S,
         )
         config.load()
         self._connection = partial(HttpConnection, HandshakeLimit(max_requests // 2))
@@ -102,13 +113,13 @@ class HttpServer(uvicorn.Server):
     async def serve_at(self, listening: socket.socket) -> None:
         """Serve the connections of this socket until `end` is called."""
         if (tls := self._tls) is None:
-            await self.serve([listening])
+            await self._serve_quietly([listening])
             return
         # uvicorn does not limit TLS handshakes, so silent connections could use up the files of the process.
         listening.setblocking(False)
         listener = TlsListener([listening], partial(self._connection, self.config, self.server_state, {}), lambda: tls)
         try:
-            await self.serve([])
+            await self._serve_quietly([])
         finally:
             listener.close()
             await listener.wait_closed()
@@ -117,7 +128,23 @@ class HttpServer(uvicorn.Server):
         """Accept no more requests, and end soon."""
         self.should_exit = True
 
-    @contextmanager
-    def capture_signals(self) -> Iterator[None]:
-        """Signals are handled by the cluster, which also ends this server."""
-        yield
+    async def _serve_quietly(self, sockets: list[socket.socket]) -> None:
+        """Like `serve`, which would take over the signals, and log that the process starts and shuts down."""
+        self.lifespan = self.config.lifespan_class(self.config)
+        await self.startup(sockets)
+        await self.main_loop()
+        for server in self.servers:
+            server.close()
+        for connection in list(self.server_state.connections):
+            connection.shutdown()
+        try:
+            async with asyncio.timeout(SHUTDOWN_TIMEOUT_S):
+                await self._wait_until_idle()
+        except TimeoutError:
+            for task in self.server_state.tasks:
+                task.cancel()
+
+    async def _wait_until_idle(self) -> None:
+        await asyncio.sleep(POLL_INTERVAL_S)  # A connection that was just accepted is not registered yet.
+        while self.server_state.connections or self.server_state.tasks:  # noqa: ASYNC110 -- uvicorn has no event
+            await asyncio.sleep(POLL_INTERVAL_S)

@@ -1,5 +1,6 @@
-"""A process with gRPC threads starts other programs: no gRPC thread may run in the fork before the exec."""
+"""A process of ours with gRPC threads starts other programs: no gRPC thread may run in the fork before the exec."""
 
+import os
 import subprocess
 import sys
 
@@ -11,6 +12,8 @@ pytestmark = [pytest.mark.process, needs_linux("/proc")]
 
 PROGRAM = """
 import asyncio, os, time
+from tfraft.system import claim_process
+claim_process()
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.errors import Unavailable
 
@@ -32,5 +35,6 @@ asyncio.run(main())
 
 def test_no_grpc_thread_runs_in_a_child_process() -> None:
     """It would race with the exec of the new program, and occasionally crash it."""
-    done = subprocess.run([sys.executable, "-c", PROGRAM], capture_output=True, text=True, timeout=60)
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("GRPC_")}
+    done = subprocess.run([sys.executable, "-c", PROGRAM], capture_output=True, text=True, timeout=60, env=environment)
     assert (done.stdout, done.returncode) == ("1\n", 0), done.stderr

@@ -4,32 +4,19 @@
 faults on any of them. `wire` encodes and decodes messages, without I/O.
 """
 
-import gc
 import os
 import sys
 from typing import Final
+from weakref import WeakSet
 
 from tfraft.errors import SettingError
-
-_given = set(os.environ)
-
-# gRPC reads these variables when it is imported. Values set by the user are kept.
-#
-# By default it writes to stderr when a connection ends abnormally.
-os.environ.setdefault("GRPC_VERBOSITY", "NONE")
-# By default it restarts its threads in every forked child. A child that then executes another program sometimes dies of
-# a segmentation fault (one in forty, with grpcio 1.85.1). So a program on uvloop, which uses fork where asyncio does
-# not, could not reliably start a node.
-os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
-# By default it resolves names itself, from DNS and /etc/hosts. The system supports more, such as pi1.local (mDNS).
-os.environ.setdefault("GRPC_DNS_RESOLVER", "native")
-
-OWN_VARIABLES: Final = os.environ.keys() - _given
-"""The environment variables that were added here. They are not meant for other programs."""
 
 _is_grpc_used = False
 _is_grpc_lost = False
 _is_grpc_broken = False
+_grpc_objects: Final[WeakSet[object]] = WeakSet()
+_grpc_objects_of_parents: Final[list[object]] = []
+"""Never released: collecting the parent's last channel or server would wait forever for one of its threads."""
 
 
 def is_grpc_lost() -> bool:
@@ -50,12 +37,16 @@ def use_grpc() -> None:
     _is_grpc_used = True
 
 
+def keep_after_fork(channel_or_server: object) -> None:
+    """Keep forked children from collecting this object of gRPC."""
+    _grpc_objects.add(channel_or_server)
+
+
 def _after_fork() -> None:
     global _is_grpc_broken, _is_grpc_lost
     _is_grpc_lost = _is_grpc_lost or "grpc" in sys.modules
     _is_grpc_broken = _is_grpc_broken or _is_grpc_used
-    if _is_grpc_used:
-        gc.freeze()  # Collecting the parent's last channel would wait forever for one of its threads.
+    _grpc_objects_of_parents.extend(_grpc_objects)
 
 
 if hasattr(os, "register_at_fork"):

@@ -16,7 +16,6 @@ from typing import Annotated, Final
 
 import typer
 
-from tfraft.adapters.network import OWN_VARIABLES
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.cli import lock_guard
 from tfraft.cli.exit_codes import ExitCode
@@ -30,6 +29,7 @@ from tfraft.clusters.remote import connection
 from tfraft.clusters.remote.connect import open_connection
 from tfraft.errors import LockNotAcquired, SettingError
 from tfraft.server.addresses import addresses_in
+from tfraft.system import environment_for_others
 from tfraft.terminal.escapes import safe
 from tfraft.terminal.streams import print_to_stderr
 
@@ -167,7 +167,7 @@ class _Guard:
         with self._other_end as end:
             end.set_inheritable(True)
             words = [sys.executable, "-IS", lock_guard.__file__, str(end.fileno()), str(self._grace_s), *program]
-            environment = {name: value for name, value in os.environ.items() if name not in OWN_VARIABLES}
+            environment = environment_for_others()
             environment["TFRAFT_LOCK_TOKEN"] = str(self._lease.token)
             self._process = Popen(words, env=environment, start_new_session=True, close_fds=False)
         self.extend()

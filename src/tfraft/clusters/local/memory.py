@@ -45,7 +45,7 @@ from tfraft.ports import SnapshotStore, StateMachine, StateManager
 from tfraft.server.builder import Adapters, build_node
 from tfraft.server.node_storage import create_storage, is_durable
 from tfraft.store.store import Store
-from tfraft.system import raise_file_limit
+from tfraft.system import is_own_process, raise_file_limit
 from tfraft.trace.step import Network
 from tfraft.trace.traced_raft import OnStep
 from tfraft.trace.watch import watch
@@ -243,7 +243,8 @@ class MemoryNodes(Nodes):
         # Imported only here: it takes long to load, and is not needed without a port.
         from tfraft.server.redis_listener import RedisPort
 
-        raise_file_limit()
+        if is_own_process():
+            raise_file_limit()
         return RedisPort(listen, ask=self._redis_address_of)
 
     async def _redis_address_of(self, server_id: ServerId, address: str) -> str:

@@ -7,9 +7,12 @@ stopped, or the parent process has ended.
 
 import gc
 
+from tfraft.system import claim_process
+
 if __name__ == "__main__":
     # The imports create no garbage, and searching for it would take a tenth of the start. `start_node` sets this again.
     gc.set_threshold(200_000)
+    claim_process()
 
 import asyncio
 import logging

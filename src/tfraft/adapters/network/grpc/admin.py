@@ -15,7 +15,7 @@ from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable, I
 from contextlib import aclosing, contextmanager
 from dataclasses import replace
 from functools import partial
-from typing import Final, Protocol, TypeVar
+from typing import TYPE_CHECKING, Final, Protocol, TypeVar
 from weakref import WeakSet
 
 import grpc
@@ -26,14 +26,10 @@ from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.grpc.backups import PART_TIMEOUT_S, BackupHandler, receive_backup, send_backup
 from tfraft.adapters.network.grpc.calls import Calls
-from tfraft.adapters.network.grpc.channel import Context, cancelled_from_outside, channel_to
+from tfraft.adapters.network.grpc.channel import Context, GrpcChannel, cancelled_from_outside
 from tfraft.adapters.network.grpc.interceptor import GrpcGate
 from tfraft.adapters.network.links import Links
-from tfraft.adapters.network.raft_pb2_grpc import (
-    AdminServicer,
-    AdminStub,
-    add_AdminServicer_to_server,
-)
+from tfraft.adapters.network.raft_pb2_grpc import AdminServicer, add_AdminServicer_to_server
 from tfraft.adapters.network.wire.messages import MalformedMessage
 from tfraft.adapters.network.wrong_port import identify_service
 from tfraft.core.base import Snapshot
@@ -44,6 +40,9 @@ from tfraft.trace.step import Network, Step
 from tfraft.trace.traced_raft import OnStep
 from tfraft.trace.watch import HasRaft, watch
 from tfraft.version import __version__
+
+if TYPE_CHECKING:
+    from tfraft.adapters.network.raft_pb2_grpc import AdminAsyncStub
 
 _REFUSALS: Final = (StatusCode.PERMISSION_DENIED, StatusCode.RESOURCE_EXHAUSTED)
 
@@ -284,14 +283,13 @@ class AdminClient:
         self._address = address
         self._credentials = credentials
         self._metadata = credentials.metadata()
-        self._channel = channel_to(address, credentials)
-        self._stub = AdminStub(self._channel)
+        self._connection = GrpcChannel(address, credentials)
         self._has_answered = False
 
     async def status(self, timeout_s: float = 1.0) -> NodeStatus:
         """The current status. Raises `Unavailable` if the node does not run or does not answer in time."""
         try:
-            status = await self._ask(self._stub.status, None, NodeStatus, timeout_s)
+            status = await self._ask("status", None, NodeStatus, timeout_s)
         except Unavailable:
             if not self._has_answered and (other := await identify_service(self._address, self._credentials)):
                 raise NotLetIn(f"{self._address}: {other}") from None
@@ -305,7 +303,7 @@ class AdminClient:
         Each page may take `timeout_s`. Raises `Unavailable` like `status`."""
         entries: list[LogEntry] = []
         while first <= last:
-            page = await self._ask(self._stub.log, _LogRange(first, last), list[LogEntry], timeout_s)
+            page = await self._ask("log", _LogRange(first, last), list[LogEntry], timeout_s)
             if not page:
                 break
             entries += page
@@ -314,13 +312,14 @@ class AdminClient:
 
     async def links(self, faults: Network, timeout_s: float = 1.0) -> None:
         """Replace the simulated faults of the node's links by `faults`. Raises `Unavailable` like `status`."""
-        await self._ask(self._stub.links, faults, type(None), timeout_s)
+        await self._ask("links", faults, type(None), timeout_s)
 
     async def watch(self) -> AsyncGenerator[Event, None]:
         """The latest events, then new ones as they happen. After a new call, some events are repeated.
 
         Ends with `Unavailable` when the connection is lost."""
-        events = self._stub.watch(pb.Json(), metadata=self._metadata)
+        stub = await self._stub()
+        events = stub.watch(pb.Json(), metadata=self._metadata)
         with self._convert_errors():
             try:
                 async for event in events:
@@ -331,7 +330,8 @@ class AdminClient:
 
     async def steps(self) -> AsyncGenerator[Step, None]:
         """The current state of the node as a step, then each new step. Ends like `watch`."""
-        batches = self._stub.steps(pb.Json(), metadata=self._metadata)
+        stub = await self._stub()
+        batches = stub.steps(pb.Json(), metadata=self._metadata)
         with self._convert_errors():
             try:
                 async for batch in batches:
@@ -346,7 +346,8 @@ class AdminClient:
 
         Raises `Unavailable` like `status`, if nothing arrives for `timeout_s`, or if the bytes do not match the
         description."""
-        parts = self._stub.backup(pb.Json(), metadata=self._metadata)
+        stub = await self._stub(timeout_s)
+        parts = stub.backup(pb.Json(), metadata=self._metadata)
         with self._convert_errors():
             try:
                 async with aclosing(receive_backup(aiter(parts), timeout_s)) as pieces:
@@ -357,10 +358,19 @@ class AdminClient:
 
     async def close(self) -> None:
         """Close the connection; active calls end with `Unavailable`."""
-        await self._channel.close()
+        await self._connection.close()
 
-    async def _ask(self, method: Method, body: object, kind: type[T], timeout_s: float) -> T:
+    async def _stub(self, timeout_s: float | None = None) -> "AdminAsyncStub":
+        try:
+            async with asyncio.timeout(timeout_s):
+                await self._connection.look_up()
+        except TimeoutError:
+            raise Unavailable(f"the node at {self._address} does not answer: its name is not resolved yet") from None
+        return self._connection.admin_stub
+
+    async def _ask(self, name: str, body: object, kind: type[T], timeout_s: float) -> T:
         with self._convert_errors():
+            method: Method = getattr(await self._stub(timeout_s), name)
             return _read(await method(_write(body), timeout=timeout_s, metadata=self._metadata), kind)
 
     @contextmanager

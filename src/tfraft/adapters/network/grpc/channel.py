@@ -3,14 +3,16 @@
 import asyncio
 from contextlib import suppress
 from functools import partial
+from time import monotonic
 from typing import Any, Final, TypeAlias
 
 import grpc
 from grpc import ChannelConnectivity
 
-from tfraft.adapters.network import use_grpc
+from tfraft.adapters.network import keep_after_fork, use_grpc
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
-from tfraft.adapters.network.raft_pb2_grpc import RaftNodeStub
+from tfraft.adapters.network.grpc.resolver import LOOKUP_INTERVAL_S, needs_lookup, system_target
+from tfraft.adapters.network.raft_pb2_grpc import AdminStub, RaftNodeStub
 from tfraft.core.busy import LIMIT_S
 from tfraft.core.configuration import ServerId
 from tfraft.security.tls import Tls
@@ -68,12 +70,13 @@ CHANNEL_OPTIONS: Final = (
 
 
 def channel_to(
-    address: str, credentials: Credentials, server_id: ServerId = "", ping_timeout_ms: int = PING_TIMEOUT_MS
+    target: str, *, address: str, credentials: Credentials, server_id: ServerId, ping_timeout_ms: int
 ) -> grpc.aio.Channel:
-    """A channel to `address`, encrypted if `credentials` have TLS; `server_id` is the expected server, if known."""
+    """A channel to `target`, which is `address` or what that resolves to. It is encrypted if `credentials` have TLS;
+    `server_id` is the expected server, if known."""
     use_grpc()
     # Invalid Unicode would raise here. Escaped, it fails later, like any other unknown address.
-    target = address.encode(errors="backslashreplace").decode()
+    target = target.encode(errors="backslashreplace").decode()
     # The option that should set this, keepalive_timeout_ms, has no effect (grpc/grpc#39239).
     options = (*CHANNEL_OPTIONS, ("grpc.http2.ping_timeout_ms", ping_timeout_ms))
     if credentials.tls is None:
@@ -88,8 +91,8 @@ class GrpcChannel:
     """A gRPC channel (see `channel_to`) that connects on the first call of `connect`, and then reconnects
     automatically.
 
-    Use `stub` for calls. A channel keeps the certificates it was created with, so if connecting fails and the files
-    have changed since, it is replaced by a new one."""
+    Use `stub` or `admin_stub` for calls. A channel keeps the certificates it was created with, so if connecting fails
+    and the files have changed since, it is replaced by a new one. The same happens if its host has moved."""
 
     def __init__(
         self,
@@ -98,18 +101,24 @@ class GrpcChannel:
         server_id: ServerId = "",
         ping_timeout_ms: int = PING_TIMEOUT_MS,
     ) -> None:
-        self._new_channel = partial(channel_to, address, credentials, server_id, ping_timeout_ms)
+        self._new_channel = partial(
+            channel_to, address=address, credentials=credentials, server_id=server_id, ping_timeout_ms=ping_timeout_ms
+        )
+        self._address = address
+        self._target = address
+        self._needs_lookup = needs_lookup(address)
+        self._lookup: asyncio.Task[None] | None = None
+        self._looked_up_at: float | None = None
         self._tls = credentials.tls
         self._open()
         self._change: asyncio.Task[None] | None = None
 
     async def connect(self) -> bool:
         """True once connected; False if an attempt has failed, while gRPC keeps trying, or if closed."""
+        await self.look_up()
         while (state := self._channel.get_state(try_to_connect=True)) is not ChannelConnectivity.READY:
             if state is ChannelConnectivity.TRANSIENT_FAILURE and self._version != _version_of(self._tls):
-                outdated = self._channel
-                self._open()
-                await outdated.close()
+                await self._replace()
                 continue
             if state in (ChannelConnectivity.TRANSIENT_FAILURE, ChannelConnectivity.SHUTDOWN):
                 return False
@@ -117,19 +126,50 @@ class GrpcChannel:
         return True
 
     async def wait_for_retry(self) -> None:
-        """Return once the channel is no longer in the state after a failed attempt."""
-        await self._wait_for_change(ChannelConnectivity.TRANSIENT_FAILURE)
+        """Return once the channel is no longer in the state after a failed attempt, or a new lookup is due."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(LOOKUP_INTERVAL_S if self._needs_lookup else None):
+                await self._wait_for_change(ChannelConnectivity.TRANSIENT_FAILURE)
+
+    async def look_up(self) -> None:
+        """Unless connected, ask the system for the addresses of the host. Waits only for the first answer."""
+        if not self._needs_lookup or self._channel.get_state() is ChannelConnectivity.READY:
+            return
+        is_due = self._looked_up_at is None or monotonic() >= self._looked_up_at + LOOKUP_INTERVAL_S
+        if self._lookup is None or (self._lookup.done() and is_due):
+            self._lookup = asyncio.create_task(self._follow_name())
+        if self._looked_up_at is None:
+            await asyncio.wait([self._lookup])
 
     async def close(self) -> None:
         """Close the channel and end all its calls."""
+        self._needs_lookup = False
+        if self._lookup is not None:
+            self._lookup.cancel()
         await self._channel.close()
+        if self._lookup is not None:
+            await asyncio.wait([self._lookup])
         if self._change is not None:
             await asyncio.wait([self._change])
 
+    async def _follow_name(self) -> None:
+        target = await system_target(self._address)
+        self._looked_up_at = monotonic()
+        if target and target != self._target and self._channel.get_state() is not ChannelConnectivity.READY:
+            self._target = target
+            await self._replace()
+
+    async def _replace(self) -> None:
+        outdated = self._channel
+        self._open()
+        await outdated.close()
+
     def _open(self) -> None:
         self._version = _version_of(self._tls)
-        self._channel = self._new_channel()
+        self._channel = self._new_channel(self._target)
+        keep_after_fork(self._channel)
         self.stub = RaftNodeStub(self._channel)
+        self.admin_stub = AdminStub(self._channel)
 
     async def _wait_for_change(self, state: ChannelConnectivity) -> None:
         """Return once the state may differ from `state`.

@@ -5,7 +5,7 @@ from typing import Final, Self
 
 import grpc
 
-from tfraft.adapters.network import use_grpc
+from tfraft.adapters.network import keep_after_fork, use_grpc
 from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.grpc.calls import Calls
 from tfraft.adapters.network.grpc.channel import SERVER_OPTIONS
@@ -36,7 +36,9 @@ class RunningGrpc:
         Raises `SettingError`."""
         use_grpc()
         options = (*SERVER_OPTIONS, ("grpc.max_allowed_incoming_connections", max_connections))
-        server, calls = grpc.aio.server(options=options), Calls()
+        server = grpc.aio.server(options=options)
+        keep_after_fork(server)
+        calls = Calls()
         add_RaftNodeServicer_to_server(Service(handler, gate, calls), server)
         if admin is not None:
             admin.join(server, calls, gate)

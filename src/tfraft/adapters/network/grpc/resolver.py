@@ -1,0 +1,49 @@
+"""Resolves host names for gRPC with the resolver of the system.
+
+gRPC's own resolver knows only DNS and /etc/hosts, and so misses names such as pi1.local (mDNS). Only a variable for the
+whole process selects another one. Our own processes set it (see `claim_process`). In a user's program we look the name
+up ourselves, and give gRPC the IP addresses.
+"""
+
+import asyncio
+import os
+import socket
+from ipaddress import ip_address
+from typing import Any, Final
+
+LOOKUP_INTERVAL_S: Final = 1.0
+"""While a server cannot be reached, its name is looked up this often: it may have a new address after a restart."""
+
+
+def needs_lookup(address: str) -> bool:
+    """Whether `address` has a host name, and no resolver has been chosen for gRPC."""
+    try:
+        ip_address(_host_of(address))
+    except ValueError:
+        return "GRPC_DNS_RESOLVER" not in os.environ
+    return False
+
+
+async def system_target(address: str) -> str:
+    """A gRPC target with all IP addresses of `host:port`; empty if the system knows none."""
+    port = address.rpartition(":")[2]
+    try:
+        found = await asyncio.get_running_loop().getaddrinfo(_host_of(address), None, type=socket.SOCK_STREAM)
+    except (OSError, ValueError):
+        return ""
+    # Sorted, because name servers rotate their answers, and each new target replaces a channel.
+    hosts = sorted({_as_ipv6(socket_address) for *_, socket_address in found})
+    return "ipv6:" + ",".join(f"[{host}]:{port}" for host in hosts)
+
+
+def _host_of(address: str) -> str:
+    return address.rpartition(":")[0].strip("[]")
+
+
+def _as_ipv6(socket_address: tuple[Any, ...]) -> str:
+    """A target has addresses of one family. gRPC connects to a mapped IPv4 address even on a system without IPv6."""
+    host = str(socket_address[0])
+    if ":" not in host:
+        return f"::ffff:{host}"
+    scope = socket_address[3]
+    return f"{host}%25{scope}" if scope else host
