@@ -17,7 +17,7 @@ from msgspec import inspect
 
 from tfraft.errors import SettingError, TypeMismatch
 from tfraft.objects.values.forms import ATOMS, Altered, Containers, Form, form_of, restored
-from tfraft.objects.values.hooks import Originals, complaints_about, has_hooks, may_derive, parts_in
+from tfraft.objects.values.hooks import Originals, complaints_about, has_hooks, may_compute, may_derive, parts_in
 from tfraft.objects.values.models import Reading
 from tfraft.objects.values.rebuilding import Rebuilder
 from tfraft.objects.values.records import declared_names, derived_of, is_model, model_as_json, model_from_json
@@ -87,6 +87,8 @@ class ValueCodec:
         self.records = records_in(annotation)
         """The classes of the records that a value may contain."""
         self.has_hooks = any(map(has_hooks, self.records))
+        self.may_compute = any(map(may_compute, self.records))
+        """Whether code of the user, such as a default factory, may supply an attribute that JSON lacks."""
         self._labels = labels_in(annotation) if self.records else {}
         self._deriving = {cls for cls in self.records if not is_input and may_derive(cls)}
         self._is_one_record = self.records == [annotation] and not any(

@@ -8,6 +8,7 @@ the call has read. So a booking whose start has passed can get a note, or move t
 start in the past.
 """
 
+import dataclasses
 import inspect
 from collections import deque
 from collections.abc import Callable, Collection, Hashable, Iterator, Mapping
@@ -17,6 +18,8 @@ from functools import lru_cache, partial
 from traceback import walk_tb
 from types import SimpleNamespace
 from typing import Any, Final, Literal, get_origin
+
+import msgspec
 
 from tfraft.objects.values.forms import ATOMS
 from tfraft.objects.values.records import (
@@ -49,6 +52,22 @@ def may_derive(cls: Any) -> bool:
             cls.__pydantic_post_init__ or cls.__pydantic_custom_init__ or _model_validators(cls, "after", "wrap")
         )
     return has_hooks(cls)
+
+
+def may_compute(cls: Any) -> bool:
+    """Whether code of the user may supply an attribute that the JSON of a record lacks."""
+    if is_model(cls):
+        factories = [field.default_factory for field in cls.model_fields.values()]
+        has_hook = may_derive(cls) or bool(_model_validators(cls, "before"))
+    else:
+        if dataclasses.is_dataclass(cls):
+            factories = [field.default_factory for field in dataclasses.fields(cls)]
+        elif hasattr(cls, "__attrs_attrs__"):
+            factories = [getattr(field.default, "factory", None) for field in cls.__attrs_attrs__]
+        else:
+            factories = [field.default_factory for field in msgspec.structs.fields(cls)]
+        has_hook = hasattr(cls, "__post_init__") or hasattr(cls, "__attrs_post_init__")
+    return has_hook or any(callable(one) and one not in (list, dict, set, tuple, frozenset) for one in factories)
 
 
 def parts_in(value: Any, path: str = "$") -> Iterator[tuple[str, Any]]:
