@@ -4,7 +4,6 @@ import asyncio
 import socket
 from contextlib import aclosing
 from dataclasses import replace
-from importlib.metadata import version
 
 import grpc
 import pytest
@@ -12,6 +11,7 @@ from grpc import StatusCode
 
 from tests.adapters.network.admin_lab import Node, administered, event, running, status
 from tests.support.recorder import Recorder, eventually, run, vote
+from tfraft import __version__
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import admin as admin_module
 from tfraft.adapters.network.grpc.admin import MAX_EVENTS, AdminClient, AdminServer
@@ -29,7 +29,7 @@ def test_node_status_round_trips() -> None:
         admin = AdminServer(Links())
         admin.attach(Node())
         async with administered(admin) as client:
-            assert await client.status() == replace(status(), version=version("tf-raft"))
+            assert await client.status() == replace(status(), version=__version__)
 
     run(story())
 
