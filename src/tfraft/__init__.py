@@ -87,6 +87,7 @@ if TYPE_CHECKING:
     from tfraft.node.settings import NodeSettings
     from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus
     from tfraft.objects.definition import OldData, command, query
+    from tfraft.objects.values.markers import NotRenamedFrom, StoredAs
     from tfraft.ports import (
         Handler,
         OnAnswer,
@@ -170,6 +171,7 @@ __all__ = [
     "NodeState",
     "NodeStatus",
     "NotLeader",
+    "NotRenamedFrom",
     "OldData",
     "OnAnswer",
     "OnRead",
@@ -201,6 +203,7 @@ __all__ = [
     "StateManager",
     "StorageFailed",
     "Store",
+    "StoredAs",
     "TcpCluster",
     "TcpServer",
     "TfRaftError",
@@ -299,6 +302,7 @@ _MODULES = {
     "tfraft.node.settings": ["NodeSettings"],
     "tfraft.node.status": ["Event", "EventKind", "LogEntry", "NodeStatus"],
     "tfraft.objects.definition": ["OldData", "command", "query"],
+    "tfraft.objects.values.markers": ["NotRenamedFrom", "StoredAs"],
     "tfraft.ports": [
         "Handler",
         "OnAnswer",

@@ -35,6 +35,11 @@ class Hosts:
         if self.leader == place:
             self.leader = min(self.runners)
 
+    def pause(self):
+        """Do what the leader does while nothing is called."""
+        for words in self.runners[self.leader].calls_to_store_shapes(self.database):
+            self.execute(words)
+
     def caller(self, cls):
         return type_of(cls).instance(Caller(type_of(cls), self))
 

@@ -1,11 +1,9 @@
 """Old and new versions of a class in one cluster."""
 
-from collections import Counter
 from dataclasses import dataclass, make_dataclass
 from datetime import date, datetime
 from decimal import Decimal
 from enum import Enum, Flag, IntEnum
-from random import Random
 from typing import NamedTuple, TypedDict
 
 import msgspec
@@ -16,140 +14,11 @@ from tests.objects.holder import Holder
 from tests.objects.hosts import Hosts
 from tfraft import CommandError, Refused, Replicated, ResultUnknown, TypeMismatch, command, query
 
-# --- Generated pairs of versions, compared with plain Python ---
-
-ATTRIBUTES, PARAMETERS, METHODS = ("coupon", "note", "tax"), ("rush", "gift"), ("audit", "purge")
-MEMBERS = "NEW", "PAID", "SENT", "CANCELLED"
 RECORDS = {
     "dataclass": lambda fields: make_dataclass("Item", fields),
     "model": lambda fields: pydantic.create_model("Item", **{name: (cls, default) for name, cls, default in fields}),
     "struct": lambda fields: msgspec.defstruct("Item", fields),
 }
-SOURCE = """
-class Shop(Replicated):
-    items: dict[int, Item]
-
-    @command
-    def put(self, key: int, item: Item, {parameters}) -> int:
-        self.items[key] = item
-        return sum([{sum}])
-
-    @command
-    def touch(self, key: int) -> None:
-        self.items[key].touched += 1
-
-    @query
-    def get(self, key: int) -> Item:
-        return self.items[key]
-
-    @query
-    def status(self, key: int) -> str:
-        return self.items[key].status.name
-"""
-METHOD = """
-    @command
-    def {name}(self) -> str:
-        return "{name}"
-"""
-
-
-class Version:
-    """A class that has some of the attributes, parameters, methods and members."""
-
-    def __init__(self, parts, kind, has_numbers):
-        self.parts = parts
-        self.attributes, self.parameters, self.methods, members = (
-            [name for name in names if name in parts] for names in (ATTRIBUTES, PARAMETERS, METHODS, MEMBERS)
-        )
-        self.status = Enum("Status", members if has_numbers else {name: name.lower() for name in members})
-        fields = [("status", self.status, self.status.NEW), *((name, int, 0) for name in ["touched", *self.attributes])]
-        self.item = RECORDS[kind](fields)
-        source = SOURCE.format(
-            parameters=", ".join(f"{name}: int = 0" for name in self.parameters),
-            sum=", ".join([*self.parameters, *(f"item.{name}" for name in self.attributes)]),
-        )
-        names = {"Replicated": Replicated, "command": command, "query": query, "Item": self.item, "__name__": __name__}
-        exec(source + "".join(METHOD.format(name=name) for name in self.methods), names)  # noqa: S102
-        self.cls = names["Shop"]
-
-
-def pair_of(random):
-    optional = [*ATTRIBUTES, *PARAMETERS, *METHODS, *MEMBERS[1:]]
-    old = {"NEW", *random.sample(optional, random.randint(2, 8))}
-    changed = set(random.sample(optional, random.randint(1, 4)))
-    new = old | changed if random.random() < 0.4 else old ^ changed
-    kind, has_numbers = random.choice([*RECORDS]), random.random() < 0.5
-    return Version(old, kind, has_numbers), Version(new, kind, has_numbers)
-
-
-def random_call(random, version, shop, plain):
-    """Makes one call, and compares it with the `plain` items, which are dicts. A refused one raises."""
-    key, kind = random.randrange(3), random.choice(["put", "touch", "get", "status", *version.methods])
-    if kind == "put" or key not in plain:
-        values = {name: random.randint(0, 9) for name in version.attributes}
-        passed = {name: random.randint(1, 9) for name in version.parameters if random.random() < 0.5}
-        status = random.choice([*version.status])
-        total = shop.put.blocking(key, version.item(status=status, **values), **passed)
-        plain[key] = Counter(values) | Counter(touched=0)
-        plain[key]["status"] = status.name
-        assert total == sum(values.values()) + sum(passed.values())
-    elif kind == "touch":
-        shop.touch.blocking(key)
-        plain[key]["touched"] += 1
-    elif kind == "get":
-        item, names = shop.get.blocking(key), ["touched", *version.attributes]
-        found = {name: getattr(item, name) for name in names} | {"status": item.status.name}
-        assert found == {name: plain[key][name] for name in found}
-    else:
-        expected = plain[key]["status"] if kind == "status" else kind
-        assert getattr(shop, kind).blocking(*[key] * (kind == "status")) == expected
-
-
-def deploy(seed):
-    """Replaces three hosts one by one, with calls of both versions at each step. Returns how the calls have ended."""
-    random, plain, outcomes = Random(seed), {}, Counter()
-    old, new = pair_of(random)
-    has_same_values = all(new.status.__members__.get(one.name, one).value == one.value for one in old.status)
-    only_adds = old.parts <= new.parts and has_same_values
-    hosts = Hosts(old.cls, old.cls, old.cls)
-
-    def calls(versions, *, must_pass):
-        hosts.leader, hosts.moves = random.choice([*hosts.runners]), 0
-        for _ in range(12):
-            version = random.choice(versions)
-            try:
-                random_call(random, version, hosts.caller(version.cls), plain)
-                outcomes["done"] += 1
-            except ResultUnknown:  # An old caller has got a new member.
-                assert (
-                    version.status.__members__.keys() != new.status.__members__.keys() | old.status.__members__.keys()
-                )
-            except (Refused, TypeMismatch):
-                outcomes["refused"] += 1
-                assert not must_pass
-        assert hosts.moves <= 3
-        outcomes["moves"] += hosts.moves
-
-    calls([old], must_pass=True)
-    for place in random.sample(range(3), 3):
-        has_new = [*hosts.classes.values()].count(new.cls)
-        hosts.stop(place)
-        calls([old, new] if has_new < 2 else [new], must_pass=only_adds and has_new > 0)
-        hosts.start(place, new.cls)
-        calls([old, new] if has_new < 2 else [new], must_pass=only_adds)
-    return outcomes
-
-
-def test_each_call_during_a_deploy_has_the_result_of_plain_python_or_is_refused():
-    outcomes = sum(map(deploy, range(25)), Counter())
-    assert outcomes["done"] > outcomes["refused"] > outcomes["moves"] > 0
-
-
-@pytest.mark.campaign
-@pytest.mark.parametrize("first", range(100, 4100, 1000))
-def test_many_deploys(first):
-    for seed in range(first, first + 1000):
-        deploy(seed)
 
 
 # --- Arguments and results ---

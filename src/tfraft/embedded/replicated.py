@@ -65,7 +65,9 @@ class Replicated(ReplicatedBase):
             raise SettingError(f"{cls._name} would not find the data: add name={upgrade_from._name!r} to its class")
         usual = NodeSettings()
         limits = ServerLimits(usual.script_time_limit_s, usual.migration_time_limit_s, usual.script_effect_bytes)
-        return _instance(cls, PrivateStore(cls, older, CallSettings(once_ttl_s=once_ttl_s).once_ttl_s, limits))
+        store = PrivateStore(cls, older, CallSettings(once_ttl_s=once_ttl_s).once_ttl_s, limits)
+        declared = type_of(cls)
+        return cast(Self, declared.instance(Caller(declared, store, has_both_styles=True)))
 
     def once(self, key: str | bytes | int | UUID) -> Self:
         """The same object, with an idempotency key for its commands. For 24 hours (`once_ttl_s`), a repeated call

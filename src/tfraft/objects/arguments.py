@@ -1,13 +1,13 @@
-"""The leader's side of the arguments of a call: decodes them, and checks that nothing of them is lost or misread."""
+"""The leader's side of the arguments and the result of a call: nothing of them may be lost or misread."""
 
 from typing import Any, Final
 
 import msgspec
 
-from tfraft.errors import TypeMismatch
+from tfraft.errors import ResultUnknown, TypeMismatch
 from tfraft.objects.calls import Extras
 from tfraft.objects.definition import RESULT, MethodSignature
-from tfraft.objects.deploys.comparison import can_be_dropped, conflict_between, missing_from
+from tfraft.objects.deploys.comparison import can_be_dropped, compare, missing_from
 from tfraft.objects.deploys.needs import Needs
 from tfraft.objects.fields.hashes import Keyspace
 from tfraft.objects.raised import encode_error
@@ -29,12 +29,10 @@ def extras_in(encoded: bytes) -> Extras:
     return _EXTRAS.decode(rest) if rest else _NO_EXTRAS
 
 
-def are_same_arguments(method: MethodSignature, earlier: bytes, encoded: bytes, arguments: dict[str, Any]) -> bool:
-    """Whether an `earlier` call had these arguments. Records need no `__eq__` if their JSON is the same."""
-    data, extras = earlier.partition(SEPARATOR)[0], extras_in(earlier)
-    if data == encoded.partition(SEPARATOR)[0] and extras.forms == extras_in(encoded).forms:
-        return True
-    return _decoded(method, _ARGUMENTS.decode(data), extras) == arguments
+def given_in(encoded: bytes) -> _Given:
+    """The JSON of each argument. Raises TypeMismatch."""
+    given: _Given = _ARGUMENTS.decode(encoded.partition(SEPARATOR)[0])
+    return given
 
 
 def checked_arguments(
@@ -45,7 +43,8 @@ def checked_arguments(
     Raises CommandFailed or TypeMismatch."""
     if method.plain and (arguments := method.plain.decode(args[3].removesuffix(method.plain_ending))) is not None:
         return arguments, _NO_EXTRAS
-    given, extras = _ARGUMENTS.decode(args[3].partition(SEPARATOR)[0]), extras_in(args[3])
+    given = given_in(args[3])
+    extras = extras_in(args[3])
     if extras.digest == method.digest:
         return _decoded(method, given, extras), extras
     if extras.digest and extras.shape is None:
@@ -77,20 +76,19 @@ def checked_arguments(
 def _conflict_with(theirs: Shape, method: MethodSignature, given: _Given) -> str:
     """The kinds of values in arguments do not count, except for bytes: `_is_changed` looks at the values themselves."""
     passed = {path: one for path, one in part_of(theirs, given).items() if ":" not in path or ":bytes" in path}
-    return conflict_between(method.shape, passed) or conflict_between(theirs, part_of(method.shape, [RESULT]))
+    return compare(passed, method.shape).conflict or compare(method.result_shape, theirs).conflict
 
 
 def _is_changed(given: msgspec.Raw, value: Any) -> bool:
     return not is_within(msgspec.json.decode(given), msgspec.json.decode(encode_unchecked(value)))
 
 
-def remembered_arguments(method: MethodSignature, encoded: bytes) -> bytes:
-    """What an idempotency key keeps of a call. Its shape says what the members of enums in the result mean."""
-    if not method.has_records:
-        return encoded
-    meanings = {path: one for path, one in part_of(method.shape, [RESULT]).items() if one}
-    extras = msgspec.structs.replace(extras_in(encoded), shape=meanings or None)
-    return encoded.partition(SEPARATOR)[0] + SEPARATOR + encode_unchecked(extras)
+def check_result(method: MethodSignature, result: bytes, theirs: Shape) -> None:
+    """Raises ResultUnknown if a caller with that shape of the method has another name for an attribute."""
+    if b"{" not in result:  # It has no record.
+        return
+    for their_path, own_path in compare(method.result_shape, part_of(theirs, [RESULT])).renames.items():
+        raise ResultUnknown(f"the method was executed, but its result has {own_path} where the caller has {their_path}")
 
 
 def _decoded(method: MethodSignature, given: _Given, extras: Extras) -> dict[str, Any]:

@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Coroutine, Generator, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import partial
@@ -117,6 +117,34 @@ def _is_from_cluster(error: Exception, kind: type[Exception]) -> bool:
     return isinstance(error, kind) and error.__cause__ is None
 
 
+def _not_awaited(method: MethodSignature) -> TypeError:
+    return TypeError(f"{method.title}(…) must be awaited; without asyncio, call {method.name}.blocking(…)")
+
+
+class _Unfinished(Coroutine[Any, Any, Any]):
+    """A coroutine that raises if it is taken for its result, as in `if meter.allow():`. A plain one would be true."""
+
+    def __init__(self, method: MethodSignature, coroutine: Coroutine[Any, Any, Any]) -> None:
+        self._method = method
+        self._coroutine = coroutine
+
+    def send(self, value: Any) -> Any:
+        return self._coroutine.send(value)
+
+    def throw(self, *error: Any) -> Any:
+        return self._coroutine.throw(*error)
+
+    def close(self) -> None:
+        self._coroutine.close()
+
+    def __await__(self) -> Generator[Any, Any, Any]:
+        return self._coroutine.__await__()
+
+    def __bool__(self) -> NoReturn:
+        self.close()
+        raise _not_awaited(self._method)
+
+
 class CommandChannel(Protocol):
     """Executes commands of the store, like a client."""
 
@@ -143,6 +171,8 @@ class Caller:
     expects_blocking: bool = False
     """Whether a coroutine that is created without an event loop is a mistake: it would silently do nothing."""
     fenced: CommandChannel | None = None
+    has_both_styles: bool = False
+    """Whether such a coroutine may be meant for `asyncio.run`. It is then a mistake only to use it as the result."""
 
     def read(self, field: DeclaredField) -> NoReturn:
         raise AttributeError(f"{field.title} exists only inside commands and queries: add a @query that returns it")
@@ -162,9 +192,11 @@ class Caller:
 
     def start(self, method: MethodSignature, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
         if self.expects_blocking and asyncio._get_running_loop() is None:
-            raise TypeError(f"{method.title}(…) must be awaited; without asyncio, call {method.name}.blocking(…)")
+            raise _not_awaited(method)
         coroutine: Any = self._send(method, self._words(method, args, kwargs))
         coroutine.__qualname__ = method.title  # For the warning if it is never awaited.
+        if self.has_both_styles and asyncio._get_running_loop() is None:
+            return _Unfinished(method, coroutine)
         return coroutine
 
     async def _send(self, method: MethodSignature, words: list[bytes]) -> Any:

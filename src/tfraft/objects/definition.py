@@ -40,6 +40,7 @@ from tfraft.objects.defaults import NO_DEFAULT, Default, default_of
 from tfraft.objects.values.codec import SEPARATOR, PlainArguments, ValueCodec, types_in
 from tfraft.objects.values.forms import Containers, Form
 from tfraft.objects.values.keys import KeyCodec
+from tfraft.objects.values.markers import NotRenamedFrom, StoredAs, stored_name
 from tfraft.objects.values.records import is_model
 from tfraft.objects.values.shapes import Shape, digest_of, is_outer_kind, shape_of
 
@@ -213,7 +214,8 @@ class MethodSignature:
         result = hints.get("return", Any)
         result = result | None if _is_stub(self.function) else result
         self.result = ValueCodec(f"the result of {self.title}", result, Containers.CONVERTED)
-        self.shape: Shape = {name: [] for name in self.parameters} | shape_of(RESULT, result)
+        self.result_shape = shape_of(RESULT, result)
+        self.shape: Shape = {name: [] for name in self.parameters} | self.result_shape
         for name, codec in self.parameters.items():
             self.shape |= shape_of(name, codec.annotation)
         self.digest = digest_of(self.shape)
@@ -263,8 +265,15 @@ class DeclaredField:
     and which starts like `empty`; None for a single value, which may have a `default`."""
 
     def __init__(self, owner: str, name: str, annotation: Any, default: Default | None = None) -> None:
-        self.name, self.title, self.default = name, f"{owner}.{name}", default
-        self.suffix, self.layout_name = b":" + name.encode(), b"$layout:" + name.encode()
+        self.name = name
+        self.title = f"{owner}.{name}"
+        self.default = default
+        annotation, markers = _without_markers(annotation)
+        self.annotation = annotation
+        self.stored_name = stored_name(name, markers)
+        self.member = self.stored_name.encode()
+        self.suffix = b":" + self.member
+        self.layout_name = b"$layout:" + self.member
         origin = get_origin(annotation) or annotation
         self.kind = _KINDS.get(origin)
         keys, values = int, annotation
@@ -273,8 +282,10 @@ class DeclaredField:
             first, *others = get_args(annotation) or (Any, Any)
             keys, values = (int, first) if self.kind is MutableSequence else (first, (*others, None)[0])
         self.keys, self.values = KeyCodec(f"a key of {self.title}", keys), ValueCodec(self.title, values)
-        self.shape = {path: one for path, one in shape_of(name, annotation).items() if not is_outer_kind(path)}
-        """Outside of records, msgspec itself refuses other kinds, so the usual collections need no stored shape."""
+        parts = shape_of(self.stored_name, Annotated[annotation, *markers] if markers else annotation)
+        self.shape: Shape = {self.stored_name: []} | parts
+        self.inner_shape = {path: one for path, one in parts.items() if not is_outer_kind(path) and "!" not in path}
+        """What decoding could silently drop or misread. Outside of records, msgspec itself refuses other kinds."""
         info = self.values.info
         if isinstance(info, msgspec.inspect.CustomType) and not _can_be_stored(info.cls):
             instead = _DECLARED_AS.get(get_origin(values) or values, "")
@@ -294,6 +305,16 @@ class DeclaredField:
 
     def __set__(self, instance: ReplicatedBase, value: Any) -> None:
         instance._backing.write(self, value)
+
+
+def _without_markers(annotation: Any) -> tuple[Any, list[Any]]:
+    """The type of a field, and its markers. Unlike other metadata, these do not change how a collection is stored."""
+    if get_origin(annotation) is not Annotated:
+        return annotation, []
+    inner, *metadata = get_args(annotation)
+    markers = [one for one in metadata if isinstance(one, StoredAs | NotRenamedFrom)]
+    others = [one for one in metadata if not isinstance(one, StoredAs | NotRenamedFrom)]
+    return Annotated[inner, *others] if others else inner, markers
 
 
 def _empty_default(annotation: Any, codec: ValueCodec) -> Default | None:
@@ -349,6 +370,11 @@ class ObjectType:
             for name, annotation in _hints_of(cls, self.name).items()
             if name != "_backing" and (get_origin(annotation) or annotation) not in (ClassVar, Final)
         }
+        self.by_stored_name: dict[str, DeclaredField] = {}
+        for field in self.fields.values():
+            other = self.by_stored_name.setdefault(field.stored_name, field)
+            if other is not field:
+                raise SettingError(f"{other.title} and {field.title} would both be stored as {field.stored_name}")
         self.shape = {path: one for field in self.fields.values() for path, one in field.shape.items()}
         # The module may have called `decimal.setcontext` below the class.
         is_same_thread = cls._thread_id == threading.get_ident()

@@ -13,7 +13,7 @@ from tfraft.errors import CommandError
 from tfraft.objects.definition import ReplicatedBase
 from tfraft.objects.deploys.migration import Migration, excess_of
 from tfraft.objects.deploys.needs import Need, Search
-from tfraft.objects.fields.state import stored_schema
+from tfraft.objects.fields.stored_shapes import stored_schema
 from tfraft.objects.runner import MethodRunner, effects_of
 from tfraft.record import record
 from tfraft.store import replies
@@ -57,6 +57,8 @@ class PrivateStore:
         self._runner.needs.find = self._find
         self._limits, self.once_ttl_s = limits, once_ttl_s
         self._warnings: list[str] = []
+        for words in self._runner.calls_to_store_shapes(self._database):
+            self.execute(words)
 
     def execute(self, words: list[bytes]) -> Any:
         with self._data.lock:

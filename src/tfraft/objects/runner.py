@@ -8,8 +8,10 @@ have their types. The reply is the result as JSON, or an error:
     TRYAGAIN text   another server may have what this one lacks, and is about to become the leader (see `needs`); or the
                     data are being migrated (see `migration`)
     SHAPE text      the caller has another version of the method: send the call again with its shape (see `shapes`)
-    UNSTORED text   a migration, or a default that a query has read (see `defaults`), must be stored first, or only the
-                    leader can answer: send the query as a command
+    UNSTORED text   a migration, the shapes of a new class, or a default that a query has read (see `defaults`) must be
+                    stored first, or only the leader can answer: send the query as a command
+
+A call without the name of a method only stores the shapes of the class (see `calls_to_store_shapes`).
 
 A caller that puts the `SEPARATOR` after its arguments may add `Extras`, and gets the form of the result (see `forms`).
 Others, such as Redis clients, get plain JSON, and never UNSTORED.
@@ -24,19 +26,27 @@ from functools import partial
 from typing import Any, Final, TypeVar, cast
 
 from tfraft.errors import CommandError, ResultUnknown, SettingError, TypeMismatch
-from tfraft.objects.arguments import are_same_arguments, checked_arguments, extras_in, remembered_arguments
+from tfraft.objects.arguments import check_result, checked_arguments, extras_in
 from tfraft.objects.calls import PROBE
-from tfraft.objects.definition import RESULT, MethodSignature, ObjectType, ReplicatedBase, type_of
-from tfraft.objects.deploys.comparison import conflict_between
+from tfraft.objects.definition import MethodSignature, ObjectType, ReplicatedBase, type_of
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.needs import Needs
 from tfraft.objects.fields.hashes import Keyspace
 from tfraft.objects.fields.pending import PendingWrites, Writes
-from tfraft.objects.fields.state import PREFIX, ObjectState, stored_schema
+from tfraft.objects.fields.state import ObjectState
+from tfraft.objects.fields.stored_shapes import (
+    PREFIX,
+    SHAPES,
+    are_settled,
+    has_data,
+    stored_schema,
+    stored_shapes,
+    updated,
+)
+from tfraft.objects.once import earlier_result, remembered
 from tfraft.objects.raised import encode_error
 from tfraft.objects.user_code import Overdue, UserCode
 from tfraft.objects.values.codec import SEPARATOR
-from tfraft.objects.values.shapes import part_of
 from tfraft.store import codec, registry, replies
 from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
@@ -60,11 +70,11 @@ class MethodRunner:
 
     def __init__(self, effect_bytes: int | None, *, started_s: float | None = None) -> None:
         self._effect_bytes = effect_bytes
-        self._types: dict[bytes, ObjectType] = {}
+        self.types: dict[bytes, ObjectType] = {}
         self.code: dict[bytes, UserCode] = {}
         self.migrations: dict[bytes, Migration] = {}
         """The latest migration of each object, until its data are known to be converted."""
-        self.needs = Needs(self._types, self.migrations, time.time() if started_s is None else started_s)
+        self.needs = Needs(self.types, self.migrations, time.time() if started_s is None else started_s)
         self._calls: Counter[tuple[bytes, str]] = Counter()
         self._last_args: list[bytes] = []
         self.within_time_limit: Callable[[Callable[[], Any]], Any] = lambda work: work()
@@ -78,7 +88,7 @@ class MethodRunner:
     def load(self, cls: type[ReplicatedBase]) -> None:
         """Serve the object of this class. Raises SettingError if it is invalid, or another class has its name."""
         declared = type_of(cls)
-        if self._types.setdefault(declared.name.encode(), declared) is not declared:
+        if self.types.setdefault(declared.name.encode(), declared) is not declared:
             raise SettingError(f"two classes have the name {declared.name}: give one of them another, with name=")
         self.code[declared.name.encode()] = UserCode(declared)
 
@@ -90,7 +100,7 @@ class MethodRunner:
     @property
     def text(self) -> bytes:
         """The name of its module."""
-        declared = self._types.get(b"".join(self._last_args[1:2]))
+        declared = self.types.get(b"".join(self._last_args[1:2]))
         return b"" if declared is None else declared.cls.__module__.encode()
 
     def run(self, database: Database, args: list[bytes], shortage: bytes = b"") -> ScriptResult:
@@ -115,10 +125,13 @@ class MethodRunner:
             schema = stored_schema(database, args[1]) if state is None else state.schema
             if is_probe:
                 return self.needs.answer(args, database, schema), [], []
+            if not args[2] and args[1] in self.types and args[0].upper() == b"EVALMETHOD":
+                writes = self.shape_writes(self.types[args[1]], database)
+                return replies.OK, writes, list(map(codec.encode, writes))
             method = self.needs.method_for(args, database, schema)
             if self.is_founding():
                 raise CommandFailed(b"TRYAGAIN the cluster is new, and its servers are still joining")
-            call = MethodCall(self, database, self._types[args[1]], method, args, shortage, writes, state)
+            call = MethodCall(self, database, self.types[args[1]], method, args, shortage, writes, state)
             reply, outcome = replies.bulk(call.reply()), "ok"
             if call.state is not None:
                 states[args[1]] = call.state
@@ -126,10 +139,10 @@ class MethodRunner:
             reply, outcome = failure.reply, "error"
             if reply.startswith(b"-TRYAGAIN") and not self.is_leader() and _could_be_a_command(args):
                 reply = reply.replace(b"TRYAGAIN", b"UNSTORED", 1)
-        except CommandError as error:
+        except (CommandError, ResultUnknown) as error:
             reply, outcome = replies.error(b"RAISED " + encode_error(error, "")), "error"
         if not is_probe and not reply.startswith(_SENT_AGAIN):
-            self._calls[args[1] if args[1] in self._types else b"", outcome] += 1
+            self._calls[args[1] if args[1] in self.types else b"", outcome] += 1
         commands = [*map(codec.encode, writes)]
         if self._effect_bytes is not None and sum(map(len, commands)) > self._effect_bytes:
             own = commands[0 if call is None else call.writes_of_migration :]  # A migration has the limit for itself.
@@ -139,11 +152,30 @@ class MethodRunner:
 
     def samples(self) -> Iterator[tuple[str, dict[str, str], float]]:
         """The metrics of the classes, and of the calls that have ended with a reply."""
-        yield "object_classes", {}, len(self._types)
-        for declared in self._types.values():
+        yield "object_classes", {}, len(self.types)
+        for declared in self.types.values():
             yield "object_schema", {"object": declared.name}, declared.schema
         for (name, outcome), count in self._calls.items():
             yield "object_calls_total", {"object": name.decode(), "outcome": outcome}, count
+
+    def shape_writes(self, declared: ObjectType, database: Keyspace) -> Writes:
+        """The command, if any, that notes that this class serves the data, and forgets what it has removed. From then
+        on, a leader with this class need not ask the other servers. Raises CommandFailed or TypeMismatch."""
+        name = declared.name.encode()
+        shapes = stored_shapes(database, declared)
+        if stored_schema(database, name) != declared.schema or are_settled(declared, shapes):
+            return []
+        if not self.needs.check_data(database, declared):
+            return []
+        new_shapes = updated(declared, shapes, partial(has_data, database, declared), changed=())
+        return [] if new_shapes == shapes else [[b"HSET", PREFIX + name, SHAPES, new_shapes]]
+
+    def calls_to_store_shapes(self, database: Keyspace) -> Iterator[list[bytes]]:
+        """A command for each object that has `shape_writes`, so that a deploy ends even if no method is called."""
+        for name, declared in self.types.items():
+            with suppress(CommandFailed, TypeMismatch):
+                if self.shape_writes(declared, database):
+                    yield [b"EVALMETHOD", name, b"", b"{}"]
 
     def migration_for(self, declared: ObjectType, database: Keyspace) -> Migration:
         """The migration of these data, which may still be running. Starts one if necessary."""
@@ -191,25 +223,33 @@ class MethodCall:
         return self._result() if SEPARATOR in self.args[3] else self._result().partition(SEPARATOR)[0]
 
     def _result(self) -> bytes:
-        method, marker, may_write = self.method, self._marker, self.args[0].upper() == b"EVALMETHOD"
-        state, self.state = self.state if method.writes else None, None
-        if method.writes and not may_write:
+        method = self.method
+        if method.writes and not self._may_write:
             raise CommandFailed(f"ERR {method.title} is a command: call it with EVALMETHOD".encode())
+        state = self.state if method.writes else None
+        self.state = None
         arguments, extras = checked_arguments(method, self.args, self.runner.needs, self.database)
-        if marker and isinstance(earlier := self.database.get(marker), bytes):
-            return self._earlier_result(earlier, arguments)
+        marker = self._marker if len(self.args) > 5 and method.writes else b""
+        if marker and isinstance(outcome := self.database.get(marker), bytes):
+            result = earlier_result(method, self.args[5], outcome, self.args[3])
+        else:
+            result = self._execute(state, arguments, marker, extras.once_ttl_ms)
+        if extras.shape is not None:
+            check_result(method, result, extras.shape)
+        return result
+
+    def _execute(self, state: ObjectState | None, arguments: dict[str, Any], marker: bytes, once_ttl_ms: int) -> bytes:
+        method = self.method
         if state is None or state.lacks_defaults():
-            state = self._prepared_state(may_write)
+            state = self._prepared_state()
         result, writes = self._run(state, partial(self._call, state, arguments))
-        if state.has_read_computed_default and _could_be_a_command(self.args):
-            raise CommandFailed(f"UNSTORED {method.title} reads a default that is not stored yet".encode())
-        if writes and not method.writes:
-            raise CommandError(f"{method.title} changes a field: make it a @command instead of a @query")
+        if not method.writes:
+            writes = self._writes_of_query(state, writes)
         if writes and not state.schema:
             writes.append(state.schema_write())
         if marker:
-            outcome = codec.encode([self.args[2], remembered_arguments(method, self.args[3]), result])
-            writes.append([b"SET", marker, outcome, b"PX", b"%d" % (extras.once_ttl_ms or REMEMBERED_MS)])
+            outcome = remembered(method, self.args[3], result)
+            writes.append([b"SET", marker, outcome, b"PX", b"%d" % (once_ttl_ms or REMEMBERED_MS)])
         if writes and self.shortage and state.added_bytes() >= 0:
             raise CommandFailed(self.shortage)
         if method.writes and not self.writes:
@@ -217,31 +257,40 @@ class MethodCall:
         self.writes += writes
         return result
 
+    def _writes_of_query(self, state: ObjectState, changes: Writes) -> Writes:
+        """A query changes nothing. But if it may write, it stores the values that factories have made for it."""
+        is_completed = state.has_completed_records()
+        if (is_completed or state.has_read_computed_default) and _could_be_a_command(self.args):
+            raise CommandFailed(f"UNSTORED {self.method.title} reads a default that is not stored yet".encode())
+        if changes:
+            raise CommandError(f"{self.method.title} changes a field: make it a @command instead of a @query")
+        if is_completed and self._may_write:
+            return self._run(state, state.allow_completion)[1]
+        return []
+
+    @property
+    def _may_write(self) -> bool:
+        return self.args[0].upper() == b"EVALMETHOD"
+
     @property
     def _marker(self) -> bytes:
-        """The key that remembers a call with an idempotency key, in the same entry as its writes; else empty."""
-        return b"%b%b:once:%b" % (PREFIX, self.args[1], self.args[5]) if self.method.writes and self.args[5:] else b""
-
-    def _earlier_result(self, outcome: bytes, arguments: dict[str, Any]) -> bytes:
-        name, encoded, result = codec.decode(outcome)
-        if name != self.args[2] or not are_same_arguments(self.method, encoded, self.args[3], arguments):
-            key = self.args[5].decode(errors="backslashreplace")
-            raise CommandError(f"nothing was executed: once({key!r}) was already used for another call")
-        if conflict := conflict_between(self.method.shape, part_of(extras_in(encoded).shape or {}, [RESULT])):
-            error = ResultUnknown(f"the method was executed earlier, and in its result, {conflict}")
-            raise CommandFailed(b"RAISED " + encode_error(error, ""))
-        return result
+        """The key that remembers a call with an idempotency key, in the same entry as its writes."""
+        return b"%b%b:once:%b" % (PREFIX, self.args[1], self.args[5])
 
     def _call(self, state: ObjectState, arguments: dict[str, Any]) -> bytes:
         return self.method.result.pack(self.method.run(state.instance, arguments))
 
-    def _prepared_state(self, may_write: bool) -> ObjectState:
-        """The state after a migration, and with its computed defaults."""
+    def _prepared_state(self) -> ObjectState:
+        """The state after a migration, with the shapes of the class, and with its computed defaults."""
+        may_write = self._may_write
         state = ObjectState(self.database, self.declared, is_query=not self.method.writes)
         if 0 < state.schema < self.declared.schema:
             state = self._after(self._migrated(may_write, state.schema))
-        elif state.shapes:
-            self.runner.needs.check_data(self.args, self.database, self.declared, state.shapes)
+        elif state.outdated_fields and (writes := self.runner.shape_writes(self.declared, self.database)):
+            if may_write:
+                state = self._after(writes)
+            elif self.runner.is_leader() and _could_be_a_command(self.args):
+                raise CommandFailed(f"UNSTORED the shapes of {self.declared.name} are not stored yet".encode())
         # A command that frees space must pass during a shortage, so it is not refused for the defaults.
         if may_write and state.lacks_defaults():
             before = ObjectState(self.database, self.declared)

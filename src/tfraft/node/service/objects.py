@@ -3,6 +3,9 @@
 Only the leader needs the code of a method. If it lacks a part of it, as during a rolling upgrade of the application, it
 asks the other servers, and transfers leadership to one that has it (see `objects/deploys/needs.py`). Meanwhile
 callers are told to try again.
+
+When no server has an attribute any longer, the leader notes that in the data, also if nothing is called. Otherwise the
+next failure of a server would stop the object, since that server might be the one that has the attribute.
 """
 
 import asyncio
@@ -13,14 +16,14 @@ from functools import partial
 from typing import Any, Final
 
 from tfraft.core.configuration import ServerId
-from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, Consistency, TransferLeadership
+from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, Consistency, TransferLeadership
 from tfraft.core.state import Role
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.plain import NodeParts
 from tfraft.node.work_clock import WorkClock
 from tfraft.objects.deploys.needs import DECLINED, Need, Search
 from tfraft.objects.runner import MethodRunner
-from tfraft.store import replies
+from tfraft.store import codec, replies
 from tfraft.store.store import Store
 
 logger = logging.getLogger(__name__)
@@ -28,6 +31,8 @@ logger = logging.getLogger(__name__)
 ANSWER_TIMEOUT_S: Final = 1.0
 SEARCH_PAUSE_S: Final = 0.5
 """The result of a search for a server counts for this long."""
+STORE_SHAPES_S: Final = 0.1
+"""How often the leader checks whether a deploy has ended."""
 MAX_SEARCHES: Final = 64
 MAX_FINDINGS: Final = 1024
 FOUNDING_S: Final = 5.0
@@ -57,6 +62,8 @@ class ServedObjects:
         self._findings: dict[Need, _Finding] = {}
         self._common = b""
         """A probe that the servers with a higher priority have answered with OK."""
+        self._store_shapes_at = 0.0
+        self._unanswered_writes = 0
         for cls in equipment.objects:
             methods.load(cls)
         methods.is_founding = self._is_founding
@@ -79,11 +86,31 @@ class ServedObjects:
             self._methods.start_migration = partial(start_migration, node.settings.migration_time_limit_s, node.busy)
 
     def tick(self, now: float, store: Store) -> None:
-        """Free finished migrations, and do not yield to a server with a higher priority that would pass it back."""
+        """Time has passed."""
         if self._methods.migrations:
             self._methods.forget_migrations(store.first_database)
-        raft, probe = self._node.raft.state, self._methods.needs.found_for
-        if probe and probe != self._common and raft.role is Role.LEADER:
+        if self._methods.types and self._node.raft.state.role is Role.LEADER:
+            self._keep_leadership(now)
+            self._store_shapes(now, store)
+
+    def _store_shapes(self, now: float, store: Store) -> None:
+        raft = self._node.raft.state
+        is_up_to_date = raft.log.term_at(raft.last_applied) == raft.current_term
+        if now < self._store_shapes_at or self._unanswered_writes or not is_up_to_date:
+            return
+        self._store_shapes_at = now + STORE_SHAPES_S
+        for words in self._methods.calls_to_store_shapes(store.first_database):
+            self._unanswered_writes += 1
+            self._node.request(ClientRequest(codec.encode(words)), self._on_answer)
+
+    def _on_answer(self, answer: Answer) -> None:
+        self._unanswered_writes -= 1
+
+    def _keep_leadership(self, now: float) -> None:
+        """Do not yield to a server with a higher priority that would pass leadership back."""
+        raft = self._node.raft.state
+        probe = self._methods.needs.found_for
+        if probe and probe != self._common:
             preferred = [server for server, progress in raft.speaking() if progress.priority > raft.config.priority]
             if preferred:
                 raft.yields_from = max(raft.yields_from, now + ANSWER_TIMEOUT_S)

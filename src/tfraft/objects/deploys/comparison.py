@@ -1,9 +1,23 @@
-"""Compares two shapes."""
+"""The rule for two versions of a type: what becomes of values that one has written when the other reads them.
+
+    the reader                                                      the change
+    has all that was written                                        additions: they get their defaults
+    lacks an attribute, a member or a kind of value                 removals: an attribute is dropped
+    also has a new attribute there, whose type fits the lost one    ambiguous: it may have been renamed
+    would take the same JSON for something else                     needs a migration
+
+It applies to stored data (see `stored_data`), and to the arguments and results of calls. Types are given as their
+shapes (see `values/shapes.py`).
+"""
 
 import re
+from collections import defaultdict
+from collections.abc import Iterator
+from enum import Enum
 from typing import Final
 
-from tfraft.objects.values.shapes import Shape
+from tfraft.objects.values.shapes import Shape, root_of
+from tfraft.record import record
 
 _CHANGED_BY: Final = {
     "str": ("int", "float", "bool", "bytes", "bytes in a model"),
@@ -15,43 +29,205 @@ _CHANGED_BY: Final = {
     "list": ("set", "frozenset"),
 }
 """For a kind of value, those that may accept its JSON, but make something else of it."""
+_FITTING: Final = (
+    {"int", "float", "Decimal", "timedelta"},
+    {"datetime", "date"},
+    {"bytes", "bytes in a model"},
+    *({"str", kind} for kind in ("Decimal", "UUID", "datetime", "date", "time", "bytes", "bytes in a model")),
+)
+"""Kinds of values that a renamed attribute may change between."""
+_COLLECTIONS: Final = {"list": "sequence", "set": "sequence", "frozenset": "sequence", "key": "mapping"}
 
 
-def can_be_dropped(path: str) -> bool:
-    """Whether a class that lacks this path would silently lose data. A missing member or kind makes it raise."""
-    return re.search("[:=#]", path) is None
+class Change(Enum):
+    """The verdict of a comparison."""
+
+    SAME = "the same"
+    ADDITIONS = "additions"
+    REMOVALS = "removals"
+    AMBIGUOUS = "ambiguous"
+    NEEDS_MIGRATION = "needs a migration"
+
+
+@record
+class Comparison:
+    """`missing` is what the reader lacks or gives another meaning, and `added` what only the reader has.
+
+    `conflicts` say, by path, how it would misread values. `renames` has the old path for each new attribute that may
+    be a renamed one."""
+
+    missing: Shape
+    added: list[str]
+    conflicts: dict[str, str]
+    renames: dict[str, str]
+
+    @property
+    def verdict(self) -> Change:
+        """The most serious difference."""
+        if self.conflicts:
+            return Change.NEEDS_MIGRATION
+        if self.renames:
+            return Change.AMBIGUOUS
+        if self.missing:
+            return Change.REMOVALS
+        return Change.ADDITIONS if self.added else Change.SAME
+
+    @property
+    def conflict(self) -> str:
+        """The first of the `conflicts`; empty if there is none."""
+        return next(iter(self.conflicts.values()), "")
+
+    @property
+    def dropped(self) -> list[str]:
+        """The attributes that the reader would drop, without those within them."""
+        paths = [path for path in self.missing if can_be_dropped(path)]
+        return [path for path in paths if _split(path)[0] not in self.missing]
+
+    def of_field(self, name: str) -> "Comparison":
+        """The part that concerns one field."""
+        return Comparison(
+            missing={path: meanings for path, meanings in self.missing.items() if root_of(path) == name},
+            added=[path for path in self.added if root_of(path) == name],
+            conflicts={path: text for path, text in self.conflicts.items() if root_of(path) == name},
+            renames={new: old for new, old in self.renames.items() if name in (root_of(new), root_of(old))},
+        )
+
+
+def compare(written: Shape, reader: Shape, writer: Shape | None = None) -> Comparison:
+    """Compare what values may contain with the type that reads them.
+
+    `writer` is what else is known of the type that wrote them, such as an attribute that no value has yet."""
+    known = (writer or {}) | written
+    missing = missing_from(reader, written)
+    added = [path for path in reader if path not in known and not _is_remark(path)]
+    conflicts = dict(_conflicts(written, reader))
+    renames = dict(_possible_renames(missing, added, known, reader))
+    return Comparison(missing, added, conflicts, renames)
 
 
 def missing_from(own: Shape, other: Shape) -> Shape:
     """The part of `other` that `own` lacks, or gives another meaning."""
     missing = {path: one for path, one in other.items() if path not in own or _differ(own[path], one)}
-    return {path: one for path, one in missing.items() if not re.search(r"^[^=]*#", path)}
+    return {path: one for path, one in missing.items() if not _is_remark(path)}
 
 
-def conflict_between(own: Shape, other: Shape) -> str:
-    """Says how `own` would misread the JSON of `other`; empty if it would not."""
-    for path, meanings in other.items():
+def can_be_dropped(path: str) -> bool:
+    """Whether a class that lacks this path would silently lose data. A missing member or kind makes it raise."""
+    return re.search("[:=#!]", path) is None
+
+
+def _is_remark(path: str) -> bool:
+    """Whether this path describes no part of the JSON."""
+    return re.match("[^=]*[#!]", path) is not None
+
+
+def _differ(some: list[str], others: list[str]) -> bool:
+    return bool(some and others) and set(some).isdisjoint(others)
+
+
+def _split(path: str) -> tuple[str, str]:
+    """The place of the record that has an attribute, and its name. The place of a field is empty."""
+    place, _, name = path.rpartition(".")
+    return place, name
+
+
+# --- Values that would be misread ---
+
+
+def _conflicts(written: Shape, reader: Shape) -> Iterator[tuple[str, str]]:
+    for path, meanings in written.items():
         place, mark, name = re.split("([:#]|$)", path, maxsplit=1)
-        taken_for = own[path][:1] if _differ(own.get(path, []), meanings) else []
-        if mark == ":" and path not in own:
-            taken_for = [kind for kind in _CHANGED_BY.get(name, ()) if f"{place}:{kind}" in own]
-        elif mark == "#" and f"{place}|{name}" not in other and "|" not in place:
-            taken_for = [twin for twin in _twins_of(_below(other, place), own, place) if twin != name]
+        taken_for: list[str] = []
+        if _differ(reader.get(path, []), meanings):
+            taken_for = reader[path]
+        elif mark == ":" and path not in reader:
+            taken_for = [kind for kind in _CHANGED_BY.get(name, ()) if f"{place}:{kind}" in reader]
+        elif mark == "#" and f"{place}|{name}" not in written and "|" not in place:
+            taken_for = [twin for twin in _twins_of(_below(written, place), reader, place) if twin != name]
         if taken_for:
             what = f"{path} means {meanings[0]}" if meanings else f"{place} is a {name}"
-            return f"{what}, but the other version of the class would take it for {taken_for[0]}"
-    return ""
+            yield path, f"{what}, but the other version of the class would take it for {taken_for[0]}"
 
 
-def _twins_of(record: set[str], shape: Shape, place: str) -> list[str]:
-    """The members of the union at `place` that have the same JSON as a record."""
+def _twins_of(attributes: set[str], shape: Shape, place: str) -> list[str]:
+    """The members of the union at `place` that have the same JSON as a record with these attributes."""
     members = [path.removeprefix(f"{place}|") for path in shape if path.startswith(f"{place}|")]
-    return [name for name in members if name.isidentifier() and _below(shape, f"{place}|{name}") == record]
+    return [name for name in members if name.isidentifier() and _below(shape, f"{place}|{name}") == attributes]
 
 
 def _below(shape: Shape, place: str) -> set[str]:
     return {path.removeprefix(place) for path in shape if path.startswith(f"{place}.")}
 
 
-def _differ(some: list[str], others: list[str]) -> bool:
-    return bool(some and others) and {*some}.isdisjoint(others)
+# --- Attributes that may have been renamed ---
+
+
+def _possible_renames(missing: Shape, added: list[str], old: Shape, new: Shape) -> Iterator[tuple[str, str]]:
+    """The paths of a new attribute and of a lost one that it may stand for."""
+    lost = _attributes_by_place([path for path in missing if path not in new])
+    gained = _attributes_by_place(added)
+    # The members of a union are compared by their own paths. Those of the union mix the attributes of all.
+    unions = _unions_in(old) & _unions_in(new)
+    for place in sorted(lost.keys() & gained.keys()):
+        if any(f"{place}.".startswith(f"{union}.") for union in unions):
+            continue
+        remaining = list(lost[place])
+        for path in gained[place]:
+            candidates = [one for one in lost[place] if _may_be_renamed(one, old, path, new)]
+            if candidates:
+                likeliest = next((one for one in candidates if one in remaining), candidates[0])
+                remaining = [one for one in remaining if one != likeliest]
+                yield path, likeliest
+
+
+def _attributes_by_place(paths: list[str]) -> dict[str, list[str]]:
+    attributes = defaultdict(list)
+    for path in paths:
+        place, name = _split(path)
+        if can_be_dropped(path) and not re.search(r"[|\[*]", name):
+            attributes[place].append(path)
+    return attributes
+
+
+def _unions_in(shape: Shape) -> set[str]:
+    return {path.rpartition("|")[0] for path in shape if "|" in path and can_be_dropped(path)}
+
+
+def _may_be_renamed(old_path: str, old: Shape, new_path: str, new: Shape) -> bool:
+    if old[old_path] and old[old_path] == new[new_path]:
+        # The new one reads the value of the old one, whatever the class says of them.
+        return True
+    # After a rollback, and for an old caller, it is the lost attribute that has the marker.
+    if f"{new_path}!{_split(old_path)[1]}" in new or f"{old_path}!{_split(new_path)[1]}" in old:
+        return False
+    return _fit(_kinds_at(old, old_path), _kinds_at(new, new_path))
+
+
+def _kinds_at(shape: Shape, place: str) -> set[str]:
+    """The kinds of values that an attribute may have, and of those in its collections."""
+    kinds = set()
+    for path in shape:
+        rest = path.removeprefix(place) if path.startswith(place) else ""
+        if rest.startswith(":"):
+            kinds.add(rest[1:])
+        elif rest.startswith("="):
+            kinds.add("str" if rest.startswith(("='", '="')) else "int")
+        elif rest.startswith("."):
+            kinds.add("record")
+        elif rest.startswith("[key]"):
+            kinds.add("key")
+    return kinds - {"NoneType"}
+
+
+def _fit(some: set[str], others: set[str]) -> bool:
+    """Whether attributes with these kinds may be the same. No kind at all stands for `Any`."""
+    if not some or not others:
+        return True
+    collections = [{_COLLECTIONS[kind] for kind in kinds if kind in _COLLECTIONS} for kinds in (some, others)]
+    if collections[0] != collections[1] and collections[0].isdisjoint(collections[1]):
+        return False
+    some = some - _COLLECTIONS.keys()
+    others = others - _COLLECTIONS.keys()
+    if not some or not others or some & others:
+        return True
+    return any(some & group and others & group for group in _FITTING)

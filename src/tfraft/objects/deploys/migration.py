@@ -10,11 +10,13 @@ So the data are migrated completely or not at all, and a leader that fails leave
 A migration that has failed is not run again by the same server.
 """
 
+from functools import partial
 from typing import Any, Final
 
 from tfraft.core.config import MAX_ENTRY_BYTES
 from tfraft.errors import CommandError
-from tfraft.objects.definition import ObjectType
+from tfraft.objects.definition import DeclaredField, ObjectType
+from tfraft.objects.deploys.stored_data import check_old_type, compare_with_data, refusal_of
 from tfraft.objects.fields.hashes import Keyspace
 from tfraft.objects.fields.pending import Writes
 from tfraft.objects.fields.state import ObjectState
@@ -62,6 +64,23 @@ def _are_same(copy: Any, value: Any) -> bool:
     return copy is value
 
 
+class _OldData:
+    """The `OldData` that `migrate` gets. It refuses an old type that would lose or misread values."""
+
+    def __init__(self, declared: ObjectType, state: ObjectState) -> None:
+        self._declared = declared
+        self._state = state
+        self.schema = state.schema
+
+    def take(self, name: str, old_type: Any, default: Any = None) -> Any:
+        if name in self._declared.fields:
+            name = self._declared.fields[name].stored_name
+        field = DeclaredField(self._declared.name, name, old_type)
+        if self._state.has_old_data(field.stored_name):
+            check_old_type(field, self._state.shapes)
+        return self._state.take(field, default)
+
+
 class Migration:
     """Converts the data in `database` for the class of `code`. Its writes may have at most `effect_bytes`."""
 
@@ -95,10 +114,16 @@ class Migration:
     def _converted(self) -> tuple[Writes, int]:
         state = ObjectState(self._copies, self.declared)
         try:
-            _, writes = self._code.run(self.title, state, lambda: state.instance.migrate(state))
+            _, writes = self._code.run(self.title, state, partial(self._migrate, state))
             return [*writes, state.schema_write()], state.added_bytes()
         finally:
             state.free()
+
+    def _migrate(self, state: ObjectState) -> None:
+        state.instance.migrate(_OldData(self.declared, state))
+        left = compare_with_data(self.declared, self._copies, state.has_old_data)
+        if refusal := refusal_of(self.declared, left):
+            raise refusal
 
     def stop(self, reason: str) -> None:
         """Let it fail, because it has exceeded a limit."""

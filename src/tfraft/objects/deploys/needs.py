@@ -21,15 +21,15 @@ from typing import Final, NoReturn
 import msgspec
 
 from tfraft.objects.calls import PROBE
-from tfraft.objects.definition import DeclaredField, MethodSignature, ObjectType
+from tfraft.objects.definition import MethodSignature, ObjectType
 from tfraft.objects.deploys.comparison import can_be_dropped, missing_from
 from tfraft.objects.deploys.migration import Migration
+from tfraft.objects.deploys.stored_data import compare_with_data, refusal_of
 from tfraft.objects.fields.hashes import Keyspace
-from tfraft.objects.fields.state import conflict_in, has_data, stored_schema, stored_shapes
-from tfraft.objects.fields.stored_shapes import differing_fields, shapes_in
+from tfraft.objects.fields.stored_shapes import has_data, shapes_in, stored_schema, stored_shapes
 from tfraft.objects.raised import encode_error
 from tfraft.objects.values.codec import SEPARATOR, ValueCodec, encode_unchecked
-from tfraft.objects.values.shapes import Shape
+from tfraft.objects.values.shapes import Shape, part_of
 from tfraft.record import record
 from tfraft.store import codec, replies
 from tfraft.store.arguments import to_integer
@@ -114,28 +114,31 @@ class Needs:
         if self.find(Need(self._probe_for(args, database, call), is_optional=True))[0] is Search.PENDING:
             raise CommandFailed(f"TRYAGAIN the server does not have {min(call):.200}".encode())
 
-    def check_data(self, args: list[bytes], database: Keyspace, declared: ObjectType, shapes: bytes) -> None:
-        """Check that the class would neither drop nor misread data that were stored with these `shapes`."""
-        stored, fields = shapes_in(shapes), _differing_data(database, declared, shapes)
-        conflict = conflict_in(stored, fields)
-        missing: Shape = {}
-        for field in fields:
-            missing |= missing_from(field.shape, stored.fields.get(field.name, {}))
-        if not missing and not conflict:
-            return
+    def check_data(self, database: Keyspace, declared: ObjectType) -> bool:
+        """Check that a class would neither drop nor misread the stored data.
+
+        Returns whether what it lacks of them may be forgotten, since no other server has it."""
+        comparison = compare_with_data(declared, database)
+        refusal = refusal_of(declared, comparison)
+        # The data of a whole field stay as they are, so other servers can go on using them.
+        missing = part_of(comparison.missing, declared.by_stored_name)
+        if not missing and not refusal:
+            return True
         data = self._known_of(database)
         data[declared.name] = data.get(declared.name, {}) | missing
-        probe = _probe([*args[:2], b""], declared.schema, _Terms(data=data))
-        search, declined = self.find(Need(probe, is_optional=not conflict))
-        if conflict:
-            raise conflict if search is not Search.PENDING else CommandFailed(f"TRYAGAIN {conflict}".encode())
+        probe = _probe([b"", declared.name.encode(), b""], declared.schema, _Terms(data=data))
+        search, declined = self.find(Need(probe, is_optional=not refusal))
+        if refusal:
+            raise CommandFailed(f"TRYAGAIN {refusal}".encode()) if search is Search.PENDING else refusal
         # Whether this class is older or has removed an attribute, only the other servers can tell.
+        is_removed = search is Search.NOT_FOUND and not declined
         dropped = min(filter(can_be_dropped, missing), default="")
-        if search is Search.PENDING or (dropped and (declined or search is Search.UNANSWERED)):
+        if search is Search.PENDING or (dropped and not is_removed):
             raise CommandFailed(
                 f"TRYAGAIN the data may have {dropped or min(missing):.200}, which the class on this server lacks: "
                 "start or remove the servers that are down, and finish or roll back the deploy".encode()
             )
+        return is_removed
 
     def refuse_unmigrated(self, args: list[bytes], migration: Migration, schema_of_data: int) -> NoReturn:
         """Look for a server that needs no migration for this call, or that has a better one."""
@@ -192,11 +195,11 @@ class Needs:
     def _obstacle(self, declared: ObjectType, database: Keyspace, terms: _Terms) -> bytes:
         """The error for a call, if this server could not serve the data of an object; otherwise empty."""
         name = declared.name.encode()
-        schema, shapes = stored_schema(database, name), stored_shapes(database, declared)
+        schema = stored_schema(database, name)
         if declared.schema > schema:  # The migration converts the data.
             return self._migrations[name].failure if name in self._migrations else b""
-        if conflict := conflict_in(shapes_in(shapes), _differing_data(database, declared, shapes)):
-            return b"RAISED " + encode_error(conflict, "")
+        if refusal := refusal_of(declared, compare_with_data(declared, database)):
+            return b"RAISED " + encode_error(refusal, "")
         if missing := missing_from(declared.shape, terms.data.get(declared.name, {})):
             return _declined(declared, f"lacks {min(missing):.200}, which is stored")
         return _declined(declared, "has an older schema") if declared.schema < schema else b""
@@ -205,11 +208,6 @@ class Needs:
 def _declined(declared: ObjectType, why: str) -> bytes:
     reason = f"only a server with another version of {declared.name} has all of this call, and it {why}"
     return f"NOMETHOD {reason}: finish or roll back the deploy".encode()
-
-
-def _differing_data(database: Keyspace, declared: ObjectType, shapes: bytes) -> list[DeclaredField]:
-    """The fields that have data, and were stored with another shape."""
-    return [declared.fields[name] for name in differing_fields(declared, shapes) if has_data(database, declared, name)]
 
 
 def _schema_of(args: list[bytes]) -> int:

@@ -19,6 +19,7 @@ from tfraft.objects.fields.hashes import ChangedHash, Keyspace
 from tfraft.objects.fields.sharing import Sharing
 from tfraft.objects.values.codec import ValueCodec, encode_unchecked
 from tfraft.objects.values.forms import ATOMS, Form
+from tfraft.objects.values.json_changes import changed_attributes
 from tfraft.objects.values.mutables import has_parts, mutables_in, paths_in
 from tfraft.store.types.values import MAX_VALUE_BYTES
 
@@ -67,11 +68,14 @@ class FieldEntries:
         """Whether nothing that the method has can change in place, or has a form. The end of the call is then short."""
         self.has_old_names = False
         """Whether release 0.2 may have named some entries (see `keys`)."""
+        self.completed: list[bytes] = []
+        """The entries whose records have got a new attribute from a factory, such as `uuid4`, when they were read."""
 
     def reopen(self, database: Keyspace) -> None:
         """Forget the values of a call, whose writes `database` now has."""
         if not self.has_only_atoms:
             self._sharing.originals.clear()
+            self.completed = []
         self.held, self.held_keys, self.version, self.has_only_atoms = {}, {}, 0, True
         if self.data.is_changed:
             self.data.reopen(database)
@@ -108,7 +112,16 @@ class FieldEntries:
             self.release(name)
             if codec.has_hooks:
                 self._sharing.originals.add(partial(codec.decode, data, form))
+            if codec.may_compute and _has_gained_attributes(data, value):
+                self.held[name] = Held(value, codec, *codec.encode(value))
+                self.completed.append(name)
         return value
+
+    def store_completed(self) -> None:
+        """Store the `completed` entries that are left, so that later calls get the same values."""
+        for name in self.completed:
+            if name in self.held:
+                self._write(name, self.held[name])
 
     def put(self, name: bytes, codec: ValueCodec, value: Any, key: str = "") -> None:
         """Assign a value. `key` is for the note of a new entry. Raises TypeMismatch, now or in `encode`."""
@@ -234,6 +247,11 @@ class FieldEntries:
 
 def _groups_in(value: Any, shared: dict[int, str]) -> dict[str, str]:
     return {path: shared[id(one)] for path, one in paths_in(value) if id(one) in shared} if shared else {}
+
+
+def _has_gained_attributes(data: bytes, value: Any) -> bool:
+    again = encode_unchecked(value)
+    return again != data and any(gained for _, gained in changed_attributes(data, again))
 
 
 def _has_changed(held: Held, data: bytes, form: Form | None) -> bool:

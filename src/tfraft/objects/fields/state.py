@@ -10,67 +10,26 @@ All are hashes, and most objects have only the first two kinds. Nothing is writt
 """
 
 from collections import UserList, deque
-from collections.abc import Iterable, MutableMapping, MutableSequence
+from collections.abc import MutableMapping, MutableSequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Final
+from typing import Any
 
 from tfraft.errors import CommandError, TypeMismatch
 from tfraft.objects.definition import DeclaredField, MethodSignature, ObjectType
-from tfraft.objects.deploys.comparison import conflict_between
 from tfraft.objects.fields.entries import FieldEntries
 from tfraft.objects.fields.hashes import ChangedHash, Keyspace
 from tfraft.objects.fields.key_finder import KeyFinder
 from tfraft.objects.fields.layout import Layout, decode_layout, fits, other_type
 from tfraft.objects.fields.sharing import Sharing
-from tfraft.objects.fields.stored_shapes import SHAPES, StoredShapes, differing_fields, shapes_in, updated
+from tfraft.objects.fields.stored_shapes import PREFIX, SCHEMA, SHAPES, has_data, outdated_fields, schema_in, updated
 from tfraft.objects.fields.taken import Taken
 from tfraft.objects.fields.views import StoredMapping, StoredSequence, StoredSet
-from tfraft.objects.values.codec import ValueCodec, encode_unchecked
+from tfraft.objects.values.codec import encode_unchecked
 from tfraft.objects.values.forms import Altered, Form, check_factory, container_form, restored
 from tfraft.objects.values.mutables import mutables_in
 from tfraft.objects.values.records import is_cached
-from tfraft.store.types.values import HashValue
-
-PREFIX: Final = b"tf-raft:object:"
-_SCHEMA: Final = b"$schema"
-_SCHEMA_CODEC: Final = ValueCodec("the stored schema version", int)
-
-
-def stored_schema(database: Keyspace, name: bytes) -> int:
-    """The schema version of the data of the object with this name; 0 if there are none."""
-    stored = database.get(PREFIX + name)
-    return _schema_in(stored) if isinstance(stored, HashValue) else 0
-
-
-def stored_shapes(database: Keyspace, declared: ObjectType) -> bytes:
-    """The shapes of the data of an object (see `stored_shapes`); empty if there are none."""
-    stored = database.get(PREFIX + declared.name.encode())
-    return stored.get(SHAPES, b"") if isinstance(stored, HashValue) else b""
-
-
-def has_data(database: Keyspace, declared: ObjectType, name: str) -> bool:
-    """Whether anything is stored for the field with this name."""
-    key = PREFIX + declared.name.encode()
-    values = database.get(key)
-    is_single = isinstance(values, HashValue) and name.encode() in values
-    return is_single or database.get(b"%b:%b" % (key, name.encode())) is not None
-
-
-def conflict_in(stored: StoredShapes, fields: Iterable[DeclaredField]) -> TypeMismatch | None:
-    """The error if one of these fields would misread its data."""
-    for field in fields:
-        if conflict := conflict_between(field.shape, stored.meanings_in(field.name)):
-            return TypeMismatch(
-                f"in the stored data of {field.title}, {conflict}: keep the old values, names and types. "
-                "Or raise the schema, and in migrate(), take the field with a copy of the old type"
-            )
-    return None
-
-
-def _schema_in(values: HashValue) -> int:
-    return int(_SCHEMA_CODEC.decode(values.get(_SCHEMA, b"0")))
 
 
 @dataclass(slots=True)
@@ -84,7 +43,7 @@ class _Collection:
 
 
 class ObjectState:
-    """The `Backing` of an instance on which a method runs, and its `OldData` during a migration."""
+    """The `Backing` of an instance on which a method runs."""
 
     _taken: Taken | None = None
 
@@ -98,7 +57,10 @@ class ObjectState:
         self._collections: dict[DeclaredField, _Collection] = {}
         self._spare: dict[DeclaredField, _Collection] = {}
         """Those that only earlier calls have used (see `reopen`)."""
-        self.schema = _schema_in(self._values.data.stored)
+        self.schema = schema_in(self._values.data.stored)
+        self.shapes = self._values.data.stored.get(SHAPES, b"")
+        """The shapes with which the data were stored."""
+        self.outdated_fields = outdated_fields(declared, self.shapes)
         self._taken_names: set[str] = set()
         self.has_read_computed_default = False
         self.instance = declared.instance(self)
@@ -106,7 +68,7 @@ class ObjectState:
     def read(self, field: DeclaredField) -> Any:
         if field.kind is not None:
             return (self._collections.get(field) or self._collection(field)).value
-        name = field.name.encode()
+        name = field.member
         if name in self._values.data or name in self._values.held:
             return self._values.get(name, field.values)
         self._check_single(field)
@@ -120,9 +82,9 @@ class ObjectState:
 
     def write(self, field: DeclaredField, value: Any) -> None:
         if field.kind is None:
-            if field.name.encode() not in self._values.data:
+            if field.member not in self._values.data:
                 self._check_single(field)
-            self._values.put(field.name.encode(), field.values, value)
+            self._values.put(field.member, field.values, value)
         else:
             _form_of_assigned(field, value)
             # Stored at the end, as the method may use both again: `batch, self.jobs = self.jobs, []`.
@@ -133,30 +95,36 @@ class ObjectState:
 
     start = call
 
-    def take(self, name: str, old_type: Any, default: Any = None) -> Any:
-        """See `OldData`."""
-        self._taken, before = self._taken or Taken(), self._mutables_given()
-        field = DeclaredField(self._declared.name, name, old_type)
-        self._check_meanings([field])
+    def take(self, field: DeclaredField, default: Any) -> Any:
+        """Remove the data of a field of an older class, and return them. See `OldData`."""
+        self._taken = self._taken or Taken()
+        before = self._mutables_given()
         value = self._take(field, default)
-        self._taken_names.add(name)
-        return self._taken.detached(value, before, self._mutables_given(), name)
+        self._taken_names.add(field.stored_name)
+        return self._taken.detached(value, before, self._mutables_given(), field.name)
 
-    @property
-    def shapes(self) -> bytes:
-        """The shapes with which the data were stored."""
-        return self._values.data.stored.get(SHAPES, b"")
+    def has_old_data(self, name: str) -> bool:
+        """Whether the field with this stored name has data that a migration has not taken."""
+        return name not in self._taken_names and has_data(self._database, self._declared, name)
 
     def lacks_defaults(self) -> bool:
         """Whether `store_defaults` has anything to do."""
         fields = self._declared.with_computed_defaults
-        return bool(fields) and any(field.name.encode() not in self._values.data for field in fields)
+        return bool(fields) and any(field.member not in self._values.data for field in fields)
 
     def store_defaults(self) -> None:
         """Assign the computed defaults (see `defaults`) to the fields that have no value yet."""
         for field in self._declared.with_computed_defaults:
-            if field.name.encode() not in self._values.data and not self._has_entries(field):
+            if field.member not in self._values.data and not self._has_entries(field):
                 self.read(field)
+
+    def has_completed_records(self) -> bool:
+        """Whether a record that was read has got an attribute from a factory."""
+        return any(entries.completed for entries in self._all_entries())
+
+    def allow_completion(self) -> None:
+        """After a query that has changed nothing, let another call of `writes` store those records."""
+        self._is_query = False
 
     def writes(self) -> list[list[bytes]]:
         """The commands that store the changes; call it once. Raises CommandError."""
@@ -176,14 +144,16 @@ class ObjectState:
         for entries in used:
             if not entries.has_only_atoms:
                 entries.encode()
+                if entries.completed and not self._is_query:
+                    entries.store_completed()
             needs_notes = needs_notes or not entries.has_only_atoms or bool(entries.notes)
         if self._is_query:
             return [words for entries in used for words in entries.data.writes()]
         if needs_notes or self._sharing.is_used:
             self._annotate(used)
         self._update_layouts()
-        if self._declared.shape or SHAPES in self._values.data.stored:
-            self._update_shapes(used)
+        if self.outdated_fields:
+            self._update_shapes()
         commands = []
         for entries in used:
             commands += entries.data.writes() + entries.notes.writes()
@@ -193,7 +163,7 @@ class ObjectState:
 
     def schema_write(self) -> list[bytes]:
         """The command that marks the data as having the schema of the class."""
-        return [b"HSET", self._key, _SCHEMA, b"%d" % self._declared.schema]
+        return [b"HSET", self._key, SCHEMA, b"%d" % self._declared.schema]
 
     def added_bytes(self) -> int:
         """How much larger the data are after `writes`; negative if they are smaller."""
@@ -216,6 +186,8 @@ class ObjectState:
         if self._hashes:  # The layouts are in the same hash as the single values.
             self._values.data.reopen(database)
             self._hashes.clear()
+            if self._values.data.stored.get(SHAPES, b"") != self.shapes:
+                return False
         for field, collection in self._collections.items():
             # Other keys have an index and checks that depend on the entries.
             if field.keys.is_plain and collection.value is collection.view:
@@ -243,7 +215,7 @@ class ObjectState:
         has_entries = bool(entries.data)
         if is_checked and has_entries and not fits(field, entries.data, layout):
             raise other_type(field.title, "as another kind of collection, or with other keys")
-        if is_checked and not has_entries and layout is None and field.name.encode() in self._values.data:
+        if is_checked and not has_entries and layout is None and field.member in self._values.data:
             raise other_type(field.title, "as one value")
         form = None if layout is None else layout.form
         entries.has_old_names = has_entries if layout is None else layout.has_old_names
@@ -293,24 +265,17 @@ class ObjectState:
                 values.append(collection.value)
         return mutables_in(values)[1:]
 
-    def _has_old_data(self, name: str) -> bool:
-        return name not in self._taken_names and has_data(self._database, self._declared, name)
-
-    def _check_meanings(self, fields: Iterable[DeclaredField]) -> None:
-        if conflict := conflict_in(shapes_in(self.shapes), (one for one in fields if self._has_old_data(one.name))):
-            raise conflict
-
     def _take(self, field: DeclaredField, default: Any) -> Any:
-        name = field.name
-        used = next((one for declared, one in self._collections.items() if declared.name == name), None)
+        name = field.member
+        used = next((one for declared, one in self._collections.items() if declared.member == name), None)
         if used is not None and used.value is not used.view and (used.value or not used.view):
             return self._take_assigned(field, used)
         if field.kind is not None:
             return self._take_collection(field, used)
-        if name.encode() in self._values.data or name.encode() in self._values.held:
-            value = self._values.get(name.encode(), field.values)
-            self._values.data.setdefault(name.encode(), b"")  # It may be a default that was changed in place.
-            self._values.delete(name.encode())
+        if name in self._values.data or name in self._values.held:
+            value = self._values.get(name, field.values)
+            self._values.data.setdefault(name, b"")  # It may be a default that was changed in place.
+            self._values.delete(name)
             return value
         if self._has_entries(field) if used is None else used.view:
             raise other_type(field.title, "entry by entry")
@@ -328,7 +293,7 @@ class ObjectState:
         old.view.clear()
         self._hash(b"").update_to(field.layout_name, None)
         self._values.notes.update_to(field.layout_name, None)
-        successor = self._declared.fields.get(field.name)
+        successor = self._declared.by_stored_name.get(field.stored_name)
         if used is not None:
             used.view.clear()
         elif successor is None or successor.kind is None:
@@ -358,11 +323,13 @@ class ObjectState:
     def _all_entries(self) -> list[FieldEntries]:
         return [self._values, *(collection.entries for collection in self._collections.values())]
 
+    def _is_declared(self, field: DeclaredField) -> bool:
+        """Whether this is a field of the class, and not one that a migration has taken."""
+        return self._declared.fields.get(field.name) is field
+
     def _annotate(self, used: list[FieldEntries]) -> None:
         """Update the notes of all values that the method has used."""
-        declared = {
-            field: one for field, one in self._collections.items() if self._declared.fields.get(field.name) is field
-        }
+        declared = {field: one for field, one in self._collections.items() if self._is_declared(field)}
         mutables = [collection.value for collection in declared.values()]
         for entries in used:
             for held in (*entries.held.values(), *entries.held_keys.values()):
@@ -378,19 +345,15 @@ class ObjectState:
     def _update_layouts(self) -> None:
         for field, collection in self._collections.items():
             is_changed = collection.entries.version or collection.value is not collection.view
-            if is_changed and self._declared.fields.get(field.name) is field:
+            if is_changed and self._is_declared(field):
                 layout = Layout.of(field, collection.form, collection.entries.has_old_names)
                 self._hash(b"").update_to(field.layout_name, encode_unchecked(layout))
 
-    def _update_shapes(self, used: list[FieldEntries]) -> None:
-        if self._is_migrating:
-            self._check_meanings(self._declared.fields.values())
-        elif not (differing_fields(self._declared, self.shapes) and any(one.data.is_changed for one in used)):
-            return
-        changed = {field.name for field, collection in self._collections.items() if collection.entries.data.is_changed}
+    def _update_shapes(self) -> None:
+        changed = {field.stored_name for field, one in self._collections.items() if one.entries.data.is_changed}
         changed.update(name.decode() for name in self._values.data.changes()[1])
-        shapes = updated(self._declared, self.shapes, self._has_old_data, changed)
-        self._hash(b"").update_to(SHAPES, shapes or None)
+        if changed & self.outdated_fields or self._is_migrating:
+            self._hash(b"").update_to(SHAPES, updated(self._declared, self.shapes, self.has_old_data, changed))
 
 
 def _form_of_assigned(field: DeclaredField, value: Any) -> Form | None:

@@ -1,4 +1,4 @@
-"""The shapes (see `shapes`) with which the fields of an object were stored. They are one member of its first hash.
+"""What the first hash of an object says about its data: the schema, and the shapes with which fields were stored.
 
 A command that changes a field stores the shape of its own class for it. So a leader can tell, before it runs a method,
 that the data may have attributes that it would drop, or members of enums that it would misread.
@@ -11,50 +11,93 @@ from typing import Final
 import msgspec
 
 from tfraft.objects.definition import ObjectType
+from tfraft.objects.fields.hashes import Keyspace
 from tfraft.objects.values.codec import ValueCodec, encode_unchecked
 from tfraft.objects.values.shapes import Shape
+from tfraft.store.types.values import HashValue
 
+PREFIX: Final = b"tf-raft:object:"
+SCHEMA: Final = b"$schema"
 SHAPES: Final = b"$shapes"
 
 
 class StoredShapes(msgspec.Struct, omit_defaults=True):
-    """`fields` has the shape of each field. `retired` has the members of its enums that the class has lost: the data
-    may still have their values."""
+    """`fields` has what the data of each field may contain. `retired` has the members of its enums that the class has
+    lost: the data may still have their values.
+
+    `declared` is the shape of the class that has served the object last, also of what was never stored. It tells a
+    rename from an addition and a later removal. Releases up to 0.3 store none."""
 
     fields: dict[str, Shape] = {}
     retired: dict[str, Shape] = {}
+    declared: Shape = {}
 
-    def meanings_in(self, field: str) -> Shape:
-        """All that the data of a field may contain."""
-        return self.retired.get(field, {}) | self.fields.get(field, {})
+    def declared_fields(self) -> list[str]:
+        """The names of the fields in `declared`."""
+        return [path for path in self.declared if path.isidentifier()]
 
 
-_CODEC: Final = ValueCodec("the stored shapes", StoredShapes)
+_SCHEMA_CODEC: Final = ValueCodec("the stored schema version", int)
+_SHAPES_CODEC: Final = ValueCodec("the stored shapes", StoredShapes)
+
+
+def stored_schema(database: Keyspace, name: bytes) -> int:
+    """The schema version of the data of the object with this name; 0 if there are none."""
+    stored = database.get(PREFIX + name)
+    return schema_in(stored) if isinstance(stored, HashValue) else 0
+
+
+def schema_in(values: HashValue) -> int:
+    """The schema version in the first hash of an object."""
+    return int(_SCHEMA_CODEC.decode(values.get(SCHEMA, b"0")))
+
+
+def stored_shapes(database: Keyspace, declared: ObjectType) -> bytes:
+    """The encoded shapes of the data of an object; empty if there are none."""
+    stored = database.get(PREFIX + declared.name.encode())
+    return stored.get(SHAPES, b"") if isinstance(stored, HashValue) else b""
+
+
+def has_data(database: Keyspace, declared: ObjectType, name: str) -> bool:
+    """Whether anything is stored for the field with this name."""
+    key = PREFIX + declared.name.encode()
+    values = database.get(key)
+    is_single = isinstance(values, HashValue) and name.encode() in values
+    return is_single or database.get(b"%b:%b" % (key, name.encode())) is not None
 
 
 @lru_cache(64)
 def shapes_in(data: bytes) -> StoredShapes:
     """Do not change the result. Raises TypeMismatch."""
-    stored: StoredShapes = _CODEC.decode(data or b"{}")
+    stored: StoredShapes = _SHAPES_CODEC.decode(data or b"{}")
     return stored
 
 
 @lru_cache(64)
-def differing_fields(declared: ObjectType, data: bytes) -> list[str]:
-    """The fields of a class that have another shape in these stored shapes."""
-    stored = shapes_in(data)
-    return [name for name, field in declared.fields.items() if stored.fields.get(name, {}) != field.shape]
+def are_settled(declared: ObjectType, data: bytes) -> bool:
+    """Whether a class like this one has stored these shapes. It then has all that the data may contain."""
+    return shapes_in(data).declared == declared.shape
+
+
+@lru_cache(64)
+def outdated_fields(declared: ObjectType, data: bytes) -> set[str]:
+    """The fields after whose change these shapes must be `updated`. Do not change the result."""
+    if not are_settled(declared, data):
+        return set(declared.by_stored_name)
+    fields = shapes_in(data).fields
+    return {name for name, field in declared.by_stored_name.items() if fields.get(name, {}) != field.inner_shape}
 
 
 def updated(declared: ObjectType, data: bytes, has_old_data: Callable[[str], bool], changed: Collection[str]) -> bytes:
-    """The stored shapes after a command has `changed` some fields. Attributes that its class lacks are forgotten."""
+    """The stored shapes after a class has `changed` some fields. Attributes that it lacks are forgotten."""
     stored = shapes_in(data)
-    fields = {name: shape for name, shape in stored.fields.items() if name in declared.fields or has_old_data(name)}
+    fields = {name: shape for name, shape in stored.fields.items() if has_old_data(name)}
     retired = {name: shape for name, shape in stored.retired.items() if has_old_data(name)}
-    for name in differing_fields(declared, data):
-        own, old = declared.fields[name].shape, fields.get(name) if has_old_data(name) else None
-        fields[name] = own if old is None or name in changed else {path: old[path] for path in old if path in own}
-        if lost := {path: meanings for path, meanings in (old or {}).items() if meanings and path not in own}:
+    for name, field in declared.by_stored_name.items():
+        own = field.inner_shape
+        old = fields.get(name, own)
+        fields[name] = own if name in changed else {path: old[path] for path in old if path in own}
+        if lost := {path: meanings for path, meanings in old.items() if meanings and path not in own}:
             retired[name] = retired.get(name, {}) | lost
-    fields = {name: shape for name, shape in fields.items() if shape}
-    return encode_unchecked(StoredShapes(fields, retired)) if fields or retired else b""
+    fields = {name: fields[name] for name in sorted(fields) if fields[name]}
+    return encode_unchecked(StoredShapes(fields, retired, declared.shape))

@@ -11,7 +11,7 @@ import msgspec
 
 from tfraft.objects.definition import OldData, ReplicatedBase, command, query
 from tfraft.objects.deploys.migration import Migration
-from tfraft.objects.fields.state import PREFIX
+from tfraft.objects.fields.stored_shapes import PREFIX
 from tfraft.ports import Scheduler
 from tfraft.store import codec, replies
 from tfraft.store.store import Store

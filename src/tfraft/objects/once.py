@@ -1,0 +1,90 @@
+"""What an idempotency key remembers of a call, and how a later call with that key is answered.
+
+The later call may come from, or reach, another version of the class.
+"""
+
+from contextlib import suppress
+from typing import Any
+
+import msgspec
+
+from tfraft.errors import CommandError, ResultUnknown, TypeMismatch
+from tfraft.objects.arguments import extras_in, given_in
+from tfraft.objects.definition import RESULT, MethodSignature
+from tfraft.objects.deploys.comparison import compare
+from tfraft.objects.values.codec import SEPARATOR, encode_unchecked
+from tfraft.objects.values.json_changes import changed_attributes
+from tfraft.objects.values.shapes import part_of
+from tfraft.store import codec
+
+
+def remembered(method: MethodSignature, encoded: bytes, result: bytes) -> bytes:
+    """The method, its `encoded` arguments and its result. A shape says what the members of enums in the result mean."""
+    if method.has_records:
+        meanings = {path: one for path, one in method.result_shape.items() if one}
+        extras = msgspec.structs.replace(extras_in(encoded), shape=meanings or None)
+        encoded = encoded.partition(SEPARATOR)[0] + SEPARATOR + encode_unchecked(extras)
+    return codec.encode([method.words[2], encoded, result])
+
+
+def earlier_result(method: MethodSignature, key: bytes, outcome: bytes, encoded: bytes) -> bytes:
+    """The result in a `remembered` outcome, for a call with these `encoded` arguments. Raises CommandError if it is
+    another call, and ResultUnknown if this version of the class would misread the result."""
+    name, earlier, result = codec.decode(outcome)
+    if name != method.words[2] or not _are_same_arguments(method, earlier, encoded):
+        text = key.decode(errors="backslashreplace")
+        raise CommandError(f"nothing was executed: once({text!r}) was already used for another call")
+    written = part_of(extras_in(earlier).shape or {}, [RESULT])
+    if conflict := compare(written, method.result_shape).conflict:
+        raise ResultUnknown(f"the method was executed earlier, and in its result, {conflict}")
+    if method.has_records:
+        _check_attributes(method, result)
+    return result
+
+
+def _check_attributes(method: MethodSignature, result: bytes) -> None:
+    """The types of the attributes are not remembered, so each new one may stand for a lost one."""
+    with suppress(TypeMismatch):  # The caller will get that error, unless its own version can read the result.
+        again = encode_unchecked(method.result.unpack(result))
+        for lost, gained in changed_attributes(result.partition(SEPARATOR)[0], again):
+            if lost and gained:
+                raise ResultUnknown(
+                    f"the method was executed earlier, but its result has {lost[0]} where the class now has {gained[0]}"
+                )
+
+
+def _are_same_arguments(method: MethodSignature, earlier: bytes, encoded: bytes) -> bool:
+    """An argument that was left out counts as its default, and one whose parameter was removed does not count."""
+    if given_in(earlier) == given_in(encoded) and extras_in(earlier).forms == extras_in(encoded).forms:
+        return True  # Decoding them twice could give different values, as with a factory.
+    try:
+        before = _arguments_in(method, earlier)
+    except TypeMismatch:
+        return False
+    now = _arguments_in(method, encoded)
+    return all(_are_same(method, name, before[name], now[name]) for name in now)
+
+
+def _arguments_in(method: MethodSignature, encoded: bytes) -> dict[str, Any]:
+    given = given_in(encoded)
+    forms = extras_in(encoded).forms
+    arguments = {}
+    for name, parameter in method.signature.parameters.items():
+        if name in given:
+            arguments[name] = method.parameters[name].decode(given[name], forms.get(name))
+        elif parameter.kind is parameter.VAR_POSITIONAL:
+            arguments[name] = ()
+        elif parameter.kind is parameter.VAR_KEYWORD:
+            arguments[name] = {}
+        else:
+            arguments[name] = parameter.default
+    return arguments
+
+
+def _are_same(method: MethodSignature, name: str, before: Any, now: Any) -> bool:
+    """Records need no `__eq__` if their JSON is the same."""
+    if before == now:
+        return True
+    with suppress(TypeMismatch):
+        return method.parameters[name].encode(before) == method.parameters[name].encode(now)
+    return False
