@@ -13,6 +13,7 @@ from tfraft.node.busy import BusyWatch
 from tfraft.node.service.method_timer import TICK_S, Interruptible
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.user_code import Overdue
+from tfraft.system import is_own_process
 
 logger = logging.getLogger(__name__)
 
@@ -68,8 +69,8 @@ def _run(work: Interruptible, migration: Migration) -> None:
 
 @contextmanager
 def _short_pauses() -> Iterator[None]:
-    """Adjust the interpreter within the block, unless another migration has done so."""
-    if not _adjustment.acquire(blocking=False):
+    """Adjust the interpreter within the block, unless it is a user's, or another migration has done so."""
+    if not is_own_process() or not _adjustment.acquire(blocking=False):
         yield
         return
     interval_s, thresholds = sys.getswitchinterval(), gc.get_threshold()
