@@ -40,6 +40,18 @@
           }
         },
         {
+          "alert": "TfRaftObjectNotServed",
+          "expr": "tfraft_object_condition{condition=~\"failed|refused\"} == 1",
+          "for": "30s",
+          "labels": {
+            "severity": "critical"
+          },
+          "annotations": {
+            "summary": "The migration of a replicated object has failed on a server, or its class does not fit the stored data.",
+            "description": "Stop the deploy, and roll that server back. tf-raft doctor shows the reason."
+          }
+        },
+        {
           "alert": "TfRaftLeaderChanges",
           "expr": "increase(tfraft_leader_changes_total[10m]) > 3",
           "for": "0s",

@@ -86,6 +86,13 @@ SLOW_SYNCS = {
             },
             {"TfRaftCertificateExpires": 1},
         ),
+        (
+            {
+                f'tfraft_object_condition{{{OF_A_NODE},object="{name}",condition="{condition}"}}': "1x100"
+                for name, condition in (("A", "failed"), ("B", "refused"), ("C", "migrating"), ("D", "ready"))
+            },
+            {"TfRaftObjectNotServed": 2},
+        ),
     ],
     ids=[
         "two healthy clusters",
@@ -102,6 +109,7 @@ SLOW_SYNCS = {
         "a follower that lags behind",
         "a leader without disk space",
         "a certificate that expires soon",
+        "a failed migration and a refused class",
     ],
 )
 def test_alerts_fire_for_each_cluster_separately(series, firing, tmp_path):

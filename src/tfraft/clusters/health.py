@@ -9,6 +9,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.node.status import NodeStatus
 from tfraft.record import record
 from tfraft.server.cluster_status import awaits_first_contact, shortages_among
+from tfraft.server.object_problems import ObjectProblem, describe_object, object_problems
 from tfraft.trace.step import Network
 
 SILENT_S = 1.0
@@ -39,6 +40,11 @@ class ClusterHealth:
         """The leader of the highest term: a deposed leader may not have noticed yet."""
         leaders = [one for one in self.statuses.values() if one is not None and one.role == "leader"]
         return max(leaders, key=lambda one: one.current_term, default=None)
+
+    @property
+    def object_problems(self) -> list[ObjectProblem]:
+        """The reasons for which a deploy of replicated objects must stop or wait, starting with the most serious."""
+        return object_problems(status for status in self.statuses.values() if status is not None)
 
     @property
     def voters(self) -> tuple[ServerId, ...]:
@@ -161,10 +167,11 @@ def are_connected(network: Network, one: ServerId, other: ServerId) -> bool:
 
 
 def is_healthy(health: ClusterHealth, quorum: Quorum) -> bool:
-    """Whether there is a leader that accepts writes, and every voter runs, answers, and can reach the others."""
+    """Whether there is a leader that accepts writes, every voter runs, answers, and can reach the others, and no
+    replicated object has a problem."""
     all_answer = all(health.statuses.get(voter) for voter in quorum.voters)
     takes_writes = health.leader is not None and not _shortage_in(health)
-    return takes_writes and quorum.connected == quorum.voters and all_answer
+    return takes_writes and quorum.connected == quorum.voters and all_answer and not health.object_problems
 
 
 def _shortage_in(health: ClusterHealth) -> str:
@@ -179,6 +186,8 @@ def describe_health(health: ClusterHealth, quorum: Quorum) -> str:
     if not quorum.holds:
         return f"no quorum · {len(quorum.connected)} of {voters} voters connected, {quorum.majority} needed"
     state = "healthy" if is_healthy(health, quorum) else "degraded" if health.leader else "no leader"
+    if health.leader and (problems := health.object_problems):
+        state = f"{describe_object(problems[0].status)} on {' '.join(problems[0].servers)}"
     state = _shortage_in(health) or state
     nodes = "1 node" if quorum.spare == 1 else f"{quorum.spare} nodes"
     return f"{state} · quorum {quorum.majority} of {voters} · can lose {nodes}"

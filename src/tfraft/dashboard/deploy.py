@@ -66,6 +66,14 @@ ALERTS: Final = (
         "Free space, or change the limit: min_free_disk_bytes, max_memory_bytes.",
     ),
     Alert(
+        "TfRaftObjectNotServed",
+        'tfraft_object_condition{condition=~"failed|refused"} == 1',
+        "30s",
+        "critical",
+        "The migration of a replicated object has failed on a server, or its class does not fit the stored data.",
+        "Stop the deploy, and roll that server back. tf-raft doctor shows the reason.",
+    ),
+    Alert(
         *("TfRaftLeaderChanges", "increase(tfraft_leader_changes_total[10m]) > 3", "0s", "warning"),
         "The leader changes repeatedly.",
         "Compare the latency of the disk and of the network with the election timeout.",

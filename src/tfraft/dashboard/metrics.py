@@ -15,7 +15,7 @@ from prometheus_client.registry import Collector
 from tfraft.core.configuration import ServerId
 from tfraft.core.state import Role
 from tfraft.node.counters import Sample
-from tfraft.node.status import NodeStatus
+from tfraft.node.status import NodeStatus, ObjectCondition
 
 PREFIX: Final = "tfraft_"
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
@@ -73,6 +73,10 @@ METRICS: Final[Mapping[str, tuple[str, str]]] = {
     "lock_clients": ("gauge", "Holders, waiters and observers of these locks; of each client only its first three."),
     "object_classes": ("gauge", "The number of classes of replicated objects that the node has."),
     "object_schema": ("gauge", "The schema version of each of these classes."),
+    "object_condition": (
+        "gauge",
+        "1 for the current condition of each class: unknown, ready, pending, migrating, failed, refused or outdated.",
+    ),
     "object_calls_total": (
         "counter",
         "Methods that the node has run, by object and outcome. The object is empty if the node lacks its class.",
@@ -155,6 +159,9 @@ def samples_of(status: NodeStatus) -> Iterable[Sample]:
         yield "peer_inflight", labels, peer.inflight
         if peer.answered_s is not None:
             yield "peer_rtt_seconds", labels, peer.answered_s
+    for one in status.objects:
+        for condition in ObjectCondition:
+            yield "object_condition", {"object": one.name, "condition": condition.value}, one.condition == condition
     if not any(name == "cluster_info" for name, _, _ in status.metrics):
         yield "cluster_info", {"cluster_id": status.cluster_id}, 1
     if not any(name == "writes_refused" for name, _, _ in status.metrics):

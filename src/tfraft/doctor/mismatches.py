@@ -9,6 +9,7 @@ from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration, join_names, with_verb
 from tfraft.node.clock import RATE_AHEAD
 from tfraft.server.divergence import find_divergence
+from tfraft.server.object_problems import object_problems
 
 CLOCKS_APART_S: Final = 0.5
 COMPARISON_OVERDUE_S: Final = 3600.0
@@ -89,7 +90,9 @@ def objects_missing(facts: Facts) -> Iterator[Diagnosis]:
             elif metric == "object_calls_total" and not labels["object"] and value:
                 asked.append(server)
     remedy = "Start all servers with the same --objects, from the same version of the application."
-    for name in sorted({name for own in schemas.values() for name in own}):
+    # While a deploy must stop or wait, the servers that lack the new class are those that still serve the object.
+    blocked = {problem.status.name for problem in object_problems(facts.cluster.statuses.values())}
+    for name in sorted({name for own in schemas.values() for name in own} - blocked):
         newest = max(own.get(name, 0) for own in schemas.values())
         if lacking := tuple(server for server, own in schemas.items() if own.get(name, -1) < newest):
             what = f"schema {newest:g} of" if any(name in schemas[server] for server in lacking) else "the class of"

@@ -35,6 +35,33 @@ class PeerStatus:
     snapshots_overtaken: int = 0
 
 
+class ObjectCondition(StrEnum):
+    """How the class of a replicated object on one node relates to the stored data."""
+
+    UNKNOWN = "unknown"
+    """The node is catching up, so it cannot judge yet."""
+    READY = "ready"
+    PENDING = "pending"
+    """The class has a higher schema. Its migration has not begun, or the next command will store the result."""
+    MIGRATING = "migrating"
+    FAILED = "failed"
+    """The migration has raised an exception, or exceeded a limit."""
+    REFUSED = "refused"
+    """The class has the schema of the data, but would misread them, or may have renamed an attribute."""
+    OUTDATED = "outdated"
+    """The class has a lower schema than the data."""
+
+
+@record
+class ObjectStatus:
+    """A replicated object on one node. `condition` is `unknown`, `ready`, `pending`, `migrating`, `failed`, `refused`
+    or `outdated`; later releases may add others. The `reason` for the last three may quote stored values."""
+
+    name: str
+    condition: str
+    reason: str = ""
+
+
 @inspected
 @record
 class NodeStatus:
@@ -54,6 +81,8 @@ class NodeStatus:
     the time for which it has had a leader without being up to date, and `saving_s` the time for which it has waited for
     its disk. It `is_behind` if one of these, or the wait for an answer of the leader, is longer than an election
     explains. It then sends its clients away.
+
+    `objects` says for each class of a replicated object whether the node could serve the stored data.
 
     Fields that an older release does not send are empty or 0."""
 
@@ -94,6 +123,7 @@ class NodeStatus:
     lag_s: float = 0.0
     saving_s: float = 0.0
     is_behind: bool = False
+    objects: list[ObjectStatus] = field(default_factory=list)
 
 
 @inspected

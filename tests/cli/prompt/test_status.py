@@ -10,7 +10,7 @@ import pytest
 from tests.cli.transcript import Shell, lines
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.clusters.cluster import NodeState
-from tfraft.node.status import LogEntry, NodeStatus, PeerStatus
+from tfraft.node.status import LogEntry, NodeStatus, ObjectStatus, PeerStatus
 from tfraft.store import codec
 from tfraft.store.transactions import together
 
@@ -233,3 +233,24 @@ def test_log_without_a_leader_requires_the_name_of_a_node(shell: Shell) -> None:
     shell.type("STOP n2", "STOP n3")
     assert shell.type("LOG") == "(error) there is no known leader. Name a node: LOG n1"
     assert shell.type("LOG n2") == "(error) n2 is not running or does not answer, so its log cannot be shown"
+
+
+@pytest.mark.parametrize(
+    ("condition", "row", "summary"),
+    [
+        ("failed", "migration of Shop failed", "migration of Shop failed on n1"),
+        ("migrating", "migration of Shop running", "migration of Shop running on n1"),
+        ("refused", "class Shop refused", "class Shop refused on n1"),
+        ("unknown", "class Shop not checked yet", "class Shop not checked yet on n1"),
+        ("pending", "ok, migration of Shop pending", "healthy"),
+        ("outdated", "ok, class Shop outdated", "healthy"),
+    ],
+)
+def test_status_is_not_ok_while_a_deploy_must_stop_or_wait(shell, monkeypatch, condition, row, summary):
+    def with_shop(status):
+        return replace(status, objects=[ObjectStatus("Shop", condition if status.server_id == "n1" else "ready")])
+
+    change_status(shell, monkeypatch, with_shop)
+    shown = lines(shell.type("STATUS"))
+    assert f"n1 ★ leader 1 1 1 1 1 {row} n2 follower" in " ".join(shown)
+    assert shown[-1].partition(" · ")[0] == summary

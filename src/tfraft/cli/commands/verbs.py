@@ -27,6 +27,10 @@ VERB_EXITS = """
 Exit codes:
   0 success    2 wrong arguments    3 no server answers    4 the command failed    5 (status) there is no leader
 """
+_STATUS_EXITS: Final = """\
+  7 a migration has failed, or a class does not fit its data
+  75 a migration is running, or a server with replicated objects is catching up
+"""
 
 
 def remote_verbs() -> list[Verb]:
@@ -57,7 +61,8 @@ def command_of(verb: Verb) -> Callable[..., int]:
 def epilog_of(verb: Verb) -> str:
     """The end of the help of the command that runs `verb`."""
     name, *given = verb.example.split()
-    return f"\n\b\nExample:\n  {' '.join(('tf-raft', name.lower(), *given))} --connect 10.0.0.1:7001\n{VERB_EXITS}"
+    exits = VERB_EXITS + _STATUS_EXITS if verb.name == "STATUS" else VERB_EXITS
+    return f"\n\b\nExample:\n  {' '.join(('tf-raft', name.lower(), *given))} --connect 10.0.0.1:7001\n{exits}"
 
 
 def run_remotely(

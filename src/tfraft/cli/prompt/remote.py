@@ -30,8 +30,10 @@ async def run_verb(
 ) -> ExitCode:
     """Run one verb at the cluster at `addresses`, as if typed at its prompt; returns the exit code.
 
-    A failure is one line on standard error, or with JSON an answer on standard output. STATUS returns UNHEALTHY if
-    there is no leader. Raises CommandError for invalid arguments, before any request."""
+    A failure is one line on standard error, or with JSON an answer on standard output. STATUS also fails
+    without a leader, and for a problem of a replicated object.
+
+    Raises CommandError for invalid arguments, before any request."""
     verb = VERBS[name]
     if not verb.takes(len(args)):
         raise CommandError(f"{name} has wrong arguments. Usage: {verb.usage}   (such as {verb.example})")
@@ -54,10 +56,19 @@ async def run_verb(
             if name != "STATUS":
                 return ExitCode.OK
             # Use the status of the nodes: `cluster.leader` may still be the previous one.
-            status = await health.request_health(cluster)
-            return ExitCode.OK if status.leader and health.quorum_in(status).holds else ExitCode.UNHEALTHY
+            return _exit_code_of_status(await health.request_health(cluster))
 
     return await run_until_signal(work)
+
+
+def _exit_code_of_status(now: health.ClusterHealth) -> ExitCode:
+    """A deploy script stops at DATA_REFUSED, and waits after the other failures."""
+    problems = now.object_problems
+    if not all(problem.is_temporary for problem in problems):
+        return ExitCode.DATA_REFUSED
+    if not (now.leader and health.quorum_in(now).holds):
+        return ExitCode.UNHEALTHY
+    return ExitCode.TRY_AGAIN if problems else ExitCode.OK
 
 
 class CommandOutput(TerminalOutput):

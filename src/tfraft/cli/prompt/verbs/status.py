@@ -12,6 +12,7 @@ from tfraft.clusters.health import SILENT_S, ClusterHealth
 from tfraft.node.status import NodeStatus, PeerStatus
 from tfraft.server.addresses import host_of, is_loopback, port_of
 from tfraft.server.cluster_status import cluster_version_of, describe_version, shortage_of
+from tfraft.server.object_problems import describe_object
 
 _COLUMNS = ("node", "role", "term", "log", "commit", "applied", "match", "health")
 _CHANGES_WITHIN_S = 600.0
@@ -32,6 +33,9 @@ async def status(context: Context, args: list[str]) -> None:
     if any(status.version for status in answers) and (version := cluster_version_of(answers)):
         text += f" · cluster version {version}"
     context.output.say(text)
+    for problem in now.object_problems:
+        if problem.status.reason:
+            context.output.say(f"{' '.join(problem.servers)}: {problem.status.reason}")
 
 
 async def _after_entries_in_flight(cluster: Cluster) -> tuple[ClusterHealth, int]:
@@ -98,10 +102,20 @@ def _rows(now: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
         match = status.last_index if is_leader else peers[server_id].match_index if server_id in peers else None
         numbers = (status.current_term, status.last_index, status.commit_index, status.last_applied, match)
         health = _health(status, leader, peers.get(server_id), goal_index)
+        health = _with_objects(health, status, now)
         if server_id not in now.voters:
             is_learner = leader is not None and server_id in leader.learners
             health = f"{'learner' if is_learner else 'no vote'}, {health}"
         yield TableRow((server_id, status.role, *numbers, health), "leader" if is_leader else "")
+
+
+def _with_objects(health: str, status: NodeStatus, now: ClusterHealth) -> str:
+    """The `health` of a node, followed by its objects that are not ready. It is not `ok` if one is a problem."""
+    parts = [text for text in map(describe_object, status.objects) if text]
+    has_problem = any(status.server_id in problem.servers for problem in now.object_problems)
+    if not (has_problem and health.startswith("ok")):
+        parts.insert(0, health)
+    return ", ".join(parts)
 
 
 def _absence(member: Member) -> str:

@@ -1,0 +1,93 @@
+"""Rules for the deploy of a changed class of a replicated object."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from tfraft.doctor.diagnosis import Diagnosis, Severity
+from tfraft.doctor.facts import Facts
+from tfraft.doctor.formatting import join_names
+from tfraft.node.status import ObjectCondition
+from tfraft.server.object_problems import ObjectProblem, object_problems
+
+
+def deploy_blocked(facts: Facts) -> Iterator[Diagnosis]:
+    """A migration runs or has failed, or a class does not fit the stored data."""
+    for problem in object_problems(facts.cluster.statuses.values()):
+        if problem.status.condition in _DIAGNOSES:  # Other rules report a server that is catching up.
+            yield _DIAGNOSES[problem.status.condition](problem)
+
+
+def migration_pending(facts: Facts) -> Iterator[Diagnosis]:
+    """A server has a class with a higher schema than the data, and its migration has not been stored."""
+    statuses = facts.cluster.statuses
+    blocked = {problem.status.name for problem in object_problems(statuses.values())}
+    servers: dict[str, list[str]] = {}
+    for server, status in statuses.items():
+        for one in status.objects:
+            if one.condition == ObjectCondition.PENDING and one.name not in blocked:
+                servers.setdefault(one.name, []).append(server)
+    for name, ids in servers.items():
+        yield Diagnosis(
+            "migration-pending",
+            Severity.NOTE,
+            f"The data of {name} are not yet migrated to the class on {join_names(ids)}.",
+            "A migration begins with the first call on a leader that has the new class, so it may still fail.",
+            "Try it on a copy of the data with tf-raft check-class. To run it now, call a method with the new class.",
+            tuple(ids),
+        )
+
+
+def _failed(problem: ObjectProblem) -> Diagnosis:
+    servers = join_names(problem.servers)
+    return Diagnosis(
+        "migration-failed",
+        Severity.CRITICAL,
+        f"The migration of {problem.status.name} has failed on {servers}.",
+        f"{problem.status.reason}.",
+        f"Do not go on with the deploy. Restart {servers} with the old class, or with a corrected migrate() that "
+        "passes tf-raft check-class.",
+        problem.servers,
+    )
+
+
+def _refused(problem: ObjectProblem) -> Diagnosis:
+    servers = join_names(problem.servers)
+    return Diagnosis(
+        "class-refused",
+        Severity.CRITICAL,
+        f"The class {problem.status.name} on {servers} does not fit the stored data, so it runs no calls.",
+        problem.status.reason,
+        f"Do not give this class to more servers. Restart {servers} with the class that has stored the data, or with a "
+        "corrected one that passes tf-raft check-class.",
+        problem.servers,
+    )
+
+
+def _outdated(problem: ObjectProblem) -> Diagnosis:
+    return Diagnosis(
+        "class-outdated",
+        Severity.CRITICAL,
+        f"No server that answers can serve the data of {problem.status.name}.",
+        f"On {join_names(problem.servers)}, {problem.status.reason}. A rollback does not undo a migration.",
+        "Start the servers with the newer class, or restore a backup from before the migration.",
+        problem.servers,
+    )
+
+
+def _migrating(problem: ObjectProblem) -> Diagnosis:
+    return Diagnosis(
+        "migration-running",
+        Severity.WARNING,
+        f"The migration of {problem.status.name} is running on {join_names(problem.servers)}.",
+        "Calls of this object wait until it has ended. Other keys and objects are served.",
+        "Wait before you restart another server: the migration may still fail.",
+        problem.servers,
+    )
+
+
+_DIAGNOSES: Final = {
+    ObjectCondition.FAILED.value: _failed,
+    ObjectCondition.REFUSED.value: _refused,
+    ObjectCondition.OUTDATED.value: _outdated,
+    ObjectCondition.MIGRATING.value: _migrating,
+}
