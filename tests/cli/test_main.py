@@ -84,7 +84,7 @@ def test_the_list_of_commands_has_a_complete_sentence_for_each(capsys: pytest.Ca
     assert main(["--help"]) == 0
     listed = capsys.readouterr().out.partition("Commands:\n")[2].partition("\n\n")[0].splitlines()
     assert len(listed) > 20
-    assert [line for line in listed if not re.fullmatch(r"  [a-z]+ +\S.*[^.]\.", line)] == []
+    assert [line for line in listed if not re.fullmatch(r"  [a-z-]+ +\S.*[^.]\.", line)] == []
 
 
 @pytest.mark.parametrize(

@@ -43,6 +43,7 @@ SUMMARIES: Final = {
     "export": "Copy the data of a running cluster to a Redis or a file.",
     "log": VERBS["LOG"].summary,
     "doctor": VERBS["DOCTOR"].summary,
+    "check-class": "Check a changed class against the data of a running cluster.",
     "cert": "Create certificates for servers or clients.",
     "bench": "Measure the throughput and response times of a running cluster.",
     "simulate": "Run simulated clusters with faults, and check every step.",
@@ -69,7 +70,8 @@ def load(name: str) -> Any:
     if name in _VERBS:
         app.command(name, help=summary, epilog=epilog_of(_VERBS[name]))(command_of(_VERBS[name]))
     else:
-        module = import_module(f"{__package__}.{name}{'_' * iskeyword(name)}")
+        module_name = f"{name}_" if iskeyword(name) else name.replace("-", "_")
+        module = import_module(f"{__package__}.{module_name}")
         if isinstance(module.command, typer.Typer):
             app.add_typer(module.command, name=name, help=summary)
         else:

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from typing import Final
 
 from tfraft.core.entry import Entries, EntryKind
@@ -16,6 +17,7 @@ from tfraft.node.service.freeing import LazyFreeing
 from tfraft.node.service.late_deliveries import LateDeliveries
 from tfraft.node.service.limits import ROOM_QUESTION, Limits
 from tfraft.node.service.lock_waits import OWNER, LockWaits
+from tfraft.node.service.object_status import object_statuses
 from tfraft.node.service.objects import ServedObjects
 from tfraft.node.service.plain import NodeParts, Service
 from tfraft.node.service.scripts import Scripts
@@ -158,7 +160,11 @@ class StoreService(Service):
         return self.version.allowed
 
     def added_to(self, status: NodeStatus) -> NodeStatus:
-        return self.version.added_to(status)
+        status = self.version.added_to(status)
+        if not self.scripts.methods.types:
+            return status
+        objects = object_statuses(self.scripts.methods, self.store.first_database, is_catching_up=status.catching_up)
+        return replace(status, objects=objects)
 
     def samples(self) -> Iterator[Sample]:
         yield from self.slow_log.samples()

@@ -1,0 +1,154 @@
+"""The command `check-class`: says what the deploy of a class would do to the data of a running cluster."""
+
+import sys
+from collections.abc import Iterator
+from contextlib import redirect_stdout
+from dataclasses import asdict, replace
+from functools import partial
+from typing import Annotated, Final
+
+import typer
+
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import (
+    LOCAL_SERVER,
+    AsJson,
+    Connect,
+    Timeout,
+    above_0,
+    checked_timeout,
+    with_credential_options,
+)
+from tfraft.cli.output.results import print_result
+from tfraft.client.blocking import Client
+from tfraft.client.fork_safe import ForkSafeConnection
+from tfraft.client.settings import CallSettings
+from tfraft.clusters.remote.connect import open_connection
+from tfraft.doctor.class_check import ClassCheck, MigrationLimits, Verdict, check_class, worst_of
+from tfraft.doctor.object_copy import copy_object, stored_objects
+from tfraft.errors import SettingError
+from tfraft.node.settings import NodeSettings
+from tfraft.objects.definition import ObjectType, type_of
+from tfraft.server.addresses import addresses_in
+from tfraft.server.objects import import_classes
+from tfraft.user_text import items_in
+
+EPILOG = """
+\b
+Examples:
+  tf-raft check-class ledger:Ledger --connect 10.0.0.1:7001
+  tf-raft check-class app/ledger.py:Ledger app/shop.py:Shop --allow-new --json
+
+\b
+Exit codes:
+  0 safe    2 wrong arguments    3 no server answers    4 the cluster refuses to be read
+  5 the object has no data    6 data would be dropped    7 a migration is needed, or fails
+"""
+
+_EXIT_CODES: Final = {
+    Verdict.SAFE: ExitCode.OK,
+    Verdict.NO_DATA: ExitCode.UNHEALTHY,
+    Verdict.DROPS: ExitCode.VIOLATION,
+    Verdict.NEEDS_MIGRATION: ExitCode.DATA_REFUSED,
+    Verdict.FAILS: ExitCode.DATA_REFUSED,
+}
+_CONCLUSIONS: Final = {
+    Verdict.SAFE: "{} is safe to deploy.",
+    Verdict.NO_DATA: "{} was not checked.",
+    Verdict.DROPS: "{} would drop data.",
+    Verdict.NEEDS_MIGRATION: "Do not deploy {}: it cannot use the data as they are.",
+    Verdict.FAILS: "Do not deploy {}.",
+}
+_USUAL: Final = NodeSettings()
+
+Classes = Annotated[
+    list[str], typer.Argument(metavar="CLASS…", help="The new classes, each as for --objects of serve.")
+]
+AllowNew = Annotated[
+    bool,
+    typer.Option(
+        "--allow-new", envvar="TFRAFT_CHECK_CLASS_ALLOW_NEW", help="Accept a class whose object has no data yet."
+    ),
+]
+TimeLimit = Annotated[
+    float,
+    typer.Option(
+        "--migration-time-limit-s", metavar="S", envvar="TFRAFT_MIGRATION_TIME_LIMIT_S", help="As on the servers."
+    ),
+]
+EffectBytes = Annotated[
+    int,
+    typer.Option(
+        "--script-effect-bytes", metavar="BYTES", envvar="TFRAFT_SCRIPT_EFFECT_BYTES", help="As on the servers."
+    ),
+]
+
+
+@with_credential_options
+def command(
+    credentials: Credentials,
+    classes: Classes,
+    connect: Connect = LOCAL_SERVER,
+    allow_new: AllowNew = False,
+    migration_time_limit_s: TimeLimit = _USUAL.migration_time_limit_s,
+    script_effect_bytes: EffectBytes = _USUAL.script_effect_bytes,
+    timeout_s: Timeout = 10.0,
+    as_json: AsJson = False,
+) -> int:
+    """It copies the data of the object into this process, runs migrate() on the copy if the class has a higher schema,
+    and reads every value. The cluster is not changed. Needs the role read."""
+    limits = MigrationLimits(
+        time_s=above_0("--migration-time-limit-s", migration_time_limit_s),
+        effect_bytes=above_0("--script-effect-bytes", script_effect_bytes),
+    )
+    names = [name for text in classes for name in items_in(text)]
+    if not names:
+        raise SettingError("no class is given: use file.py:Class or module:Class")
+    opening = partial(open_connection, addresses_in(connect), credentials, checked_timeout(timeout_s))
+    with redirect_stdout(sys.stderr):  # What the code of the user prints is no part of the result.
+        types = [type_of(cls) for cls in import_classes(names)]
+        with Client(ForkSafeConnection(opening), CallSettings(timeout_s)) as client:
+            checks = [_check(client, declared, limits, allow_new=allow_new) for declared in types]
+    verdict = worst_of([check.verdict for check in checks])
+    print_result(
+        {"verdict": verdict, "classes": [asdict(check) for check in checks]},
+        [line for check in checks for line in _describe(check, limits)],
+        as_json=as_json,
+        ok=verdict is Verdict.SAFE,
+    )
+    return _EXIT_CODES[verdict]
+
+
+def _check(client: Client, declared: ObjectType, limits: MigrationLimits, *, allow_new: bool) -> ClassCheck:
+    check = check_class(declared, copy_object(client, declared.name), limits)
+    if check.verdict is not Verdict.NO_DATA:
+        return check
+    others = stored_objects(client)
+    if others:
+        found = f"It has data of {', '.join(others)}."
+        advice = 'If the class was renamed, keep the old name with name="…". If it is new, pass --allow-new.'
+    else:
+        found = "It has no data of any object."
+        advice = "Check the address in --connect. If the object is new, pass --allow-new."
+    if allow_new:
+        return replace(check, verdict=Verdict.SAFE, problem="", notes=[f"{check.problem} {found}"])
+    return replace(check, problem=f"{check.problem} {found} {advice}")
+
+
+def _describe(check: ClassCheck, limits: MigrationLimits) -> Iterator[str]:
+    of_data = f", and the data have schema {check.stored_schema}" if check.stored_schema else ""
+    yield f"{check.name} has schema {check.schema}{of_data}."
+    if check.migration is not None:
+        yield (
+            f"migrate() takes {check.migration.took_s:.1f} of at most {limits.time_s:g} s, "
+            f"and writes {check.migration.written_bytes:,} of at most {limits.effect_bytes:,} bytes."
+        )
+    width = max((len(one.name) for one in check.fields), default=0)
+    for one in check.fields:
+        yield f"  {one.name:<{width}}  {one.verdict}: {one.detail}"
+    if check.problem:
+        yield check.problem
+    for note in check.notes:
+        yield f"Note: {note}"
+    yield _CONCLUSIONS[check.verdict].format(check.name)

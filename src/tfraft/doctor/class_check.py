@@ -1,0 +1,254 @@
+"""Finds out what a class would do to the data of its object, by trying it on a copy (see `object_copy`).
+
+1. If the class has a higher schema, its migration runs on the copy, with the limits of a server.
+2. The class is compared with the data, by the same rule as on a server (see `objects/deploys/comparison.py`).
+3. Each stored value is decoded. Only that shows a missing default, a removed member of an enum, or a new constraint.
+"""
+
+import threading
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import field, replace
+from enum import StrEnum
+from functools import partial
+from typing import Any, Final
+
+from tfraft.doctor.object_copy import MAX_ORDERED_ENTRIES, ObjectCopy
+from tfraft.errors import TypeMismatch
+from tfraft.objects.definition import DeclaredField, ObjectType, ReplicatedBase
+from tfraft.objects.deploys.comparison import Comparison
+from tfraft.objects.deploys.migration import Migration
+from tfraft.objects.deploys.stored_data import compare_with_data, refusal_of
+from tfraft.objects.fields.state import ObjectState
+from tfraft.objects.fields.stored_shapes import PREFIX, shapes_in, stored_schema, stored_shapes
+from tfraft.objects.in_memory import BUSY_SHARE
+from tfraft.objects.runner import effects_of
+from tfraft.objects.user_code import UserCode
+from tfraft.objects.values.json_changes import changed_attributes
+from tfraft.record import record
+from tfraft.store import codec
+from tfraft.store.database import Database
+from tfraft.store.types.values import HashValue
+
+_MAX_REASON_CHARACTERS: Final = 1000
+
+
+class Verdict(StrEnum):
+    """What a deploy would do, starting with the least serious."""
+
+    SAFE = "safe"
+    DROPS = "drops data"
+    NO_DATA = "no data"
+    NEEDS_MIGRATION = "needs a migration"
+    FAILS = "fails"
+
+
+@record
+class MigrationLimits:
+    """The settings `migration_time_limit_s` and `script_effect_bytes` of the servers."""
+
+    time_s: float
+    effect_bytes: int
+
+
+@record
+class FieldCheck:
+    """The verdict on one field. `dropped` has the paths of the attributes that are lost, or the name of the field."""
+
+    name: str
+    verdict: Verdict
+    detail: str = ""
+    dropped: tuple[str, ...] = ()
+
+
+@record
+class MigrationCheck:
+    """What a successful migration has needed."""
+
+    took_s: float
+    written_bytes: int
+
+
+@record
+class ClassCheck:
+    """The verdict on a class. `problem` explains one that concerns no single field. `notes` do not change it."""
+
+    name: str
+    schema: int
+    stored_schema: int
+    verdict: Verdict = Verdict.SAFE
+    problem: str = ""
+    migration: MigrationCheck | None = None
+    fields: list[FieldCheck] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+
+
+def check_class(declared: ObjectType, copy: ObjectCopy, limits: MigrationLimits) -> ClassCheck:
+    """What a deploy of this class would do. This runs code of the user, and may migrate the `copy`."""
+    try:
+        check = _check(declared, copy.database, limits)
+    except TypeMismatch as error:  # A Redis client has overwritten the data.
+        return ClassCheck(declared.name, declared.schema, 0, Verdict.FAILS, str(error))
+    return replace(check, notes=list(_notes(declared, check, copy, limits)))
+
+
+def worst_of(verdicts: list[Verdict]) -> Verdict:
+    """The most serious of these verdicts."""
+    return max(verdicts, key=list(Verdict).index, default=Verdict.SAFE)
+
+
+def _check(declared: ObjectType, database: Database, limits: MigrationLimits) -> ClassCheck:
+    schema = stored_schema(database, declared.name.encode())
+    check = ClassCheck(declared.name, declared.schema, schema)
+    if not schema:
+        return replace(check, verdict=Verdict.NO_DATA, problem=f"The cluster has no data of {declared.name}.")
+    if schema > declared.schema:
+        problem = "The class has a lower schema than the data, so it cannot serve them. A migration cannot be undone."
+        return replace(check, verdict=Verdict.FAILS, problem=problem)
+    sizes_before = _sizes_of_fields(declared, database)
+    if schema < declared.schema:
+        migration = Migration(UserCode(declared), database, limits.effect_bytes)
+        took_s = _run_migration(migration, limits.time_s)
+        if migration.failure:
+            problem = migration.reason.partition(f": {migration.title} has failed")[0]
+            return replace(check, verdict=Verdict.FAILS, problem=f"{migration.title} fails: {problem}")
+        written_bytes = sum(len(codec.encode(words)) for words in migration.writes)
+        check = replace(check, migration=MigrationCheck(took_s, written_bytes))
+        effects_of(database, migration.writes)
+    fields = _check_fields(declared, database, sizes_before)
+    check = replace(check, fields=fields, verdict=worst_of([one.verdict for one in fields]))
+    if declared.schema == 1 and _has_migrate(declared):
+        problem = f"migrate() would never run. Raise the schema: class {declared.cls.__name__}(Replicated, schema=2)"
+        return replace(check, verdict=Verdict.FAILS, problem=problem)
+    return check
+
+
+def _has_migrate(declared: ObjectType) -> bool:
+    return declared.cls.migrate is not ReplicatedBase.migrate
+
+
+def _run_migration(migration: Migration, limit_s: float) -> float:
+    """Returns the seconds that it has taken. If it exceeds the limit, its thread ends with the process."""
+    thread = threading.Thread(target=migration.run, name="migration", daemon=True)
+    began = time.monotonic()
+    thread.start()
+    thread.join(limit_s)
+    if thread.is_alive():
+        migration.stop(f"it ran for more than {limit_s:g} s (migration_time_limit_s)")
+    return time.monotonic() - began
+
+
+def _notes(declared: ObjectType, check: ClassCheck, copy: ObjectCopy, limits: MigrationLimits) -> Iterator[str]:
+    if check.stored_schema == declared.schema > 1 and _has_migrate(declared):
+        yield "migrate() will not run, as the data have this schema already. If it has a new step, raise the schema."
+    if check.migration is not None and check.migration.took_s > BUSY_SHARE * limits.time_s:
+        yield "The migration needs more than half of its time limit. A server also has other work, and may stop it."
+    if check.stored_schema < declared.schema and not copy.is_ordered:
+        yield f"A field has more than {MAX_ORDERED_ENTRIES:,} entries, so the migration got them in another order."
+    if copy.has_changed:
+        yield "Commands changed the object while it was copied, and their values may not have been checked."
+        if check.verdict is not Verdict.SAFE:
+            yield "Such a copy mixes several states. If that could explain the result, run the check again."
+
+
+# --- Fields ---
+
+
+def _sizes_of_fields(declared: ObjectType, database: Database) -> dict[str, int]:
+    """The number of stored values of each field that has any, by its name in the data."""
+    first_key = PREFIX + declared.name.encode()
+    sizes = {}
+    for key, value in database.items():
+        if key == first_key and isinstance(value, HashValue):
+            sizes.update(dict.fromkeys(value, 1))
+        else:
+            sizes[key.removeprefix(first_key + b":")] = len(value) if isinstance(value, HashValue) else 1
+    return {name.decode(errors="replace"): size for name, size in sizes.items() if not name.startswith(b"$")}
+
+
+def _check_fields(declared: ObjectType, database: Database, sizes_before: dict[str, int]) -> list[FieldCheck]:
+    """The fields of the class, followed by those that only the data have, or had before the migration."""
+    comparison = compare_with_data(declared, database)
+    sizes = _sizes_of_fields(declared, database)
+    checks = []
+    for own in declared.fields.values():
+        name = own.stored_name
+        check = _check_field(declared, own, database, comparison.of_field(name), has_data=name in sizes)
+        if check.verdict is Verdict.SAFE:
+            check = replace(check, detail=_describe_sizes(sizes_before.get(name, 0), sizes.get(name, 0)))
+        checks.append(check)
+    own_names = {own.stored_name for own in declared.fields.values()}
+    for name in sorted((sizes.keys() | sizes_before.keys()) - own_names):
+        if name not in sizes:
+            checks.append(FieldCheck(name, Verdict.SAFE, f"{_values(sizes_before[name])} taken by migrate()"))
+        elif name in comparison.renames.values():
+            checks.append(FieldCheck(name, Verdict.NEEDS_MIGRATION, "it may have been renamed"))
+        else:
+            checks.append(FieldCheck(name, Verdict.DROPS, f"the whole field, with {_values(sizes[name])}", (name,)))
+    return checks
+
+
+def _check_field(
+    declared: ObjectType, own: DeclaredField, database: Database, comparison: Comparison, *, has_data: bool
+) -> FieldCheck:
+    if (refusal := refusal_of(declared, comparison)) is not None:
+        return FieldCheck(own.name, Verdict.NEEDS_MIGRATION, str(refusal))
+    if has_data and (failure := _failure_to_read(declared, own, database)):
+        return FieldCheck(own.name, Verdict.NEEDS_MIGRATION, failure[:_MAX_REASON_CHARACTERS])
+    dropped = comparison.dropped
+    if has_data and own.inner_shape and own.stored_name not in shapes_in(stored_shapes(database, declared)).fields:
+        dropped = _lost_when_stored_again(declared, own, database)
+    if dropped:
+        return FieldCheck(own.name, Verdict.DROPS, ", ".join(dropped), tuple(dropped))
+    return FieldCheck(own.name, Verdict.SAFE)
+
+
+def _failure_to_read(declared: ObjectType, own: DeclaredField, database: Database) -> str:
+    """The error of a query that reads all values of a field; empty if there is none."""
+    state = ObjectState(database, declared, is_query=True)
+    try:
+        UserCode(declared).run(own.title, state, partial(_read_all, state, own))
+    except Exception as error:  # A validator may raise anything.
+        return str(error) if isinstance(error, TypeMismatch) else f"{type(error).__name__}: {error}"
+    return ""
+
+
+def _read_all(state: ObjectState, own: DeclaredField) -> None:
+    value: Any = state.read(own)
+    if own.kind is None:
+        return
+    if not isinstance(value, Mapping):
+        value.copy()
+        return
+    for key in value:
+        try:
+            value[key]
+        except TypeMismatch as error:
+            raise TypeMismatch(f"at the key {key!r:.100}: {error}") from None
+
+
+def _lost_when_stored_again(declared: ObjectType, own: DeclaredField, database: Database) -> list[str]:
+    """The attributes that the values of a field would lose. Releases up to 0.2 have stored no shapes to compare."""
+    key = PREFIX + declared.name.encode()
+    stored = database.get(key if own.kind is None else key + own.suffix)
+    if not isinstance(stored, HashValue):
+        return []
+    values = [stored[own.stored_name.encode()]] if own.kind is None else stored.values()
+    names = set()
+    for before in values:
+        with suppress(TypeMismatch):  # The member of a union may need its note to be decoded.
+            after, _ = own.values.encode(own.values.decode(before))
+            for lost, _ in changed_attributes(before, after):
+                names.update(lost)
+    return [f"{own.stored_name}.{name}" for name in sorted(names)]
+
+
+def _describe_sizes(before: int, after: int) -> str:
+    if before != after:
+        return f"{_values(after)}; {before:,} before the migration"
+    return _values(after) if after else "nothing is stored"
+
+
+def _values(count: int) -> str:
+    return "1 value" if count == 1 else f"{count:,} values"
