@@ -29,7 +29,7 @@ Exit codes:
 """
 _STATUS_EXITS: Final = """\
   7 a migration has failed, or a class does not fit its data
-  75 a migration is running, or a server with replicated objects is catching up
+  75 a migration is running
 """
 
 

@@ -20,6 +20,7 @@ from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters import health
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.errors import CommandError
+from tfraft.node.status import ObjectCondition
 from tfraft.terminal.escapes import as_word, safe
 from tfraft.terminal.streams import print_to_stderr
 from tfraft.terminal.style import Style, wants_colour
@@ -68,7 +69,8 @@ def _exit_code_of_status(now: health.ClusterHealth) -> ExitCode:
         return ExitCode.DATA_REFUSED
     if not (now.leader and health.quorum_in(now).holds):
         return ExitCode.UNHEALTHY
-    return ExitCode.TRY_AGAIN if problems else ExitCode.OK
+    is_migrating = any(problem.status.condition == ObjectCondition.MIGRATING for problem in problems)
+    return ExitCode.TRY_AGAIN if is_migrating else ExitCode.OK
 
 
 class CommandOutput(TerminalOutput):
