@@ -13,6 +13,7 @@ import time
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack
+from dataclasses import make_dataclass
 from types import SimpleNamespace
 
 import pytest
@@ -31,6 +32,7 @@ from tfraft import (
     LeaseLost,
     Overloaded,
     Refused,
+    Replicated,
     SettingError,
     Unavailable,
     aconnect,
@@ -350,14 +352,57 @@ def test_a_migration_that_never_ends_is_stopped_once_and_the_old_servers_go_on(n
             while True:
                 self.accounts["ada"] += 1
 
-    before = sys.getswitchinterval(), gc.get_threshold()
     old, new = with_upgraded_follower(nodes, Endless, migration_time_limit_s=0.3)
     for balance in 101, 102:
         with pytest.raises(CommandError, match=r"0\.3 s \(migration_time_limit_s\): Bank\.migrate\(\) to schema 2"):
             Endless.using(new).total.blocking()
         assert Bank.using(old).deposit.blocking("ada", 1) == balance
     eventually(lambda: all(one.name != "migration" for one in threading.enumerate()), "the end of its thread")
-    assert (caplog.text.count("has failed"), sys.getswitchinterval(), gc.get_threshold()) == (1, *before)
+    assert caplog.text.count("has failed") == 1
+
+
+def test_a_migration_leaves_the_settings_of_the_interpreter_alone(nodes):
+    class Watching(NewBank, name="Bank"):
+        def migrate(self, old):
+            seen.append((sys.getswitchinterval(), gc.get_threshold()))
+            super().migrate(old)
+
+    seen = []
+    _, new = with_upgraded_follower(nodes, Watching)
+    Watching.using(new).total.blocking()
+    assert seen == [(sys.getswitchinterval(), gc.get_threshold())]
+
+
+def shop_with(*attributes):
+    record = make_dataclass("Item", [(name, int, 1) for name in attributes])
+
+    class Shop(Replicated):
+        item: record | None = None
+
+        @command
+        def fill(self) -> None:
+            self.item = record()
+
+        @query
+        def price(self) -> int:
+            return self.item.price
+
+    return Shop
+
+
+def test_two_servers_serve_after_a_deploy_that_has_removed_an_attribute_without_any_call(nodes):
+    old = shop_with("price", "tax")
+    new = shop_with("price")
+    three = {name: nodes.start(name, 3, objects=[old], timeout_s=DEADLINE_S) for name in nodes.members(3)}
+    eventually(lambda: len(raft_of(leader_of(three.values())).configuration.voters) == 3, "voters")
+    old.using(three["n1"]).fill.blocking()
+    for name in nodes.members(3):
+        three[name].stop()
+        three[name] = nodes.start(name, 3, objects=[new], timeout_s=DEADLINE_S)
+    client = three["n1"].connect()
+    eventually(lambda: b"tax" not in client.hget("tf-raft:object:Shop", "$shapes"), "the end of the deploy")
+    three["n3"].stop()
+    assert new.using(three["n1"]).price.blocking() == 1
 
 
 class Generous(Bank, name="Bank"):

@@ -44,6 +44,11 @@ def upgraded(old, cls):
     return cls.in_memory(upgrade_from=old)
 
 
+def test_a_call_in_memory_without_blocking_is_not_taken_for_its_result(bank):
+    with pytest.raises(TypeError, match=r"call balances\.blocking"):
+        bool(bank.balances())
+
+
 def test_a_method_can_be_awaited(bank):
     assert asyncio.run(bank.deposit(amount=1, account="ada")) == 101
 

@@ -11,7 +11,7 @@ import msgspec
 
 from tfraft.objects.definition import OldData, ReplicatedBase, command, query
 from tfraft.objects.deploys.migration import Migration
-from tfraft.objects.fields.stored_shapes import PREFIX
+from tfraft.objects.fields.stored_shapes import PREFIX, SHAPES
 from tfraft.ports import Scheduler
 from tfraft.store import codec, replies
 from tfraft.store.store import Store
@@ -69,6 +69,12 @@ def transfer_of_old_class(amount: int) -> tuple[Words, ...]:
     """Commands with the effect of a transfer by a leader with schema 1. The next call needs a migration."""
     key = PREFIX + b"SimulatedLedger"
     return (b"HSET", key, b"$schema", b"1"), (b"HINCRBY", key, b"moved", b"%d" % amount)
+
+
+def transfer_of_old_release(amount: int) -> tuple[Words, ...]:
+    """Commands with the effect of a transfer by a leader that stores no shapes. The next call or tick stores them."""
+    key = PREFIX + b"SimulatedLedger"
+    return (b"HDEL", key, SHAPES), (b"HINCRBY", key, b"moved", b"%d" % amount)
 
 
 def rebook(source: str, target: str, amount: int) -> Words:

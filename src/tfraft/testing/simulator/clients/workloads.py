@@ -16,7 +16,14 @@ from tfraft.testing.simulator.clients.operations import (
     random_register_read,
     read_with,
 )
-from tfraft.testing.simulator.ledger import OWNERS, TOTAL_MOVED, rebook, transfer, transfer_of_old_class
+from tfraft.testing.simulator.ledger import (
+    OWNERS,
+    TOTAL_MOVED,
+    rebook,
+    transfer,
+    transfer_of_old_class,
+    transfer_of_old_release,
+)
 from tfraft.testing.simulator.plan import Workload
 from tfraft.testing.simulator.random_streams import Draw, pick
 from tfraft.testing.simulator.state_machine_checker import STOPPED_KEY
@@ -182,6 +189,8 @@ def _as_method(draw: Draw, operation: ClientOperation) -> ClientOperation:
     accounts, amount = (pick(draw, OWNERS), pick(draw, OWNERS)), int(operation.commands[0][2])
     if (kind := draw()) > 0.9:
         return replace(operation, scripts=transfer_of_old_class(amount))
+    if kind > 0.85:
+        return replace(operation, scripts=transfer_of_old_release(amount))
     failing = [transfer(*accounts, amount, fails=True)] if kind < 0.2 else []
     if draw() < 0.5:
         return replace(operation, scripts=(*failing, transfer(*accounts, amount)))
