@@ -15,10 +15,10 @@ from typing import Any, Final
 
 from tfraft.errors import CommandError, SettingError
 from tfraft.objects.defaults import is_field_call
-from tfraft.objects.values.forms import ATOMS
 from tfraft.objects.values.hooks import direct_parts_of, pairs_in, put_back
+from tfraft.objects.values.kind import is_cached
 from tfraft.objects.values.mutables import MUTABLE, mutables_in
-from tfraft.objects.values.records import compared_names, declared_names, is_cached
+from tfraft.objects.values.records import ATOMS, compared_names, declared_names
 
 _WRAPPERS: Final = (SimpleNamespace, UserDict, UserList, ChainMap)
 _LIBRARIES: Final = ("builtins", "abc", "typing", "tfraft", "msgspec", "pydantic")

@@ -16,6 +16,7 @@ from typing import Any, Final
 
 import msgspec
 
+from tfraft.objects.values.kind import EMPTY_FACTORIES
 from tfraft.objects.values.records import declared_names
 from tfraft.record import record
 
@@ -23,7 +24,6 @@ NO_DEFAULT: Final = object()
 
 _FIELDS: Final = (dataclasses.Field, type(msgspec.field()))
 _UNSET: Final = (dataclasses.MISSING, msgspec.NODEFAULT)
-_EMPTY: Final = (list, set, dict, tuple, frozenset)
 _CONSTANT: Final = (ast.Constant, ast.List, ast.Tuple, ast.Set, ast.Dict, ast.UnaryOp, ast.BinOp)
 
 
@@ -44,7 +44,7 @@ def default_of(cls: type, name: str, declared: Any) -> Default | None:
     """The default of the field `name`, for which the class has the value `declared`."""
     if is_field_call(declared):
         if not any(declared.default_factory is unset for unset in _UNSET):
-            return Default(declared.default_factory, declared.default_factory not in _EMPTY)
+            return Default(declared.default_factory, declared.default_factory not in EMPTY_FACTORIES)
         declared = NO_DEFAULT if any(declared.default is unset for unset in _UNSET) else declared.default
     if declared is NO_DEFAULT:
         return None

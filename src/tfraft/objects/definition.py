@@ -41,7 +41,7 @@ from tfraft.objects.values.codec import SEPARATOR, PlainArguments, ValueCodec, t
 from tfraft.objects.values.forms import Containers, Form
 from tfraft.objects.values.keys import KeyCodec
 from tfraft.objects.values.markers import NotRenamedFrom, StoredAs, stored_name
-from tfraft.objects.values.records import is_model
+from tfraft.objects.values.records import kind_in
 from tfraft.objects.values.shapes import Shape, digest_of, is_outer_kind, shape_of
 
 P = ParamSpec("P")
@@ -344,7 +344,7 @@ def _empty_like(start: Any, kind: type, title: str) -> Any:
 
 def _can_be_stored(cls: Any) -> bool:
     """For a class that msgspec's inspection does not know. That includes enums with a metaclass, as in Django."""
-    return cls is object or is_model(cls) or isinstance(cls, EnumType)
+    return cls is object or kind_in(cls) is not None or isinstance(cls, EnumType)
 
 
 class ObjectType:

@@ -4,7 +4,7 @@ The caller imports nothing for it. It looks for the class among those that it ha
 `except` clauses name, and otherwise takes the nearest base class. Arguments and attributes arrive as JSON has them,
 except for the exceptions in them, and arguments that are bytes: without these, many classes would not work.
 
-pydantic's `ValidationError` has neither, and is rebuilt from its list of errors (see `validation_errors`).
+pydantic's `ValidationError` has neither, and is rebuilt from its list of errors (see `values/models.py`).
 """
 
 from base64 import b64decode
@@ -16,8 +16,8 @@ from typing import Any, Final
 import msgspec
 
 from tfraft.errors import MethodFailed
-from tfraft.objects.values.codec import encode_unchecked
-from tfraft.objects.values.validation_errors import Invalid, describe_invalid, recreate_invalid
+from tfraft.objects.values.codec import encode_unchecked, pack_simple, unpack_simple
+from tfraft.objects.values.models import Invalid, Value, describe_invalid, recreate_invalid
 from tfraft.record import inspected
 
 MAX_CHARACTERS: Final = 4_000
@@ -65,13 +65,16 @@ def _described(error: BaseException, home: str, frames: list[str], outer: tuple[
                 return msgspec.Raw(data)
         return _printable(_text_of(value))
 
+    def described(value: object) -> Value:
+        return (packed, None) if (packed := pack_simple(value)) else (None, as_json(value))
+
     path = (*outer, error)
     given = OSError.__reduce__(error)[1] if isinstance(error, OSError) else error.args  # With the names of its files.
     args, attributes = [*map(as_json, given)], _mapped(as_json, vars(error))
     binary = [place for place, one in enumerate(args) if type(given[place]) is bytes and type(one) is not str]
     classes = [_name_of(cls, home) for cls in type(error).__mro__]
     return Raised(
-        classes, _printable(_text_of(error)), args, attributes, frames, binary, describe_invalid(error, as_json)
+        classes, _printable(_text_of(error)), args, attributes, frames, binary, describe_invalid(error, described)
     )
 
 
@@ -93,6 +96,10 @@ def _recreated(raised: Raised, home: str) -> Exception:
                 return _recreated(msgspec.convert(value[_INNER], Raised), home)
         return _mapped(with_inner, value)
 
+    def recreated(value: Value) -> Any:
+        packed, as_json = value
+        return unpack_simple(*packed) if packed else with_inner(as_json)
+
     raised.args = [b64decode(one) if at in raised.binary else with_inner(one) for at, one in enumerate(raised.args)]
     raised.attributes = _mapped(with_inner, raised.attributes)
     summary = f"{raised.classes[0].rpartition(':')[2]}: {raised.text}"
@@ -103,7 +110,7 @@ def _recreated(raised: Raised, home: str) -> Exception:
             error = min(attempts, key=lambda one: _text_of(one) != raised.text)
             break
     if raised.invalid is not None:
-        error = recreate_invalid(raised.invalid, with_inner) or error
+        error = recreate_invalid(raised.invalid, recreated) or error
     error.__cause__ = MethodFailed("\n  ".join([f"the leader raised {summary}", *raised.frames]))
     return error
 

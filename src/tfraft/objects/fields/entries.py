@@ -18,9 +18,10 @@ from tfraft.errors import CommandError
 from tfraft.objects.fields.hashes import ChangedHash, Keyspace
 from tfraft.objects.fields.sharing import Sharing
 from tfraft.objects.values.codec import ValueCodec, encode_unchecked
-from tfraft.objects.values.forms import ATOMS, Form
+from tfraft.objects.values.forms import Form
 from tfraft.objects.values.json_changes import changed_attributes
 from tfraft.objects.values.mutables import has_parts, mutables_in, paths_in
+from tfraft.objects.values.records import ATOMS
 from tfraft.store.types.values import MAX_VALUE_BYTES
 
 

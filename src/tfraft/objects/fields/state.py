@@ -28,8 +28,8 @@ from tfraft.objects.fields.taken import Taken
 from tfraft.objects.fields.views import StoredMapping, StoredSequence, StoredSet
 from tfraft.objects.values.codec import encode_unchecked
 from tfraft.objects.values.forms import Altered, Form, check_factory, container_form, restored
+from tfraft.objects.values.kind import is_cached
 from tfraft.objects.values.mutables import mutables_in
-from tfraft.objects.values.records import is_cached
 
 
 @dataclass(slots=True)

@@ -4,6 +4,7 @@ A value has its type if decoding it as that type gives the same value again, wit
 This also refuses what JSON would silently change, such as bytes in a field for text, or NaN.
 
 msgspec and pydantic decode most values in one step. If their result is not what was stored, `rebuilding` takes over.
+If attributes are stored under other keys than these libraries use, `renaming` translates the JSON.
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
@@ -16,12 +17,24 @@ import msgspec
 from msgspec import inspect
 
 from tfraft.errors import SettingError, TypeMismatch
-from tfraft.objects.values.forms import ATOMS, Altered, Containers, Form, form_of, restored
-from tfraft.objects.values.hooks import Originals, complaints_about, has_hooks, may_compute, may_derive, parts_in
-from tfraft.objects.values.models import Reading
+from tfraft.objects.values.forms import Altered, Containers, Form, form_of, restored
+from tfraft.objects.values.hooks import Originals, complaints_about
+from tfraft.objects.values.markers import StoredAs, renamed_among
+from tfraft.objects.values.models import Model, check_pydantic
 from tfraft.objects.values.rebuilding import Rebuilder
-from tfraft.objects.values.records import declared_names, derived_of, is_model, model_as_json, model_from_json
-from tfraft.objects.values.type_parts import annotations_in, attribute_types, is_union, labels_in, records_in
+from tfraft.objects.values.rebuilt_models import Reading
+from tfraft.objects.values.records import (
+    ATOMS,
+    annotations_in,
+    attribute_types,
+    kind_in,
+    kind_of,
+    kinds_in,
+    labels_in,
+    parts_in,
+)
+from tfraft.objects.values.renaming import Renaming
+from tfraft.objects.values.type_parts import class_of, is_union, unwrapped
 
 SEPARATOR: Final = b"\r\t"
 """Separates JSON from what is said about it, such as its form. With nothing after it, it is only white space."""
@@ -34,8 +47,9 @@ _OTHER_KEYS: Final = "only a field itself can have tuples, records or None as ke
 
 def _as_builtin(value: Any) -> object:
     """Lets models, stored collections, and views such as `keys()`, be encoded."""
-    if is_model(value.__class__):
-        return msgspec.Raw(model_as_json(value))
+    kind = kind_of(value.__class__)
+    if isinstance(kind, Model):
+        return msgspec.Raw(kind.as_json(value))
     if hasattr(value, "casefold"):  # Text of another class, such as Django's translations, is no list of letters.
         return "".join(str(value))
     if isinstance(value, Collection):
@@ -44,7 +58,8 @@ def _as_builtin(value: Any) -> object:
 
 
 def _as_custom(cls: Any, value: object) -> object:
-    return model_from_json(cls, encode_unchecked(value)) if is_model(cls) else value
+    kind = kind_of(cls) if isinstance(cls, type) else None
+    return kind.from_json(encode_unchecked(value)) if isinstance(kind, Model) else value
 
 
 encode_unchecked: Final = msgspec.json.Encoder(enc_hook=_as_builtin).encode
@@ -52,19 +67,48 @@ _decode_form: Final = msgspec.json.Decoder(Form).decode
 _check_syntax: Final = msgspec.json.Decoder(msgspec.Raw).decode
 
 
-def _decode_model(cls: Any, data: bytes | msgspec.Raw) -> Any:
+def _decode_model(kind: Model, data: bytes | msgspec.Raw) -> Any:
     """Saves msgspec's parsing of a value that is one model. Unlike msgspec, pydantic would accept `NaN`."""
     _check_syntax(data)
-    return model_from_json(cls, bytes(data))
+    return kind.from_json(bytes(data))
 
 
 def _is_as_stored(read: Any, data: bytes | msgspec.Raw) -> bool:
     """False says nothing. A record may have got further attributes since it was stored."""
-    again, stored = encode_unchecked(read), bytes(data)
+    again = encode_unchecked(read)
+    stored = bytes(data)
     if again == stored:
         return True
-    is_object = declared_names(read.__class__) not in (None, ("root",)) and stored.endswith(b"}")
+    kind = kind_of(read.__class__)
+    is_object = kind is not None and not kind.is_root and stored.endswith(b"}")
     return is_object and again.startswith(stored[:-1] + b',"')
+
+
+def _check_type(annotation: Any) -> None:
+    """Raises TypeError for a model of an old pydantic, and for a `StoredAs` that cannot work."""
+    _refuse_stored_as(annotation)
+    for one in annotations_in(annotation):
+        cls = class_of(one)
+        if isinstance(cls, type):
+            check_pydantic(cls)
+        for argument in get_args(one):
+            _refuse_stored_as(argument)
+        types = attribute_types(one)
+        renamed = renamed_among(types)
+        labels = [renamed.get(name, name) for name in types]
+        kind = kind_in(one)
+        keys = [kind.tag_field, *map(kind.stored_key, types)] if kind else []
+        for label in renamed.values():
+            if labels.count(label) > 1 or keys.count(label) > 1:
+                raise TypeError(f"two attributes of `{cls.__name__}` would be stored as {label!r}")
+        if kind and kind.is_root and renamed:
+            raise TypeError(f"the root of `{cls.__name__}` has no name in JSON, so it cannot be StoredAs another")
+
+
+def _refuse_stored_as(annotation: Any) -> None:
+    if any(isinstance(marker, StoredAs) for marker in unwrapped(annotation)[1]):
+        example = 'balance: Annotated[int | None, StoredAs("credits")]'
+        raise TypeError(f"StoredAs belongs around the whole type of an attribute or a field, as in `{example}`")
 
 
 class ValueCodec:
@@ -76,37 +120,49 @@ class ValueCodec:
     def __init__(
         self, name: str, annotation: Any, containers: Containers = Containers.KEPT_OR_REFUSED, *, is_input: bool = False
     ) -> None:
-        self.name, self.annotation, self.containers, self._is_input = name, annotation, containers, is_input
+        self.name = name
+        self.annotation = annotation
+        self.containers = containers
+        self._is_input = is_input
         if get_origin(annotation) is Iterable and get_args(annotation) not in ((), (str,), (Any,)):
             annotation = Collection[get_args(annotation)]  # type: ignore[misc]  # msgspec would ignore the items' type.
-        self._decoded_type, self._plain_type = annotation, annotation if annotation in (str, int) else None
+        self._decoded_type = annotation
+        self._plain_type = annotation if annotation in (str, int) else None
         try:
+            _check_type(annotation)
             self._decode_at_once, self.info = self._inspect(annotation)
         except (TypeError, NameError) as error:
             raise SettingError(f"{name} has a type that cannot be stored: {error}") from None
-        self.records = records_in(annotation)
+        kinds = kinds_in(annotation)
+        self.records: list[type] = [kind.cls for kind in kinds]
         """The classes of the records that a value may contain."""
-        self.has_hooks = any(map(has_hooks, self.records))
-        self.may_compute = any(map(may_compute, self.records))
+        self.has_hooks = any(kind.has_hooks for kind in kinds)
+        self.may_compute = any(kind.may_compute for kind in kinds)
         """Whether code of the user, such as a default factory, may supply an attribute that JSON lacks."""
-        self._labels = labels_in(annotation) if self.records else {}
-        self._deriving = {cls for cls in self.records if not is_input and may_derive(cls)}
-        self._is_one_record = self.records == [annotation] and not any(
-            map(records_in, attribute_types(annotation).values())
-        )
-        self._decode_simply = None if self.has_hooks or self._labels else self._decode_at_once
+        self._labels = labels_in(annotation) if kinds else {}
+        self._deriving = {kind.cls: kind for kind in kinds if kind.may_derive and not is_input}
+        has_inner_records = any(map(kinds_in, attribute_types(annotation).values()))
+        self._is_one_record = self.records == [annotation] and not has_inner_records
+        self._renaming = None
+        if Renaming.is_needed(annotation):
+            self._renaming = Renaming(annotation, self._labels, self._recoder_for, is_input=is_input)
+        self._decode_simply = None if self.has_hooks or self._labels or self._renaming else self._decode_at_once
         """For the usual types, which need nothing but msgspec."""
 
     def _inspect(self, annotation: Any) -> tuple[Callable[[Any], Any] | None, inspect.Type]:
         try:
-            decode, info = msgspec.json.Decoder(annotation, dec_hook=_as_custom).decode, inspect.type_info(annotation)
+            decode = msgspec.json.Decoder(annotation, dec_hook=_as_custom).decode
+            info = inspect.type_info(annotation)
         except TypeError:
-            if not any(is_union(one) and records_in(one) for one in annotations_in(annotation)):
+            if not any(is_union(one) and kinds_in(one) for one in annotations_in(annotation)):
                 raise
             return None, inspect.UnionType(inspect.multi_type_info(self._rebuilder.plain_types))
-        return partial(_decode_model, annotation) if isinstance(annotation, type) and is_model(
-            annotation
-        ) else decode, info
+        kind = kind_in(annotation)
+        return partial(_decode_model, kind) if isinstance(kind, Model) else decode, info
+
+    def _recoder_for(self, annotation: Any) -> Callable[[bytes], bytes]:
+        codec = ValueCodec(self.name, annotation, is_input=self._is_input)
+        return lambda data: codec.json_of(codec.decode(data))
 
     @cached_property
     def _rebuilder(self) -> Rebuilder:
@@ -127,10 +183,28 @@ class ValueCodec:
                 return data, None, False
             if self._decode_simply:
                 return data, form_of(value, self._decode_simply(data), self.containers), False
-            return data, *self._checked_form(value, data)
+            hints = self._hints_for(value) if self._labels or self._deriving else None
+            if self._renaming and self._renaming.changes_output:
+                data = self._renaming.written(data, hints.classes if hints else {})
+            return data, *self._checked_form(value, data, hints)
         except (TypeError, ValueError, RecursionError) as error:
             is_key = not isinstance(error, ValueError) and any(map(_has_other_keys, types_in(self.info)))
             raise TypeMismatch(f"{self.name}: {_OTHER_KEYS if is_key else error}") from None
+
+    def json_of(self, value: object) -> bytes:
+        """The JSON of a value, without a check. Unlike `encode_unchecked`, it has the keys that are stored."""
+        data = encode_unchecked(value)
+        if self._renaming and self._renaming.changes_output:
+            hints = self._hints_for(value)
+            return self._renaming.written(data, hints.classes if hints else {})
+        return data
+
+    def translated(self, data: Any, form: Form | None, *, as_input: bool = False) -> tuple[Any, Form | None]:
+        """Stored or sent JSON with the keys of `encode_unchecked`, and the form for it. Raises ValueError."""
+        if self._renaming is None:
+            return data, form
+        data, classes = self._renaming.read(data, form.classes if form else {}, as_input=as_input)
+        return data, msgspec.structs.replace(form or Form(), classes=classes) if classes else form
 
     def judge(self, data: bytes, form: Form | None, originals: Originals) -> None:
         """Let hooks judge a value that a method has built or changed. Raises TypeMismatch, or their own exception."""
@@ -146,6 +220,8 @@ class ValueCodec:
                 return self._decode_simply(data)
             if self._is_input:
                 return self._decode_input(data, form)
+            if self._renaming:
+                data, form = self.translated(data, form)
             read = self._validated(data, form)
             if read is _UNDECIDED or (self.has_hooks and not _is_as_stored(read, data)):
                 read = self._rebuilt(data, form)
@@ -157,9 +233,12 @@ class ValueCodec:
         """Whether the records in a value have the classes that a form says."""
         return form is None or not form.classes or Reading(form.classes).fits(value)
 
-    def _checked_form(self, value: Any, data: bytes) -> tuple[Form | None, bool]:
-        hints = self._hints_for(value) if self._labels or self._deriving else None
-        read, form = self._validated(data, hints), None
+    def _checked_form(self, value: Any, data: bytes, hints: Form | None) -> tuple[Form | None, bool]:
+        if self._renaming:
+            read = self._validated(*self.translated(data, hints, as_input=self._is_input))
+        else:
+            read = self._validated(data, hints)
+        form = None
         if read is not _UNDECIDED and self._is_input:  # Hooks must not change an argument on its way.
             form = form_of(value, read, self.containers)
         elif read is not _UNDECIDED:
@@ -168,7 +247,7 @@ class ValueCodec:
             except Altered:
                 read = _UNDECIDED
         if read is _UNDECIDED:
-            form = form_of(value, self._rebuilt(data, hints), self.containers)
+            form = form_of(value, self._rebuilt(*self.translated(data, hints)), self.containers)
         if hints is not None:
             form = msgspec.structs.replace(form or hints, classes=hints.classes, derived=hints.derived)
         if read is _UNDECIDED and self._is_input:
@@ -176,11 +255,12 @@ class ValueCodec:
         return form, read is _UNDECIDED and self.has_hooks
 
     def _hints_for(self, value: Any) -> Form | None:
-        classes, derived = {}, {}
+        classes = {}
+        derived = {}
         for path, part in [("$", value)] if self._is_one_record else parts_in(value):
             if type(part) in self._labels:
                 classes[path] = self._labels[type(part)]
-            if type(part) in self._deriving and (attributes := _packed_derived(part)):
+            if type(part) in self._deriving and (attributes := _packed(self._deriving[type(part)].derived_of(part))):
                 derived[path] = attributes
         return Form(classes=classes, derived=derived) if classes or derived else None
 
@@ -197,19 +277,22 @@ class ValueCodec:
         return read if self.has_its_classes(read, form) else _UNDECIDED
 
     def _rebuilt(self, data: bytes | msgspec.Raw, form: Form | None, *, is_input: bool = False) -> Any:
-        classes, derived = ({}, {}) if form is None else (form.classes, {} if self._is_input else form.derived)
+        classes = form.classes if form else {}
+        derived = form.derived if form and not self._is_input else {}
         reading = Reading(classes, partial(_unpacked_derived, derived), is_input)
         return self._rebuilder.read(msgspec.json.decode(data), "$", reading)
 
     def _decode_input(self, data: bytes | msgspec.Raw, form: Form | None) -> Any:
+        given, known = self.translated(data, form, as_input=True) if self._renaming else (data, form)
         try:
-            read = self._decode_at_once(data) if self._decode_at_once else self._rebuilt(data, form, is_input=True)
-            if self.has_its_classes(read, form):
+            read = self._decode_at_once(given) if self._decode_at_once else self._rebuilt(given, known, is_input=True)
+            if self.has_its_classes(read, known):
                 return restored(read, form)
         except Exception:
             if form is None:
                 raise
         # Only the form says which members of unions are meant, and which attributes were not set.
+        data, form = self.translated(data, form)
         for error in complaints_about(restored(self._rebuilt(data, form), form), is_input=True).values():
             raise error
         return restored(self._rebuilt(data, form), form)
@@ -231,7 +314,8 @@ class PlainArguments:
     It returns None for whatever is unusual or wrong, which is left to the codec of each parameter."""
 
     def __init__(self, types: dict[str, type]) -> None:
-        self._names, self._types = tuple(types), [*types.values()]
+        self._names = tuple(types)
+        self._types = list(types.values())
         fields = [(f"at{place}", cls, msgspec.field(name=name)) for place, (name, cls) in enumerate(types.items())]
         self._record: Any = msgspec.defstruct("Arguments", fields, forbid_unknown_fields=True)
         self._decode = msgspec.json.Decoder(self._record).decode
@@ -278,9 +362,9 @@ def unpack_simple(kind: str, packed: str) -> Any:
     return _SIMPLE[kind].unpack(packed.encode())
 
 
-def _packed_derived(record: Any) -> dict[str, tuple[str, str]]:
+def _packed(derived: Mapping[str, Any]) -> dict[str, tuple[str, str]]:
     """The simple ones among the derived attributes of a record. A hook that raises later would not get to set them."""
-    return {name: packed for name, value in derived_of(record).items() if (packed := pack_simple(value))}
+    return {name: packed for name, value in derived.items() if (packed := pack_simple(value))}
 
 
 def _unpacked_derived(derived: dict[str, dict[str, tuple[str, str]]], path: str) -> dict[str, Any]:

@@ -7,29 +7,18 @@ a `Form`, which is kept beside the JSON. Any other raises `Altered`. Most values
 from array import array
 from collections import ChainMap, Counter, OrderedDict, UserDict, UserList, defaultdict, deque
 from collections.abc import Collection, Iterable, Mapping, MappingView, Set
-from datetime import UTC, date, datetime, time, timedelta, timezone
+from datetime import UTC, datetime, time, timezone
 from decimal import Decimal
 from enum import Enum, auto
 from itertools import chain
 from types import MappingProxyType
 from typing import Any, Final
-from uuid import UUID
 from zoneinfo import ZoneInfo
 
 import msgspec
 
-from tfraft.objects.values.records import (
-    declared_names,
-    fields_of,
-    is_model,
-    is_same_class,
-    other_attributes_of,
-    reader_of,
-    set_attribute,
-)
-
-ATOMS: Final = frozenset({int, float, str, bytes, bool, type(None), Decimal, UUID, date, timedelta})
-"""Types whose values have no parts, cannot be changed, and have no form."""
+from tfraft.objects.values.kind import Kind
+from tfraft.objects.values.records import ATOMS, kind_of
 
 STAND_INS: Final = (MappingProxyType, ChainMap, UserDict, UserList, range, array)
 """Like the views of a mapping, these are stored as their contents, and read back as the declared type."""
@@ -46,7 +35,7 @@ class Form(msgspec.Struct, omit_defaults=True):
     """How a decoded value becomes the original one: its `parts` are restored, and then it is converted to `type`.
 
     Only the form of a whole value has the last two, which are needed to decode it. By the place of a record in the
-    JSON, they have its label (see `type_parts.labels_in`), and the attributes that its hooks have derived."""
+    JSON, they have its label (see `records.labels_in`), and the attributes that its hooks have derived."""
 
     type: str = ""
     detail: Any = None
@@ -75,10 +64,12 @@ def form_of(value: Any, read: Any, containers: Containers) -> Form | None:
         return None
     if isinstance(read, datetime | time) and type(value) is type(read):
         return _form_of_time(value, read)
-    if declared_names(read.__class__) is not None or declared_names(value.__class__) is not None:
-        if not is_same_class(value, read):  # Their `__eq__` may say otherwise.
-            raise _of_other_class(value, read)
-        return _form_of_record(value, read, containers)
+    kind = kind_of(value.__class__)
+    read_kind = kind_of(read.__class__)
+    if kind and read_kind:
+        return _form_of_record(kind, value, read_kind, read, containers)
+    if kind or read_kind:
+        raise _altered(value, read)
     if type(value) is OrderedDict and type(read) is dict and value.keys() == read.keys() and [*value] != [*read]:
         return _form_of_order(value, read, containers)
     if isinstance(read, list | tuple | dict | set | frozenset | deque):
@@ -114,10 +105,11 @@ def _is_plainly_same(value: Any, read: Any) -> bool:
     elif cls is set:
         return bool(ATOMS.issuperset(map(type, value)) and value == read)
     elif cls is not list and cls is not tuple:
-        values_of = reader_of(cls)
-        if values_of is None or (is_model(cls) and value.__pydantic_fields_set__ != read.__pydantic_fields_set__):
+        kind = kind_of(cls)
+        if kind is None or (kind.assigned_names and kind.assigned_names(value) != kind.assigned_names(read)):
             return value is read
-        value, read = values_of(value), values_of(read)
+        value = kind.values_of(value)
+        read = kind.values_of(read)
     if value is None or read is None or len(value) != len(read):
         return False
     if len(value) > _FEW and ATOMS.issuperset(map(type, value)):
@@ -207,26 +199,28 @@ def _forms_of_parts(
     }
 
 
-def _form_of_record(value: Any, read: Any, containers: Containers) -> Form | None:
-    cls = value.__class__
-    values_of: Any = reader_of(cls)
-    names, values, reads = declared_names(cls) or (), values_of(value), values_of(read)
-    if values is None or reads is None:
-        _check_attributes(value, read)
-        names = tuple(fields := fields_of(value))
-        values, reads = fields.values(), [*map(fields_of(read).get, names)]
-    parts = _forms_of_parts(values, reads, names, containers)
-    if is_model(cls) and value.__pydantic_fields_set__ != read.__pydantic_fields_set__:
-        return Form("model", sorted(value.model_fields_set), parts)
+def _form_of_record(kind: Kind, value: Any, read_kind: Kind, read: Any, containers: Containers) -> Form | None:
+    if kind.origin is not read_kind.origin:  # Their `__eq__` may say otherwise.
+        name = kind.cls.__name__
+        other = read_kind.cls.__name__
+        raise Altered(f"a `{name}` would be read back as a `{other}`: declare the type as `{other} | {name}`")
+    if kind.values_of(value) is None or kind.values_of(read) is None:
+        _check_attributes(kind, value, read)
+    fields = kind.fields_of(value)
+    reads = list(map(kind.fields_of(read).get, fields))
+    parts = _forms_of_parts(list(fields.values()), reads, kind.labelled(fields), containers)
+    if kind.assigned_names and kind.assigned_names(value) != kind.assigned_names(read):
+        return Form("model", sorted(map(kind.label, kind.assigned_names(value))), parts)
     return Form(parts=parts) if parts else None
 
 
-def _check_attributes(value: Any, read: Any) -> None:
-    others, rebuilt = other_attributes_of(value), other_attributes_of(read)
-    lost = (fields_of(value).keys() ^ fields_of(read).keys()) | (others.keys() ^ rebuilt.keys())
+def _check_attributes(kind: Kind, value: Any, read: Any) -> None:
+    others = kind.other_attributes_of(value)
+    rebuilt = kind.other_attributes_of(read)
+    lost = (kind.fields_of(value).keys() ^ kind.fields_of(read).keys()) | (others.keys() ^ rebuilt.keys())
     lost |= {name for name in rebuilt.keys() & others if not _is_rebuilt(others[name], rebuilt[name])}
     if lost:
-        raise Altered(f"{value.__class__.__name__} has no field {min(lost)!r}: declare it in that class")
+        raise Altered(f"{kind.cls.__name__} has no field {min(lost)!r}: declare it in that class")
 
 
 def _is_rebuilt(value: Any, read: Any) -> bool:
@@ -234,8 +228,8 @@ def _is_rebuilt(value: Any, read: Any) -> bool:
     equality: object = type(value).__eq__
     if type(value) is type(read) and equality is object.__eq__:
         return getattr(value, "__dict__", None) == getattr(read, "__dict__", None)
-    if declared_names(value.__class__) is not None:
-        return type(value) is type(read) and fields_of(value) == fields_of(read)
+    if kind := kind_of(value.__class__):
+        return type(value) is type(read) and kind.fields_of(value) == kind.fields_of(read)
     return bool(value == read)
 
 
@@ -261,13 +255,6 @@ def _altered(value: object, read: object) -> Altered:
     return Altered(f"{value!r:.100} would be read back as {read!r:.100}")
 
 
-def _of_other_class(value: Any, read: Any) -> Altered:
-    name, other = value.__class__.__name__, read.__class__.__name__
-    if declared_names(value.__class__) is None or declared_names(read.__class__) is None:
-        return _altered(value, read)
-    return Altered(f"a `{name}` would be read back as a `{other}`: declare the type as `{other} | {name}`")
-
-
 def restored(read: Any, form: Form | None) -> Any:
     """The original of a value that was just decoded, and may be changed. What does not fit its type is left out, since
     the class may have changed since the form was stored."""
@@ -281,8 +268,8 @@ def restored(read: Any, form: Form | None) -> Any:
         case "offset", datetime() | time():
             (name, fold), offset = form.detail, read.utcoffset()
             return read.replace(tzinfo=None if offset is None else timezone(offset, *filter(None, [name])), fold=fold)
-        case "model", _ if is_model(read.__class__):
-            read.model_fields_set.intersection_update(form.detail)
+        case "model", _ if (kind := kind_of(read.__class__)) and kind.assigned_names:
+            kind.assigned_names(read).intersection_update(map(kind.name_for, form.detail))
         case "defaultdict", dict():
             return defaultdict(_FACTORIES.get(form.detail), read)
         case "OrderedDict", dict() if form.detail:
@@ -295,10 +282,12 @@ def restored(read: Any, form: Form | None) -> Any:
 
 
 def _with_parts(read: Any, parts: dict[str, Form]) -> Any:
-    if declared_names(read.__class__) is not None:
-        fields = fields_of(read)
-        for name in parts.keys() & fields:
-            set_attribute(read, name, restored(fields[name], parts[name]))
+    if kind := kind_of(read.__class__):
+        fields = kind.fields_of(read)
+        for label, form in parts.items():
+            name = kind.name_for(label) if kind.renamed else label
+            if name in fields:
+                kind.set_attribute(read, name, restored(fields[name], form))
         return read
     if isinstance(read, set | frozenset):
         return type(read)(restored(member, parts.get(repr(member))) for member in read)

@@ -10,7 +10,6 @@ JSON keeps it apart from other times at that moment.
 """
 
 from collections.abc import Callable, Hashable, Iterator
-from dataclasses import fields, is_dataclass
 from datetime import UTC, datetime
 from decimal import MAX_PREC, Context, Decimal
 from typing import Any, Final
@@ -21,7 +20,7 @@ from msgspec import inspect, structs
 from tfraft.errors import TypeMismatch
 from tfraft.objects.values.codec import ValueCodec, encode_unchecked, types_in
 from tfraft.objects.values.forms import Form
-from tfraft.objects.values.records import compared_names, declared_names, set_attribute
+from tfraft.objects.values.records import compared_names, declared_names, kind_of
 
 _MARK_DIGITS: Final = bytes.maketrans(b"01", b" \t")
 _RECORDS: Final = (inspect.DataclassType, inspect.StructType)
@@ -55,13 +54,13 @@ class KeyCodec(ValueCodec):
         if self.is_text and isinstance(key, str):
             return key.encode()
         if mark := _mark_of(key) if form else b"":
-            data = encode_unchecked(self.decode(data, form and _with_first_folds(form)))
+            data = self.json_of(self.decode(data, form and _with_first_folds(form)))
         read = self.decode(data)
         if not self.has_its_classes(read, form):
             raise TypeMismatch(f"{self.name}: the records of a union in a key need attributes that tell them apart")
         if self.has_records:
             _set_defaults(read)
-        return encode_unchecked(in_one_form(read)) + mark
+        return self.json_of(in_one_form(read)) + mark
 
     def key_of(self, name: bytes) -> Any:
         """The key with this name. Raises TypeMismatch."""
@@ -85,11 +84,9 @@ def parts_of(key: Any) -> Iterator[Any]:
 
 
 def _set_defaults(key: Any) -> None:
-    """msgspec leaves a missing attribute of a dataclass to its class, and then omits it from the JSON."""
-    for record in filter(is_dataclass, parts_of(key)):
-        for field in fields(record):
-            if field.init:
-                set_attribute(record, field.name, getattr(record, field.name))
+    for record in parts_of(key):
+        if kind := kind_of(record.__class__):
+            kind.set_defaults(record)
 
 
 def _mark_of(key: Any) -> bytes:
@@ -117,7 +114,8 @@ def _hashable(key: Any) -> Any:
 
 
 def in_one_form(key: Any, other: Callable[[Any], Any] = lambda key: key) -> Any:
-    """The form in which a key is named. `other` converts the parts that are not known here."""
+    """The form in which a key is named. `other` converts the parts that are not known here, and may turn a record
+    into a dict of its attributes."""
     match key:
         case Decimal():
             return Decimal(f"{key.normalize(Context(prec=MAX_PREC)) or Decimal():f}")
@@ -128,4 +126,6 @@ def in_one_form(key: Any, other: Callable[[Any], Any] = lambda key: key) -> Any:
         case frozenset():
             return sorted((in_one_form(part, other) for part in key), key=encode_unchecked)
         case _:
-            return other(key)
+            converted = other(key)
+            kind = kind_of(key.__class__) if type(converted) is dict else None
+            return kind.labelled(converted) if kind else converted

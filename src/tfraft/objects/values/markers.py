@@ -1,8 +1,10 @@
 """What a class can say, with `Annotated`, about an attribute or a field that has replaced another one."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 from tfraft.errors import SettingError
+from tfraft.objects.values.type_parts import unwrapped
 
 
 class StoredAs:
@@ -31,6 +33,12 @@ def stored_name(name: str, metadata: Iterable[object]) -> str:
         if isinstance(marker, StoredAs):
             return marker.name
     return name
+
+
+def renamed_among(types: Mapping[str, Any]) -> dict[str, str]:
+    """The stored names of those attributes that have another one."""
+    stored = {name: stored_name(name, unwrapped(annotation)[1]) for name, annotation in types.items()}
+    return {name: other for name, other in stored.items() if other != name}
 
 
 def _check_name(name: object) -> None:

@@ -1,75 +1,324 @@
-"""Rebuilds a stored model of pydantic whose validators refuse it, change it, or choose another member of a union.
+"""The models of pydantic, and its `ValidationError`. Only this file knows pydantic, and it never loads it first.
 
-Each field is decoded as its type alone. That is not enough if it has a representation of its own, such as Base64. So a
-field that would be encoded differently is decoded once more, with the validators that convert its input.
+Models are encoded and decoded by the names of their attributes, in all versions of pydantic. `renaming` translates JSON
+that has aliases instead.
 """
 
-from collections.abc import Callable, Iterator
+import inspect
+import re
+import sys
+from collections.abc import Callable, Collection, Iterator, MappingView
 from contextlib import suppress
-from dataclasses import dataclass, field
 from datetime import date, datetime
-from functools import lru_cache, partial
+from functools import cached_property, lru_cache, partial
 from importlib import import_module
-from operator import eq
-from typing import Annotated, Any, Final, Literal, Union, get_args, get_origin
+from operator import attrgetter
+from types import SimpleNamespace
+from typing import Annotated, Any, Final, Literal, NamedTuple, Union, get_args, get_origin
 
 import msgspec
 
-from tfraft.objects.values.hooks import converted, default_of_field, kept_as_it_is, parts_in, run_hooks
-from tfraft.objects.values.records import json_names, model_as_json, model_from_json, set_attribute, set_derived
+from tfraft.objects.values.kind import EMPTY_FACTORIES, Kind, Refusal
+from tfraft.objects.values.markers import NotRenamedFrom, StoredAs
 from tfraft.objects.values.type_parts import is_union, unwrapped
 
-_TIMES: Final[dict[str, type]] = {
-    **dict.fromkeys(("FutureDatetime", "PastDatetime"), datetime),
-    **dict.fromkeys(("FutureDate", "PastDate"), date),
-}
+OLDEST_PYDANTIC: Final = (2, 9)
+MAX_ERRORS: Final = 100
+
+_READS_NAMES_SINCE: Final = (2, 11)
+_WRAPS_NAMES_SINCE: Final = (2, 14)
+"""Before, pydantic forgets within a wrap validator that it was told to read by name."""
+_INFO: Final = SimpleNamespace(context=None, config=None, mode="json", data=None, field_name=None)
+_TIMES: Final = {"FutureDatetime": datetime, "PastDatetime": datetime, "FutureDate": date, "PastDate": date}
 _OF_REPRESENTATION: Final = ("ser_", "val_", "use_enum_values", "coerce_numbers_to_str", "arbitrary_types_allowed")
 """The options of a model that are no constraints."""
 
 
-@dataclass(frozen=True, slots=True)
-class Reading:
-    """What is known about the JSON that is being decoded. See `Form`; the `derived` attributes are decoded already."""
+class Aliases(NamedTuple):
+    """The key with which pydantic writes an attribute by alias, and the paths at which it looks for it."""
 
-    classes: dict[str, list[str]] = field(default_factory=dict)
-    derived: Callable[[str], dict[str, Any]] = lambda path: {}
-    is_input: bool = False
-
-    def fits(self, value: Any, path: str = "$") -> bool:
-        """Whether the records in a value have the classes with which they were stored."""
-        labelled = ((self.classes.get(place), part) for place, part in (parts_in(value, path) if self.classes else ()))
-        return all(label is None or label[0] == type(part).__name__ for label, part in labelled)
-
-    def set_derived(self, record: Any, path: str) -> None:
-        """Give a record the attributes that its hooks had set when it was stored."""
-        for name, value in self.derived(path).items():
-            set_derived(record, name, value)
+    written: str
+    read: list[list[Any]]
 
 
-Read = Callable[[Any, str, Reading], Any]
-"""Returns the value for parsed JSON and its place. Raises ValueError."""
+def model_kind(cls: Any) -> "Model | None":
+    """None for any other class."""
+    return Model(cls) if hasattr(cls, "__pydantic_validator__") and hasattr(cls, "model_validate_json") else None
 
 
-def part_reader(annotation: Any, model: Any) -> Callable[[bytes], Any]:
-    """Decodes a part of a model that has no records, without its validators and constraints."""
-    return _decoder(_unconstrained(annotation), model)
+def check_pydantic(cls: type) -> None:
+    """Raises TypeError if this is a model of a version that is not supported."""
+    modules = {base.__module__ for base in cls.__mro__ if base.__name__ == "BaseModel"}
+    if "pydantic.v1.main" in modules:
+        found = "pydantic.v1"
+    elif "pydantic.main" in modules and _version() < OLDEST_PYDANTIC:
+        found = import_module("pydantic").VERSION
+    else:
+        return
+    raise TypeError(f"`{cls.__name__}` needs pydantic {'.'.join(map(str, OLDEST_PYDANTIC))} or newer, not {found}")
 
 
-def _decoder(annotation: Any, model: Any) -> Callable[[bytes], Any]:
-    options = {name: value for name, value in model.model_config.items() if name.startswith(_OF_REPRESENTATION)}
-    # Within a tuple, since pydantic takes no options for a type that may have its own.
-    validate = import_module("pydantic").TypeAdapter(tuple[annotation], config=options).validate_json
-    return lambda data: validate(b"[%b]" % data)[0]
+def _version() -> tuple[int, ...]:
+    return tuple(map(int, re.findall(r"\d+", str(import_module("pydantic").VERSION))[:2]))
+
+
+class Model(Kind):
+    """A class of models."""
+
+    has_hooks = True
+    has_own_json = True
+    assigned_names = staticmethod(attrgetter("__pydantic_fields_set__"))
+
+    def __init__(self, cls: Any) -> None:
+        super().__init__(cls, tuple(cls.model_fields))
+        self.origin = getattr(cls, "__pydantic_generic_metadata__", {}).get("origin") or cls
+        self.is_frozen = bool(cls.model_config.get("frozen"))
+        self.is_root = cls.__pydantic_root_model__
+        self.takes_others = cls.model_config.get("extra") == "allow"
+        self.reads_input = bool(self._validators("before", "wrap"))
+        self.unstored_names = [name for name, field in cls.model_fields.items() if field.exclude]
+        if cls.__eq__.__qualname__.startswith("BaseModel."):
+            self.compared_names = self.names
+
+    def types(self, annotation: Any) -> dict[str, Any]:
+        return self._types
+
+    @cached_property
+    def _types(self) -> dict[str, Any]:
+        types = {}
+        for name, field in self.cls.model_fields.items():
+            markers = [one for one in field.metadata if isinstance(one, StoredAs | NotRenamedFrom)]
+            types[name] = Annotated[field.annotation, *markers] if markers else field.annotation
+        return types
+
+    @property
+    def may_derive(self) -> bool:
+        cls = self.cls
+        return bool(cls.__pydantic_post_init__ or cls.__pydantic_custom_init__ or self._validators("after", "wrap"))
+
+    @property
+    def may_compute(self) -> bool:
+        factories = [field.default_factory for field in self.cls.model_fields.values() if field.default_factory]
+        return self.may_derive or self.reads_input or any(factory not in EMPTY_FACTORIES for factory in factories)
+
+    def values_of(self, record: Any) -> Collection[Any] | None:
+        if record.__pydantic_extra__ or record.__pydantic_private__ or tuple(record.__dict__) != self.names:
+            return None
+        return record.__dict__.values()  # type: ignore[no-any-return]
+
+    def fields_of(self, record: Any) -> dict[str, Any]:
+        fields = super().fields_of(record)
+        extra = getattr(record, "__pydantic_extra__", None)
+        return fields | extra if extra else fields
+
+    def other_attributes_of(self, record: Any) -> dict[str, Any]:
+        return super().other_attributes_of(record) | (record.__pydantic_private__ or {})
+
+    def other_keys_of(self, record: Any) -> list[str]:
+        return [*self.cls.model_computed_fields, *(record.model_extra or ())]
+
+    def set_derived(self, record: Any, label: str, value: Any) -> None:
+        if label in self.cls.__private_attributes__:
+            record.__pydantic_private__[label] = value
+        else:
+            super().set_derived(record, label, value)
+
+    def set_attribute(self, record: Any, name: str, value: Any) -> None:
+        if name in self.names:
+            object.__setattr__(record, name, value)
+        else:
+            record.__pydantic_extra__[name] = value
+
+    # --- JSON ---
+
+    @cached_property
+    def as_json(self) -> Callable[..., bytes]:
+        """Returns the JSON of a model, from which `from_json` builds it again. Takes `exclude_unset`."""
+        options: dict[str, Any] = {"by_alias": False, "round_trip": True, "warnings": False}
+        if self.cls.model_dump_json.__module__ == "pydantic.main":  # Without this wrapper, it takes half as long.
+            return partial(self.cls.__pydantic_serializer__.to_json, fallback=_without_view, **options)
+        if _version() >= _READS_NAMES_SINCE:
+            options["fallback"] = _without_view
+        return lambda model, **more: model.model_dump_json(**options, **more).encode()
+
+    @cached_property
+    def from_json(self) -> Callable[[bytes], Any]:
+        """Returns a validated model. Raises ValueError."""
+        if "by_name" in inspect.signature(self.cls.model_validate_json).parameters:
+            return partial(self.cls.model_validate_json, by_alias=self._forgets_names, by_name=True)
+        if self.aliases:
+            return self._reader_by_name(self.cls.__pydantic_validator__, self._schema())
+        return self.cls.model_validate_json  # type: ignore[no-any-return]
+
+    def _reader_by_name(self, validator: Any, schema: Any) -> Callable[[bytes], Any]:
+        if _version() >= _READS_NAMES_SINCE:
+            return partial(validator.validate_json, by_alias=False, by_name=True)
+        options = self._options(*_OF_REPRESENTATION, "hide_input_in_errors")
+        validator = import_module("pydantic_core").SchemaValidator(_with_names_first(schema), options)
+        return validator.validate_json  # type: ignore[no-any-return]
+
+    def _options(self, *prefixes: str) -> dict[str, Any]:
+        return {name: value for name, value in self.cls.model_config.items() if name.startswith(prefixes)}
+
+    def _schema(self) -> Any:
+        if not self.cls.__pydantic_complete__:
+            self.cls.model_rebuild(raise_errors=False)
+        return self.cls.__pydantic_core_schema__
+
+    @cached_property
+    def aliases(self) -> dict[type, dict[str, Aliases]]:
+        """The attributes with aliases, for each class in this one. Dataclasses and TypedDicts may inherit them."""
+        found: dict[type, dict[str, Aliases]] = {}
+        for node, cls in _nodes_in(self._schema(), self.cls):
+            for name, field in _own_fields(node).items():
+                aliases = Aliases(field.get("serialization_alias") or name, _paths_of(field))
+                if aliases != Aliases(name, []):
+                    found.setdefault(cls, {})[name] = aliases
+        return found
+
+    def aliases_of(self, cls: type, name: str, label: str) -> Aliases:
+        """Those of an attribute of a class in this one, as they were when its name was `label`."""
+        aliases = self.aliases.get(cls, {}).get(name, Aliases(name, []))
+        if label == name:
+            return aliases
+        generator = getattr(cls, "__pydantic_config__", self.cls.model_config).get("alias_generator")
+        if hasattr(generator, "serialization_alias"):
+            generator = generator.serialization_alias or generator.alias
+        if generator and generator(name) == aliases.written:
+            return Aliases(generator(label), [])
+        written = label if aliases.written == name else aliases.written
+        return Aliases(written, [path for path in aliases.read if path != [name]])
+
+    @property
+    def sends_aliases(self) -> bool:
+        """Whether arguments need aliases for a leader of release 0.3.0 with this version of pydantic."""
+        return _version() < _READS_NAMES_SINCE
+
+    @cached_property
+    def expects_aliases(self) -> bool:
+        """Whether input must have aliases, because it passes through code of the user before pydantic reads it."""
+        if self.sends_aliases:
+            return self.reads_input or self.cls.__pydantic_custom_init__
+        has_constructor = self.cls.__pydantic_custom_init__ and not self.cls.model_config.get("validate_by_name")
+        return has_constructor or self._forgets_names
+
+    @property
+    def _forgets_names(self) -> bool:
+        if not self.aliases or _version() >= _WRAPS_NAMES_SINCE:
+            return False
+        wraps = [node for node, _ in _nodes_in(self._schema(), self.cls) if node["type"] == "function-wrap"]
+        wrapped = [node for wrap in wraps for node, _ in _nodes_in(wrap, self.cls)]
+        return any(_own_fields(node) or node["type"] == "definition-ref" for node in wrapped)
+
+    # --- Rebuilding ---
+
+    def part_reader(self, annotation: Any) -> Callable[[bytes], Any]:
+        """Decodes a part of a model that has no records, without its validators and constraints."""
+        return self._decoder(_unconstrained(annotation))
+
+    @lru_cache(1024)  # noqa: B019 -- `kind_of` keeps as many classes
+    def converter(self, name: str) -> Callable[[bytes], Any]:
+        """Decodes a field with those of its validators that may convert input."""
+        pydantic = import_module("pydantic")
+        field = self.cls.model_fields[name]
+        modes = {"before": pydantic.BeforeValidator, "wrap": pydantic.WrapValidator, "plain": pydantic.PlainValidator}
+        steps = [one for one in field.metadata if not isinstance(one, pydantic.AfterValidator)]
+        declared = self.cls.__pydantic_decorators__.field_validators.values()
+        own = [one for one in declared if name in one.info.fields or "*" in one.info.fields]
+        steps += [modes[one.info.mode](one.func) for one in own if one.info.mode in modes]
+        annotation = _without_time_limit(field.annotation)
+        return self._decoder(Annotated[annotation, *steps] if steps else annotation)
+
+    def _decoder(self, annotation: Any) -> Callable[[bytes], Any]:
+        # Within a tuple, since pydantic takes no options for a type that may have its own.
+        adapter = import_module("pydantic").TypeAdapter(tuple[annotation], config=self._options(*_OF_REPRESENTATION))
+        validate = self._reader_by_name(adapter.validator, adapter.core_schema)
+        return lambda data: validate(b"[%b]" % data)[0]
+
+    def default_of(self, name: str, others: dict[str, Any]) -> Any:
+        """The default of a field, whose factory may depend on the `others`. Raises LookupError if it has none."""
+        field = self.cls.model_fields[name]
+        if field.is_required():
+            raise LookupError(name)
+        takes_others = getattr(field, "default_factory_takes_validated_data", False)
+        return field.default_factory(others) if takes_others else field.get_default(call_default_factory=True)
+
+    def construct(self, fields: dict[str, Any], given: dict[str, Any]) -> Any:
+        """Like `model_construct`, which would also run `model_post_init`. `given` is what JSON has, by name."""
+        extra = {name: value for name, value in given.items() if name not in fields}
+        model = object.__new__(self.cls)
+        object.__setattr__(model, "__dict__", fields)
+        object.__setattr__(model, "__pydantic_fields_set__", given.keys() - (() if self.takes_others else extra))
+        if not self.is_root:
+            object.__setattr__(model, "__pydantic_extra__", extra if self.takes_others else None)
+            object.__setattr__(model, "__pydantic_private__", None)
+        return model
+
+    # --- Hooks ---
+
+    def _validators(self, *modes: str) -> list[tuple[str, Any]]:
+        declared = self.cls.__pydantic_decorators__.model_validators.values()
+        return [(one.info.mode, one.func) for one in declared if one.info.mode in modes]
+
+    def hooks_of(self, record: Any) -> Iterator[tuple[Callable[[], object], str]]:
+        if self.cls.__pydantic_post_init__:
+            yield partial(record.model_post_init, None), ""
+        for mode, function in self._validators("after", "wrap"):
+            arguments = (record,) if mode == "after" else (dict(self.fields_of(record)), lambda *_: record)
+            yield partial(_call_validator, function, *arguments), ""
+
+    def converted(self, parsed: Any) -> Any:
+        """What the model validators of the mode "before" make of JSON, such as that of an older class."""
+        for _, function in reversed(self._validators("before")):
+            with suppress(Exception):
+                parsed = _call_validator(function, parsed)
+        return parsed
+
+    def prepare_judging(self, record: Any) -> None:
+        """pydantic does not validate a default, but it may have changed in place. A literal may be a discriminator."""
+        for name in set(self.names) - record.model_fields_set:
+            field = self.cls.model_fields[name]
+            is_always_checked = field.is_required() or get_origin(field.annotation) is Literal
+            if is_always_checked or repr(self.default_of(name, vars(record))) != repr(getattr(record, name)):
+                record.model_fields_set.add(name)
+
+    def refusals_of(self, record: Any, *, is_input: bool) -> Iterator[Refusal]:
+        try:
+            self.from_json(self.as_json(record, exclude_unset=True))
+        except Exception as error:
+            if hasattr(error, "error_count"):
+                for one in error.errors(include_url=False):  # type: ignore[attr-defined]
+                    yield Refusal(error, one["type"], one.get("ctx", {}).get("error"), one["input"])
+            # A validator that expects raw input, as in `text.split(",")`, does not apply to its own result.
+            elif is_input or not isinstance(error, AttributeError | TypeError):
+                yield Refusal(error, "", error, None)
+
+
+def _without_view(value: Any) -> Any:
+    if isinstance(value, MappingView):
+        return list(value)  # type: ignore[call-overload]
+    if type(value) is value.__class__:
+        raise TypeError(f"Cannot store a `{type(value).__name__}`")
+    return value.copy()
+
+
+def _call_validator(function: Callable[..., Any], *arguments: Any) -> Any:
+    return function(*arguments, _INFO) if _required_count(function) > len(arguments) else function(*arguments)
+
+
+@lru_cache(1024)
+def _required_count(function: Callable[..., Any]) -> int:
+    return sum(one.default is one.empty for one in inspect.signature(function).parameters.values())
 
 
 def _unconstrained(annotation: Any, outer: tuple[Any, ...] = ()) -> Any:
     if annotation in outer:  # An alias that contains itself.
         return annotation
     inner, _ = unwrapped(annotation)
-    origin, arguments = get_origin(inner), get_args(inner)
-    if origin is None or origin is Literal or not arguments:
+    arguments = get_args(inner)
+    if get_origin(inner) in (None, Literal) or not arguments:
         return _without_time_limit(inner)
-    generic: Any = Union if is_union(inner) else origin
+    generic: Any = Union if is_union(inner) else get_origin(inner)
     return generic[tuple(_unconstrained(one, (*outer, annotation)) for one in arguments)]
 
 
@@ -78,157 +327,116 @@ def _without_time_limit(annotation: Any) -> Any:
     return _TIMES.get(getattr(annotation, "__name__", ""), annotation) if is_of_pydantic else annotation
 
 
-@lru_cache(1024)
-def _converter(cls: Any, name: str) -> Callable[[bytes], Any]:
-    """Decodes a field with those of its validators that may convert input."""
-    pydantic, declared = import_module("pydantic"), cls.model_fields[name]
-    kinds = {"before": pydantic.BeforeValidator, "wrap": pydantic.WrapValidator, "plain": pydantic.PlainValidator}
-    steps = [one for one in declared.metadata if not isinstance(one, pydantic.AfterValidator)]
-    own = [one for one in cls.__pydantic_decorators__.field_validators.values() if {name, "*"} & {*one.info.fields}]
-    steps += [kinds[one.info.mode](one.func) for one in own if one.info.mode in kinds]
-    annotation = _without_time_limit(declared.annotation)
-    return _decoder(Annotated[annotation, *steps] if steps else annotation, cls)
+# --- Core schemas ---
 
 
-def model_reader(cls: Any, readers: dict[str, Read]) -> Read:
-    """`readers` decode the fields as their types alone."""
-    return partial(_read_model, cls, readers)
+def _parts_of(schema: Any) -> dict[Any, Any]:
+    """What a part of a schema contains, without the values of the user."""
+    if type(schema) is not dict:
+        return dict(enumerate(schema)) if type(schema) in (list, tuple) else {}
+    skipped = ("default", "metadata", "expected") if isinstance(schema.get("type"), str) else ()
+    return {key: part for key, part in schema.items() if key not in skipped}
 
 
-def _read_model(cls: Any, readers: dict[str, Read], parsed: Any, path: str, reading: Reading) -> Any:
-    data = msgspec.json.encode(parsed)
-    if reading.is_input:
-        return model_from_json(cls, data)
-    try:
-        validated = model_from_json(cls, data)
-    except Exception as refusal:
-        is_as_declared = isinstance(parsed, dict) and parsed.keys() == {*json_names(cls).values()}
-        stored = _by_name(cls, parsed if is_as_declared or cls.__pydantic_root_model__ else converted(cls, parsed))
-        try:
-            return _Rebuilt(cls, readers, stored, path, reading).model(None, set())
-        except LookupError:
-            raise refusal from None
-    names = {*readers, *(validated.__pydantic_extra__ or ())}
-    stored = _by_name(cls, parsed)
-    if not names.issuperset(stored):
-        stored = {name: part for name, part in stored.items() if name in names}
-    same = _same_names(validated, stored)
-    if len(same) == len(stored) and reading.fits(validated, path):
-        return validated
-    try:
-        return _Rebuilt(cls, readers, stored, path, reading).model(validated, same)
-    except LookupError as error:
-        raise ValueError(str(error.__cause__ or error)) from None
+def _own_fields(schema: Any) -> dict[str, Any]:
+    kind = schema.get("type") if type(schema) is dict else None
+    if kind == "dataclass-args":
+        return {field["name"]: field for field in schema["fields"]}
+    return schema["fields"] if kind in ("model-fields", "typed-dict") else {}
 
 
-def _by_name(cls: Any, parsed: Any) -> dict[str, Any]:
-    if cls.__pydantic_root_model__:
-        return {"root": parsed}
-    if not isinstance(parsed, dict):
-        return {}
-    names = _names_by_alias(cls)
-    return {str(names.get(key, key)): part for key, part in parsed.items()} if names else parsed
+def _nodes_in(schema: Any, cls: Any) -> Iterator[tuple[dict[str, Any], Any]]:
+    """A schema and those in it, each with the class that it belongs to."""
+    if type(schema) is dict and isinstance(schema.get("type"), str):
+        cls = schema.get("cls") or cls
+        yield schema, cls
+    for part in _parts_of(schema).values():
+        yield from _nodes_in(part, cls)
 
 
-@lru_cache(1024)
-def _names_by_alias(cls: Any) -> dict[Any, Any]:
-    return {key: name for name, key in json_names(cls).items() if key != name}
+def _paths_of(field: Any) -> list[list[Any]]:
+    alias = field.get("validation_alias")
+    if not alias:
+        return []
+    if isinstance(alias, str):
+        return [[alias]]
+    return alias if isinstance(alias[0], list) else [alias]
 
 
-def _same_names(model: Any, stored: dict[str, Any], agree: Callable[[Any, Any], bool] = eq) -> set[str]:
-    """The attributes of a model that are encoded as they are stored."""
-    try:
-        again = _by_name(model.__class__, msgspec.json.decode(model_as_json(model)))
-    except Exception:  # A serializer of the user has got a value that it does not expect.
-        return set()
-    return {name for name in stored if name not in again or agree(stored[name], again[name])}
+def _with_names_first(schema: Any) -> Any:
+    """A copy that finds each attribute by its name, for versions of pydantic that have no option for that."""
+    parts = {key: _with_names_first(part) for key, part in _parts_of(schema).items()}
+    if not parts:
+        return schema
+    copy = schema | parts if type(schema) is dict else type(schema)(parts.values())
+    for name, field in _own_fields(copy).items():
+        if paths := _paths_of(field):
+            field["validation_alias"] = [[name], *paths]
+    return copy
 
 
-def _is_similar(stored: Any, again: Any) -> bool:
-    """Like `==`, but records may have other attributes by now, and the order of a set differs between processes."""
-    if isinstance(stored, dict) and isinstance(again, dict):
-        return all(_is_similar(stored[name], again[name]) for name in stored.keys() & again)
-    if isinstance(stored, list) and isinstance(again, list) and len(stored) == len(again):
-        return all(map(_is_similar, stored, again)) or sorted(map(repr, stored)) == sorted(map(repr, again))
-    return bool(stored == again)
+# --- ValidationError, which has no constructor, and is made from its list of errors ---
+
+Value = tuple[tuple[str, str] | None, Any]
+"""An input, or a value of a context: with its type if it is simple, and otherwise as JSON has it."""
 
 
-@dataclass(frozen=True, slots=True)
-class _Rebuilt:
-    """One model with the `stored` JSON for each attribute."""
+class Detail(msgspec.Struct):
+    """One of `errors()`. It `is_known` if its type is one of pydantic's own."""
 
-    cls: Any
-    readers: dict[str, Read]
-    stored: dict[str, Any]
-    path: str
-    reading: Reading
+    type: str
+    loc: list[str | int]
+    msg: str
+    input: Value
+    ctx: dict[str, Value] | None
+    is_known: bool
 
-    def model(self, validated: Any, same: set[str]) -> Any:
-        """`validated` is what pydantic has made of it, if anything, in which the attributes `same` are as stored.
 
-        Raises LookupError if the JSON does not fit the types."""
-        candidates = {
-            name: self._candidates(name, validated, name in same) for name in self.readers if name in self.stored
-        }
-        fields: dict[str, Any] = {}
-        for name in self.readers:
-            fields[name] = next(candidates[name]) if name in candidates else self._default(name, validated, fields)
-        model = self._new(fields)
-        for name in candidates.keys() - _same_names(model, self.stored, _is_similar):
-            if not self._choose(model, name, candidates[name]) and validated is None:
-                raise LookupError(name)
-        kept = {name: getattr(model, name) for name in self.stored if name in fields}
-        kept |= model.__pydantic_extra__ or {}
-        with kept_as_it_is(kept):
-            run_hooks(model)
-        for name, value in kept.items():
-            set_attribute(model, name, value)
-        self.reading.set_derived(model, self.path)
-        return model
+class Invalid(msgspec.Struct):
+    """A `ValidationError`."""
 
-    def _candidates(self, name: str, validated: Any, is_same: bool) -> Iterator[Any]:
-        """The values that a field may have, the likeliest first. Raises LookupError at their end."""
-        parsed, path, cause = self.stored[name], f"{self.path}.{name}", None
-        if is_same and self.reading.fits(value := getattr(validated, name), path):
-            yield value
-        try:
-            yield self.readers[name](parsed, path, self.reading)
-        except Exception as error:
-            cause = error
-        if validated is not None and self.reading.fits(value := getattr(validated, name), path):
-            yield value
-        with suppress(Exception):
-            if self.reading.fits(value := _converter(self.cls, name)(msgspec.json.encode(parsed)), path):
-                yield value
-        raise LookupError(name) from cause
+    title: str
+    details: list[Detail]
+    hides_input: bool = False
 
-    def _choose(self, model: Any, name: str, others: Iterator[Any]) -> bool:
-        """Replace a field with one of the `others` that is encoded as it is stored. Returns whether there is one."""
-        first = getattr(model, name)
-        with suppress(LookupError):
-            for value in others:
-                set_attribute(model, name, value)
-                if name in _same_names(model, self.stored, _is_similar):
-                    return True
-        set_attribute(model, name, first)
-        return False
 
-    def _default(self, name: str, validated: Any, others: dict[str, Any]) -> Any:
-        if validated is not None:
-            return getattr(validated, name)
-        if self.cls.model_fields[name].is_required():
-            raise LookupError(name)
-        return default_of_field(self.cls.model_fields[name], others)
+def describe_invalid(error: Any, described: Callable[[Any], Value]) -> Invalid | None:
+    """None for any other exception. `described` converts inputs and the values of contexts."""
+    if type(error) is not getattr(sys.modules.get("pydantic_core"), "ValidationError", None):
+        return None
+    details = [
+        Detail(
+            type=one["type"],
+            loc=list(one["loc"]),
+            msg=one["msg"].encode(errors="backslashreplace").decode(),
+            input=described(one["input"]),
+            ctx={name: described(value) for name, value in one["ctx"].items()} if "ctx" in one else None,
+            is_known="url" in one,
+        )
+        for one in error.errors()[:MAX_ERRORS]
+    ]
+    return Invalid(error.title, details, hides_input="input_value=" not in str(error))
 
-    def _new(self, fields: dict[str, Any]) -> Any:
-        """Like `model_construct`, which would also run `model_post_init`."""
-        extra = {name: value for name, value in self.stored.items() if name not in fields}
-        policy, model = self.cls.model_config.get("extra"), object.__new__(self.cls)
-        if fields and not self.stored:
-            raise LookupError
-        object.__setattr__(model, "__dict__", fields)
-        object.__setattr__(model, "__pydantic_fields_set__", self.stored.keys() - (() if policy == "allow" else extra))
-        if not self.cls.__pydantic_root_model__:
-            object.__setattr__(model, "__pydantic_extra__", extra if policy == "allow" else None)
-            object.__setattr__(model, "__pydantic_private__", None)
-        return model
+
+def recreate_invalid(invalid: Invalid, recreated: Callable[[Value], Any]) -> Exception | None:
+    """None if this process has not loaded pydantic, and so cannot expect its exception."""
+    core: Any = sys.modules.get("pydantic_core")
+    with suppress(Exception):
+        # The message of some errors depends on whether the input was JSON.
+        lines = {mode: [_line(core, one, mode, recreated) for one in invalid.details] for mode in ("python", "json")}
+        mode = min(lines, key=lambda mode: sum(not isinstance(line["type"], str) for line in lines[mode]))
+        create: Callable[..., Exception] = core.ValidationError.from_exception_data
+        return create(invalid.title, lines[mode], mode, invalid.hides_input)
+    return None
+
+
+def _line(core: Any, detail: Detail, mode: str, recreated: Callable[[Value], Any]) -> dict[str, Any]:
+    """An error of pydantic's own type if that has the same message, and otherwise a custom one."""
+    context = None if detail.ctx is None else {name: recreated(value) for name, value in detail.ctx.items()}
+    line = {"loc": tuple(detail.loc), "input": recreated(detail.input)}
+    known = line | {"type": detail.type} | ({} if context is None else {"ctx": context})
+    with suppress(Exception):
+        message = core.ValidationError.from_exception_data("", [known], mode).errors()[0]["msg"]
+        if detail.is_known and message == detail.msg:
+            return known
+    return line | {"type": core.PydanticCustomError(detail.type, detail.msg, context)}

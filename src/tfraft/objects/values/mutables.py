@@ -5,8 +5,8 @@ from collections.abc import Collection, ItemsView, Iterator, Mapping, MappingVie
 from itertools import chain
 from typing import Any, Final
 
-from tfraft.objects.values.forms import ATOMS, STAND_INS
-from tfraft.objects.values.records import declared_names, fields_of, is_frozen, other_attributes_of, reader_of
+from tfraft.objects.values.forms import STAND_INS
+from tfraft.objects.values.records import ATOMS, kind_of
 
 MUTABLE: Final = (list, dict, set, deque, bytearray)
 _CONTAINERS: Final = (*MUTABLE, tuple, frozenset, *STAND_INS, MappingView)
@@ -16,18 +16,23 @@ def has_parts(value: Any) -> bool:
     """Whether a value, or something in it, may be changed in place."""
     if type(value) in ATOMS:
         return False
-    return declared_names(value.__class__) is not None or isinstance(value, _CONTAINERS)
+    return kind_of(value.__class__) is not None or isinstance(value, _CONTAINERS)
 
 
 def mutables_in(value: Any, found: list[Any] | None = None) -> list[Any]:
     """All objects in a value that can be changed in place, including itself, as often as they occur."""
-    found, cls = [] if found is None else found, value.__class__
-    if cls is list:
-        parts, is_mutable = value, True
-    elif (values_of := reader_of(cls)) is not None:
-        parts, is_mutable = values_of(value) or fields_of(value).values(), not is_frozen(cls)
+    if found is None:
+        found = []
+    parts: Collection[Any]
+    if value.__class__ is list:
+        parts = value
+        is_mutable = True
+    elif kind := kind_of(value.__class__):
+        parts = kind.values_of(value) or kind.fields_of(value).values()
+        is_mutable = not kind.is_frozen
     else:
-        parts, is_mutable = _parts_of(value), isinstance(value, MUTABLE)
+        parts = _parts_of(value)
+        is_mutable = isinstance(value, MUTABLE)
     if is_mutable:
         found.append(value)
     if not ATOMS.issuperset(map(type, parts)):
@@ -50,17 +55,18 @@ def _parts_of(container: Any) -> Collection[Any]:
 def paths_in(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
     """A value and all that is in it, except atoms, each with its path."""
     yield path, value
-    is_record = declared_names(value.__class__) is not None
-    for label, part in fields_of(value).items() if is_record else enumerate(_parts_of(value)):
+    kind = kind_of(value.__class__)
+    for label, part in kind.labelled(kind.fields_of(value)).items() if kind else enumerate(_parts_of(value)):
         if type(part) not in ATOMS:
             yield from paths_in(part, f"{path}/{label}")
 
 
 def contents_of(value: Any) -> list[Any]:
     """What is directly in a mutable object. Parts that have parts count by their identity."""
-    if declared_names(value.__class__) is not None:
-        others = [(name, id(one), [one]) for name, one in other_attributes_of(value).items()]
-        return [*contents_of(fields_of(value)), *others, *sorted(getattr(value, "__pydantic_fields_set__", ()))]
+    if kind := kind_of(value.__class__):
+        others = [(name, id(one), [one]) for name, one in kind.other_attributes_of(value).items()]
+        assigned = sorted(kind.assigned_names(value)) if kind.assigned_names else []
+        return contents_of(kind.fields_of(value)) + others + assigned
     if isinstance(value, set):
         return [frozenset(value), sorted(id(member) for member in value if type(member) not in ATOMS)]
     parts = chain.from_iterable(value.items()) if isinstance(value, Mapping) else value

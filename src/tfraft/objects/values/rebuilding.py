@@ -2,39 +2,25 @@
 
 That is so if a hook refuses or changes a record (see `hooks`), or if a union has several records. A type is compiled
 into a function for each of its parts, and those without records are left to the two libraries. This is several times
-slower, so `values` tries them first.
+slower, so `codec` tries them first.
 
 The form of a value has the class of each record in a union. JSON without one, as from a Redis client, gets the member
 that fits it best, and is refused if there are several.
 """
 
-import dataclasses
 from collections import OrderedDict, defaultdict, deque
-from collections.abc import Callable, Iterator, Mapping, Set
+from collections.abc import Callable, Mapping, Set
 from functools import cache, partial
-from traceback import walk_tb
-from typing import Annotated, Any, Final, Union, get_args
+from typing import Annotated, Any, Union, get_args
 
 import msgspec
 
-from tfraft.objects.values.hooks import kept_as_it_is, run_hooks
-from tfraft.objects.values.models import Read, Reading, model_reader, part_reader
-from tfraft.objects.values.records import declared_names, is_model, json_names, set_attribute
-from tfraft.objects.values.type_parts import (
-    annotations_in,
-    attribute_types,
-    class_of,
-    is_named_tuple,
-    is_record,
-    is_typed_dict,
-    is_union,
-    members_of,
-    unwrapped,
-)
-
-_MISSING: Final = object()
-_NO_DEFAULTS: Final = (dataclasses.MISSING, msgspec.NODEFAULT)
-_FACTORIES: Final = (list, dict, set, tuple, frozenset)
+from tfraft.objects.values.hooks import kept_as_it_is
+from tfraft.objects.values.kind import EMPTY_FACTORIES, MISSING, Kind
+from tfraft.objects.values.models import Model
+from tfraft.objects.values.rebuilt_models import Read, Reading, read_model
+from tfraft.objects.values.records import annotations_in, attribute_types, has_name, kind_in
+from tfraft.objects.values.type_parts import class_of, is_named_tuple, is_typed_dict, is_union, members_of, unwrapped
 
 
 class Rebuilder:
@@ -46,8 +32,8 @@ class Rebuilder:
         self._compiled: list[tuple[Any, Any, list[Read]]] = []
         self.read = self._compile(annotation, None)
 
-    def _compile(self, annotation: Any, model: Any) -> Read:
-        """`model` is the class of the nearest model around this part, if there is one."""
+    def _compile(self, annotation: Any, model: Model | None) -> Read:
+        """`model` is the nearest model around this part, if there is one."""
         inner, metadata = unwrapped(annotation)
         if _is_plain(inner, model):
             return self._plain(annotation, model)
@@ -58,25 +44,25 @@ class Rebuilder:
         cls = class_of(inner)
         if is_union(inner):
             compiled.append(self._union(inner, model))
-        elif is_record(inner):
-            compiled.append(self._labelled(inner, model))
+        elif kind := kind_in(inner):
+            compiled.append(partial(_read_labelled, cls, self._record(kind, inner, model)))
         elif is_typed_dict(cls) or is_named_tuple(cls):
             compiled.append(partial(_read_named, cls, self._attributes(inner, model)))
         else:
             compiled.append(self._container(inner, [one for one in metadata if isinstance(one, msgspec.Meta)], model))
         return compiled[0]
 
-    def _attributes(self, annotation: Any, model: Any) -> dict[str, Read]:
+    def _attributes(self, annotation: Any, model: Model | None) -> dict[str, Read]:
         return {name: self._compile(one, model) for name, one in attribute_types(annotation).items()}
 
-    def _plain(self, annotation: Any, model: Any) -> Read:
+    def _plain(self, annotation: Any, model: Model | None) -> Read:
         if model is None:
             self.plain_types.append(annotation)
             decode = msgspec.json.Decoder(annotation, dec_hook=lambda _, value: value).decode
             return partial(_read_plain, lambda: decode)
-        return partial(_read_plain, cache(partial(part_reader, annotation, model)))
+        return partial(_read_plain, cache(partial(model.part_reader, annotation)))
 
-    def _container(self, annotation: Any, constraints: list[Any], model: Any) -> Read:
+    def _container(self, annotation: Any, constraints: list[Any], model: Model | None) -> Read:
         cls, arguments = class_of(annotation), get_args(annotation)
         if not isinstance(cls, type) or not hasattr(cls, "__iter__"):
             return self._plain(annotation, model)
@@ -97,43 +83,30 @@ class Rebuilder:
 
         return read
 
-    def _record(self, annotation: Any, model: Any) -> Read:
-        cls = class_of(annotation)
-        if is_model(cls):
-            return model_reader(cls, self._attributes(annotation, cls))
+    def _record(self, kind: Kind, annotation: Any, model: Model | None) -> Read:
+        if isinstance(kind, Model):
+            return partial(read_model, kind, self._attributes(annotation, kind))
         readers = self._attributes(annotation, model)
-        if len(readers) != len(declared_names(cls) or ()):
+        if len(readers) != len(kind.names):
             return self._plain(annotation, model)  # Only pydantic can resolve the names of local classes.
-        return partial(_read_record, cls, readers, _defaults_of(cls))
+        return partial(_read_record, kind, readers)
 
-    def _labelled(self, annotation: Any, model: Any) -> Read:
-        """A record may have been in a union when it was stored."""
-        cls, read_record = class_of(annotation), self._record(annotation, model)
-
-        def read(parsed: Any, path: str, reading: Reading) -> Any:
-            name = reading.classes.get(path, [cls.__name__])[0]
-            if not _has_name(cls, name):
-                raise ValueError(f"Expected `{cls.__name__}`, got `{name}` - at `{path}`")
-            return read_record(parsed, path, reading)
-
-        return read
-
-    def _union(self, annotation: Any, model: Any) -> Read:
+    def _union(self, annotation: Any, model: Model | None) -> Read:
         members = members_of(annotation)
         plain = tuple(one for one in members if _is_plain(one, model))
         others = [one for one in members if one not in plain]
-        readers = [(class_of(unwrapped(one)[0]), self._compile(one, model)) for one in others]
-        records = [(cls, read) for cls, read in readers if is_record(cls)]
-        rest = [read for cls, read in readers if not is_record(cls)]
+        readers = [(kind_in(unwrapped(one)[0]), self._compile(one, model)) for one in others]
+        records = [(kind, read) for kind, read in readers if kind]
+        rest = [read for kind, read in readers if not kind]
         if plain:
             rest.insert(0, self._plain(Union[plain], model))  # noqa: UP007
         return partial(_read_union, records, rest, model is not None)
 
 
-def _is_plain(annotation: Any, model: Any) -> bool:
+def _is_plain(annotation: Any, model: Model | None) -> bool:
     """Whether a type can be left to a library. In a model, a TypedDict or a named tuple may have validators."""
     found = annotations_in(annotation, enters_records=False)
-    return not any(is_record(one) or (model is not None and attribute_types(one)) for one in found)
+    return not any(kind_in(one) or (model is not None and attribute_types(one)) for one in found)
 
 
 def _read_plain(decoder: Callable[[], Callable[[bytes], Any]], parsed: Any, path: str, reading: Reading) -> Any:
@@ -146,7 +119,7 @@ def _read_plain(decoder: Callable[[], Callable[[bytes], Any]], parsed: Any, path
 
 def _maker_of(cls: type, item: Any) -> Callable[[Any], Any]:
     if cls is defaultdict:
-        return partial(defaultdict, item if item in _FACTORIES else None)
+        return partial(defaultdict, item if item in EMPTY_FACTORIES else None)
     if cls in (tuple, frozenset, deque, OrderedDict):
         return cls
     return dict if issubclass(cls, Mapping) else set if issubclass(cls, Set) else list
@@ -177,21 +150,30 @@ def _missing(name: str, path: str) -> ValueError:
 # --- Unions ---
 
 
+def _read_labelled(cls: type, read_record: Read, parsed: Any, path: str, reading: Reading) -> Any:
+    """A record may have been in a union when it was stored."""
+    name = reading.classes.get(path, [cls.__name__])[0]
+    if not has_name(cls, name):
+        raise ValueError(f"Expected `{cls.__name__}`, got `{name}` - at `{path}`")
+    return read_record(parsed, path, reading)
+
+
 def _read_union(
-    records: list[tuple[Any, Read]], rest: list[Read], is_in_model: bool, parsed: Any, path: str, reading: Reading
+    records: list[tuple[Kind, Read]], rest: list[Read], is_in_model: bool, parsed: Any, path: str, reading: Reading
 ) -> Any:
     """Within a model, the first of several records that fit equally well is taken, as pydantic does."""
-    label, errors = reading.classes.get(path), []
-    named = [(cls, read) for cls, read in records if label and _has_name(cls, label[0])]
+    label = reading.classes.get(path)
+    named = [(kind, read) for kind, read in records if label and has_name(kind.cls, label[0])]
     if label and not named:
         remedy = f"keep that class in the union, or take it as `Old{label[0]}` in migrate()"
         raise ValueError(f"Unexpected `{label[0]}`: {remedy} - at `{path}`")
     ranks: list[list[tuple[Any, Read]]] = [[], [], []]
-    for cls, read in named or records:
-        ranks[_distance(cls, parsed)].append((cls, read))
+    for kind, read in named or records:
+        ranks[_distance_of(kind, parsed)].append((kind.cls, read))
     if ranks[0] or ranks[1]:  # If these refuse the value, another record must not accept it by dropping attributes.
         ranks.pop()
     others = [[(None, read)] for read in rest if label is None]
+    errors = []
     for rank in [*ranks[:2], *others, *ranks[2:]] if isinstance(parsed, dict) else [*others, *ranks]:
         found = []
         for cls, read in rank:
@@ -200,105 +182,73 @@ def _read_union(
             except Exception as error:
                 errors.append(f"as `{cls.__name__}`: {error}" if cls else str(error))
         if len(found) > 1 and not is_in_model:
-            names = " or a ".join(f"`{type(one).__name__}`" for one in found)
-            remedy = "give an attribute that tells them apart" if reading.is_input else "convert it in migrate()"
-            raise ValueError(f"This may be a {names}: {remedy} - at `{path}`")
+            raise ambiguous(list(map(type, found)), path, is_input=reading.is_input)
         if found:
             return found[0]
     raise ValueError("; ".join(errors) or f"Unexpected record - at `{path}`")
 
 
-def _has_name(cls: Any, name: str) -> bool:
-    """A migration may need the old class beside the new one."""
-    return cls.__name__ in (name, f"Old{name}")
+def ambiguous(classes: list[type], path: str, *, is_input: bool) -> ValueError:
+    """The error for JSON that fits several members of a union."""
+    names = " or a ".join(f"`{cls.__name__}`" for cls in classes)
+    remedy = "give an attribute that tells them apart" if is_input else "convert it in migrate()"
+    return ValueError(f"This may be a {names}: {remedy} - at `{path}`")
 
 
-def _distance(cls: Any, parsed: Any) -> int:
-    """0 if JSON has exactly the attributes of a class, 1 if it has some of them, and 2 if it has others."""
-    if not isinstance(parsed, dict) or getattr(cls, "__pydantic_root_model__", False):
+def _distance_of(kind: Kind, parsed: Any) -> int:
+    if not isinstance(parsed, dict):
         return 1
-    names = {*json_names(cls).values()}
-    given = parsed.keys() - {getattr(getattr(cls, "__struct_config__", None), "tag_field", None)}
-    takes_others = is_model(cls) and cls.model_config.get("extra") == "allow"
-    return 0 if given == names else 1 if given < names or takes_others else 2
+    keys = set(kind.json_names.values())
+    return distance(kind, parsed.keys() - keys, is_complete=keys.issubset(parsed))
+
+
+def distance(kind: Kind | None, other_keys: set[str], *, is_complete: bool) -> int:
+    """0 if an object has exactly the attributes of a class, 1 if it has some of them, and 2 if it has others."""
+    if kind and kind.is_root:
+        return 1
+    if other_keys - {kind and kind.tag_field}:
+        return 1 if kind and kind.takes_others else 2
+    return 0 if is_complete else 1
 
 
 # --- Dataclasses, attrs classes and structs ---
 
 
-def _defaults_of(cls: Any) -> dict[str, Callable[[], Any]]:
-    """A function for each attribute that has a default."""
-    declared: Iterator[tuple[str, Any, Any]]
-    if hasattr(cls, "__attrs_attrs__") and not dataclasses.is_dataclass(cls):
-        optional = (one for one in cls.__attrs_attrs__ if repr(one.default) != "NOTHING")
-        declared = ((one.name, one.default, getattr(one.default, "factory", msgspec.NODEFAULT)) for one in optional)
-    else:
-        fields = dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else msgspec.structs.fields(cls)
-        declared = ((one.name, one.default, one.default_factory) for one in fields)
-    return {
-        name: factory if _is_given(factory) else partial(lambda value: value, default)
-        for name, default, factory in declared
-        if _is_given(default) or _is_given(factory)
-    }
-
-
-def _is_given(default: Any) -> bool:
-    return all(default is not one for one in _NO_DEFAULTS)
-
-
-def _read_record(
-    cls: Any, readers: dict[str, Read], defaults: dict[str, Callable[[], Any]], parsed: Any, path: str, reading: Reading
-) -> Any:
-    given = _of_struct(cls, parsed, path, reading) if issubclass(cls, msgspec.Struct) else _expect(dict, parsed, path)
-    stored, others = {}, {}
-    for name, key in json_names(cls).items():
+def _read_record(kind: Kind, readers: dict[str, Read], parsed: Any, path: str, reading: Reading) -> Any:
+    given = _by_key(kind, parsed, path, reading)
+    fields = {}
+    stored = {}
+    for name, key in kind.json_names.items():
         if key in given:
-            stored[name] = readers[name](given[key], f"{path}.{name}", reading)
-        elif name in defaults:
-            others[name] = defaults[name]()
+            fields[name] = stored[name] = readers[name](given[key], f"{path}.{kind.label(name)}", reading)
+        elif name in kind.factories:
+            fields[name] = kind.factories[name]()
+        elif name in kind.defaults:
+            fields[name] = kind.defaults[name]
         else:
-            raise _missing(key, path)
-    fields = {name: stored[name] if name in stored else others[name] for name in readers}
+            raise _missing(kind.stored_key(name), path)
     if reading.is_input:
-        return _built(cls, fields, is_input=True)[0]
+        return kind.build(fields, is_input=True)[0]
     with kept_as_it_is(stored) as changed:
-        record, have_passed = _built(cls, fields, is_input=False)
+        record, have_passed = kind.build(fields, is_input=False)
     for name, value in stored.items():
-        if getattr(record, name, _MISSING) is not value:
+        if getattr(record, name, MISSING) is not value:
             changed.append(record)
-            set_attribute(record, name, value)
+            kind.set_attribute(record, name, value)
     if changed or not have_passed:
-        reading.set_derived(record, path)
+        reading.set_derived(kind, record, path)
     return record
 
 
-def _of_struct(cls: Any, parsed: Any, path: str, reading: Reading) -> dict[str, Any]:
-    options, keys = cls.__struct_config__, [*json_names(cls).values()]
-    keys = keys if options.tag is None else [options.tag_field, *keys]
-    if options.array_like:
+def _by_key(kind: Kind, parsed: Any, path: str, reading: Reading) -> dict[str, Any]:
+    keys = list(kind.json_names.values())
+    if kind.tag_field:
+        keys.insert(0, kind.tag_field)
+    if kind.is_array:
         parsed = dict(zip([*keys, "…"], _expect(list, parsed, path), strict=False))
     given: dict[str, Any] = _expect(dict, parsed, path)
-    if given.get(options.tag_field, options.tag) != options.tag:
-        raise ValueError(f"Invalid value {given[options.tag_field]!r:.100} - at `{path}.{options.tag_field}`")
-    if options.forbid_unknown_fields and reading.is_input and (unknown := given.keys() - {*keys}):
+    if kind.tag_field and given.get(kind.tag_field, kind.tag) != kind.tag:
+        raise ValueError(f"Invalid value {given[kind.tag_field]!r:.100} - at `{path}.{kind.tag_field}`")
+    if kind.refuses_others and reading.is_input and (unknown := given.keys() - keys):
         raise ValueError(f"Object contains unknown field `{min(unknown):.100}` - at `{path}`")
     return given
-
-
-def _built(cls: Any, fields: dict[str, Any], *, is_input: bool) -> tuple[Any, bool]:
-    """A record, and whether its hooks have passed. They can refuse only input."""
-    if not issubclass(cls, msgspec.Struct):
-        record = object.__new__(cls)
-        getattr(record, "__attrs_pre_init__", tuple)()
-        for name, value in fields.items():
-            object.__setattr__(record, name, value)
-        return record, run_hooks(record, may_raise=is_input)
-    try:
-        return cls(**fields), True
-    except Exception as error:
-        # msgspec cannot create a struct without running its `__post_init__`, whose frame still has it.
-        frames = [frame for frame, _ in walk_tb(error.__traceback__)][1:]
-        found = [one for frame in frames for one in frame.f_locals.values() if type(one) is cls]
-        if is_input or not found:
-            raise
-        return found[0], False

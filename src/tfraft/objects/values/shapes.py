@@ -3,7 +3,7 @@
 JSON hides several kinds of change: an attribute that the reader lacks is dropped, the value of an enum may have come to
 stand for another member, and pydantic reads "007" as 7. The *shape* of a type lists all that can occur in it, by path:
 
-    wish.price          an attribute
+    wish.price          an attribute, by the name that it is `StoredAs`
     wish.price:int      a kind of value
     wish.status=2       a member of an enum, or a literal
     wish|Booked         a record in a union, which also has paths of its own
@@ -21,17 +21,9 @@ from collections.abc import Collection, Iterator, Mapping, MutableSequence, Muta
 from enum import Enum, EnumType
 from typing import Any, Final, Literal, get_args
 
-from tfraft.objects.values.markers import NotRenamedFrom
-from tfraft.objects.values.records import is_model, json_names
-from tfraft.objects.values.type_parts import (
-    attribute_types,
-    class_of,
-    is_named_tuple,
-    is_record,
-    is_union,
-    members_of,
-    unwrapped,
-)
+from tfraft.objects.values.markers import NotRenamedFrom, renamed_among
+from tfraft.objects.values.records import attribute_types, kind_in
+from tfraft.objects.values.type_parts import class_of, is_named_tuple, is_union, members_of, unwrapped
 
 Shape = dict[str, list[str]]
 
@@ -109,8 +101,8 @@ def _entries_of(wrapped: Any, outer: tuple[Any, ...]) -> Iterator[tuple[str, lis
     elif is_union(annotation):
         yield from ((suffix, []) for suffix, _ in _records_among(annotation))
     elif attributes := attribute_types(annotation):
-        yield from _entries_of_record(cls, [*attributes])
-    elif cls is bytes and any(is_model(one) for one in outer if isinstance(one, type)):
+        yield from _entries_of_record(cls, attributes)
+    elif cls is bytes and any(kind.has_own_json for kind in map(kind_in, outer) if kind):
         yield ":bytes in a model", []  # pydantic does not use Base64.
     elif getattr(cls, "__name__", "") in _KINDS:
         yield f":{cls.__name__}", []
@@ -120,16 +112,15 @@ def _entries_of(wrapped: Any, outer: tuple[Any, ...]) -> Iterator[tuple[str, lis
         yield ":set", []
 
 
-def _entries_of_record(cls: Any, names: list[str]) -> Iterator[tuple[str, list[str]]]:
-    options = getattr(cls, "__struct_config__", None)
-    for place, name in enumerate(names):
-        if is_named_tuple(cls) or (options and options.array_like):
-            yield f".{name}", [f"position {place}"]
-        else:
-            yield f".{name}", [f"the key {json_names(cls)[name]}"] if options else []
-    if is_record(cls):
+def _entries_of_record(cls: Any, attributes: dict[str, Any]) -> Iterator[tuple[str, list[str]]]:
+    kind = kind_in(cls)
+    renamed = renamed_among(attributes)
+    for place, name in enumerate(attributes):
+        meanings = kind.meanings_of(name) if kind else []
+        yield f".{renamed.get(name, name)}", [f"position {place}"] if is_named_tuple(cls) else meanings
+    if kind:
         yield f"#{cls.__name__}", []
-    if is_model(cls) and cls.model_config.get("extra") == "allow":
+    if kind and kind.takes_others:
         yield ".*", []
 
 
@@ -147,11 +138,13 @@ def _parts_of(annotation: Any) -> list[tuple[str, Any]]:
         return [("[key]", args[0]), ("", args[1])]
     if cls is tuple and ... not in args:
         return [(f"[{place}]", one) for place, one in enumerate(args)]
-    attributes = [(f".{name}", one) for name, one in attribute_types(annotation).items()]
+    types = attribute_types(annotation)
+    renamed = renamed_among(types)
+    attributes = [(f".{renamed.get(name, name)}", one) for name, one in types.items()]
     return attributes or [("", one) for one in args if cls is not Literal]
 
 
 def _records_among(union: Any) -> list[tuple[str, Any]]:
     """If a union has several records, each also has a path of its own."""
-    records = [*filter(is_record, (unwrapped(one)[0] for one in members_of(union)))]
+    records = list(filter(kind_in, (unwrapped(one)[0] for one in members_of(union))))
     return [(f"|{one.__name__}", one) for one in records if len(records) > 1]

@@ -1,0 +1,157 @@
+"""Rebuilds a stored model of pydantic whose validators refuse it, change it, or choose another member of a union.
+
+Each field is decoded as its type alone. That is not enough if it has a representation of its own, such as Base64. So a
+field that would be encoded differently is decoded once more, with the validators that convert its input.
+"""
+
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from operator import eq
+from typing import Any
+
+import msgspec
+
+from tfraft.objects.values.hooks import kept_as_it_is
+from tfraft.objects.values.kind import Kind
+from tfraft.objects.values.models import Model
+from tfraft.objects.values.records import parts_in
+
+
+@dataclass(frozen=True, slots=True)
+class Reading:
+    """What is known about the JSON that is being decoded. See `Form`; the `derived` attributes are decoded already."""
+
+    classes: dict[str, list[str]] = field(default_factory=dict)
+    derived: Callable[[str], dict[str, Any]] = lambda path: {}
+    is_input: bool = False
+
+    def fits(self, value: Any, path: str = "$") -> bool:
+        """Whether the records in a value have the classes with which they were stored."""
+        labelled = ((self.classes.get(place), part) for place, part in (parts_in(value, path) if self.classes else ()))
+        return all(label is None or label[0] == type(part).__name__ for label, part in labelled)
+
+    def set_derived(self, kind: Kind, record: Any, path: str) -> None:
+        """Give a record the attributes that its hooks had set when it was stored."""
+        for label, value in self.derived(path).items():
+            kind.set_derived(record, label, value)
+
+
+Read = Callable[[Any, str, Reading], Any]
+"""Returns the value for parsed JSON and its place. Raises ValueError."""
+
+
+def read_model(kind: Model, readers: dict[str, Read], parsed: Any, path: str, reading: Reading) -> Any:
+    """`readers` decode the fields as their types alone."""
+    data = msgspec.json.encode(parsed)
+    if reading.is_input:
+        return kind.from_json(data)
+    try:
+        validated = kind.from_json(data)
+    except Exception as refusal:
+        is_as_declared = isinstance(parsed, dict) and parsed.keys() == set(kind.names)
+        stored = _by_name(kind, parsed if is_as_declared or kind.is_root else kind.converted(parsed))
+        try:
+            return _Rebuilt(kind, readers, stored, path, reading).model(None, set())
+        except LookupError:
+            raise refusal from None
+    names = kind.fields_of(validated)
+    stored = {name: part for name, part in _by_name(kind, parsed).items() if name in names}
+    same = _same_names(kind, validated, stored)
+    if len(same) == len(stored) and reading.fits(validated, path):
+        return validated
+    try:
+        return _Rebuilt(kind, readers, stored, path, reading).model(validated, same)
+    except LookupError as error:
+        raise ValueError(str(error.__cause__ or error)) from None
+
+
+def _by_name(kind: Model, parsed: Any) -> dict[str, Any]:
+    if kind.is_root:
+        return {"root": parsed}
+    return parsed if isinstance(parsed, dict) else {}
+
+
+def _same_names(kind: Model, model: Any, stored: dict[str, Any], agree: Callable[[Any, Any], bool] = eq) -> set[str]:
+    """The attributes of a model that are encoded as they are stored."""
+    try:
+        again = _by_name(kind, msgspec.json.decode(kind.as_json(model)))
+    except Exception:  # A serializer of the user has got a value that it does not expect.
+        return set()
+    return {name for name in stored if name not in again or agree(stored[name], again[name])}
+
+
+def _is_similar(stored: Any, again: Any) -> bool:
+    """Like `==`, but records may have other attributes by now, and the order of a set differs between processes."""
+    if isinstance(stored, dict) and isinstance(again, dict):
+        return all(_is_similar(stored[name], again[name]) for name in stored.keys() & again)
+    if isinstance(stored, list) and isinstance(again, list) and len(stored) == len(again):
+        return all(map(_is_similar, stored, again)) or sorted(map(repr, stored)) == sorted(map(repr, again))
+    return bool(stored == again)
+
+
+@dataclass(frozen=True, slots=True)
+class _Rebuilt:
+    """One model with the `stored` JSON for each attribute."""
+
+    kind: Model
+    readers: dict[str, Read]
+    stored: dict[str, Any]
+    path: str
+    reading: Reading
+
+    def model(self, validated: Any, same: set[str]) -> Any:
+        """`validated` is what pydantic has made of it, if anything, in which the attributes `same` are as stored.
+
+        Raises LookupError if the JSON does not fit the types."""
+        candidates = {
+            name: self._candidates(name, validated, name in same) for name in self.readers if name in self.stored
+        }
+        fields: dict[str, Any] = {}
+        for name in self.readers:
+            if name in candidates:
+                fields[name] = next(candidates[name])
+            else:
+                fields[name] = self.kind.default_of(name, fields) if validated is None else getattr(validated, name)
+        if fields and not self.stored:
+            raise LookupError
+        model = self.kind.construct(fields, self.stored)
+        for name in candidates.keys() - _same_names(self.kind, model, self.stored, _is_similar):
+            if not self._choose(model, name, candidates[name]) and validated is None:
+                raise LookupError(name)
+        kept = {name: value for name, value in self.kind.fields_of(model).items() if name in self.stored}
+        with kept_as_it_is(kept):
+            self.kind.run_hooks(model)
+        for name, value in kept.items():
+            self.kind.set_attribute(model, name, value)
+        self.reading.set_derived(self.kind, model, self.path)
+        return model
+
+    def _candidates(self, name: str, validated: Any, is_same: bool) -> Iterator[Any]:
+        """The values that a field may have, the likeliest first. Raises LookupError at their end."""
+        parsed = self.stored[name]
+        path = f"{self.path}.{self.kind.label(name)}"
+        cause = None
+        if is_same and self.reading.fits(value := getattr(validated, name), path):
+            yield value
+        try:
+            yield self.readers[name](parsed, path, self.reading)
+        except Exception as error:
+            cause = error
+        if validated is not None and self.reading.fits(value := getattr(validated, name), path):
+            yield value
+        with suppress(Exception):
+            if self.reading.fits(value := self.kind.converter(name)(msgspec.json.encode(parsed)), path):
+                yield value
+        raise LookupError(name) from cause
+
+    def _choose(self, model: Any, name: str, others: Iterator[Any]) -> bool:
+        """Replace a field with one of the `others` that is encoded as it is stored. Returns whether there is one."""
+        first = getattr(model, name)
+        with suppress(LookupError):
+            for value in others:
+                self.kind.set_attribute(model, name, value)
+                if name in _same_names(self.kind, model, self.stored, _is_similar):
+                    return True
+        self.kind.set_attribute(model, name, first)
+        return False

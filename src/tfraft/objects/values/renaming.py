@@ -1,0 +1,317 @@
+"""Translates the keys in JSON, for types with renamed attributes or with aliases. Other types never get here.
+
+An attribute has up to four keys:
+
+    python      what msgspec and pydantic write and read, and all other files here expect
+    stored      what is stored and sent. It differs if the attribute is `StoredAs` another name.
+    alias       what release 0.3.0 has stored and sent within a model, if pydantic was older than 2.11
+    expected    the alias for input to a model that cannot read it by name
+
+JSON is taken apart only where its type has such attributes, and all other bytes stay as they are. In a union, the form
+says which member's keys apply. Without a form, it is the member that fits best, as in `rebuilding`.
+"""
+
+import re
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import suppress
+from functools import cached_property, lru_cache
+from typing import Any, Final, NamedTuple, get_args
+
+import msgspec
+
+from tfraft.objects.values.markers import renamed_among
+from tfraft.objects.values.models import Aliases, Model
+from tfraft.objects.values.rebuilding import ambiguous, distance
+from tfraft.objects.values.records import annotations_in, attribute_types, has_name, kind_in, kind_of, kinds_in
+from tfraft.objects.values.type_parts import class_of, is_named_tuple, is_typed_dict, members_of, unwrapped
+
+Classes = dict[str, list[str]]
+Recoders = Callable[[Any], Callable[[bytes], bytes]]
+"""Returns a function that decodes stored JSON as a type, and encodes it again."""
+
+_split: Final = msgspec.json.Decoder(dict[str, msgspec.Raw] | list[msgspec.Raw]).decode
+
+
+class _Keys(NamedTuple):
+    python: str
+    stored: str
+    alias: str
+    expected: str
+    paths: list[list[Any]]
+    """Where else pydantic looks for the attribute, as with `AliasChoices`."""
+
+
+@lru_cache(1024)
+def _keys_of(cls: type, model: Model | None) -> dict[str, _Keys]:
+    """For each attribute of a record or a TypedDict. `model` is the nearest one around it, or its own."""
+    kind = kind_of(cls)
+    types = attribute_types(cls)
+    renamed = renamed_among(types)
+    found = {}
+    for name in kind.names if kind else types:
+        stored = kind.stored_key(name) if kind else renamed.get(name, name)
+        aliases = model.aliases_of(cls, name, stored) if model else Aliases(stored, [])
+        current = model.aliases_of(cls, name, name).read if model else []
+        expected = next((path[0] for path in current if len(path) == 1), name)
+        found[name] = _Keys(kind.json_names[name] if kind else name, stored, aliases.written, expected, aliases.read)
+    return found
+
+
+def names_by_key(cls: type, model: Model | None, given: Collection[str]) -> dict[str, str]:
+    """The attributes that the `given` keys of stored or sent JSON stand for."""
+    keys = _keys_of(cls, model)
+    stored = {one.stored: name for name, one in keys.items() if one.stored in given}
+    if model is None:
+        return stored
+    aliased = {one.alias: name for name, one in keys.items() if one.alias in given}
+    # The alias of one attribute may be the name of another. pydantic writes all in the order of their declaration.
+    tables = sorted((stored, aliased), key=lambda table: (-len(table), list(table) != list(given)))
+    pairs = [pair for table in tables for pair in table.items()]
+    pairs += [(path[0], name) for name, one in keys.items() for path in one.paths if len(path) == 1]
+    found: dict[str, str] = {}
+    for key, name in pairs:
+        if key in given and key not in found and name not in found.values():
+            found[key] = name
+    return found
+
+
+def _has_renamed(annotation: Any) -> bool:
+    return any(renamed_among(attribute_types(one)) for one in annotations_in(annotation))
+
+
+def _models_with_aliases(annotation: Any) -> list[Model]:
+    return [kind for kind in kinds_in(annotation) if isinstance(kind, Model) and kind.aliases]
+
+
+class _Place:
+    """What may be at one place in JSON: any of these `types`. `known` has all places, since types may be recursive."""
+
+    def __init__(self, types: list[Any], model: Model | None, known: "list[_Place]") -> None:
+        self.types = types
+        self.model = model
+        self._known = known
+        self._items: dict[int, _Place] = {}
+        self.has_renamed = any(map(_has_renamed, types))
+        self.has_other_keys = self.has_renamed or bool(model and model.aliases) or any(map(_models_with_aliases, types))
+
+    def inner(self, annotations: list[Any], model: Model | None) -> "_Place":
+        types = [unwrapped(member)[0] for one in annotations for member in members_of(one)]
+        for place in self._known:
+            if place.types == types and place.model is model:
+                return place
+        self._known.append(_Place(types, model, self._known))
+        return self._known[-1]
+
+    @cached_property
+    def members(self) -> "list[_Member]":
+        return [_Member(one, self) for one in self.types if kind_in(one) or is_typed_dict(class_of(one))]
+
+    @cached_property
+    def values(self) -> "_Place":
+        """The values of mappings."""
+        return self.inner([get_args(one)[-1] for one in self.types if _is_generic(one, Mapping)], self.model)
+
+    def item(self, index: int) -> "_Place":
+        """An item of an array."""
+        index = min(index, self._longest_tuple)
+        if index not in self._items:
+            self._items[index] = self.inner([part for one in self.types for part in _items_at(one, index)], self.model)
+        return self._items[index]
+
+    @cached_property
+    def _longest_tuple(self) -> int:
+        return max((len(attribute_types(one)) + len(get_args(one)) for one in self.types), default=0)
+
+
+def _is_generic(annotation: Any, base: type) -> bool:
+    cls = class_of(annotation)
+    return bool(get_args(annotation)) and isinstance(cls, type) and issubclass(cls, base) and not is_typed_dict(cls)
+
+
+def _items_at(annotation: Any, index: int) -> Collection[Any]:
+    arguments = get_args(annotation)
+    if is_named_tuple(class_of(annotation)):
+        return list(attribute_types(annotation).values())[index : index + 1]
+    if class_of(annotation) is tuple and ... not in arguments:
+        return arguments[index : index + 1]
+    return () if attribute_types(annotation) or _is_generic(annotation, Mapping) else arguments[:1]
+
+
+class _Member:
+    """A record or a TypedDict at a place."""
+
+    def __init__(self, annotation: Any, place: _Place) -> None:
+        self.annotation = annotation
+        self.cls = class_of(annotation)
+        self.kind = kind_in(annotation)
+        self.model = self.kind if isinstance(self.kind, Model) else place.model
+        self.keys = _keys_of(self.cls, self.model)
+        self.by_python_key = {one.python: name for name, one in self.keys.items()}
+        types = attribute_types(annotation)
+        self.places = {name: place.inner([types.get(name, Any)], self.model) for name in self.keys}
+        self.recode: Callable[[bytes], bytes] | None = None
+
+    def has_outline_of(self, parsed: Any) -> bool:
+        kind = self.kind
+        if kind and kind.is_root:
+            return True
+        if isinstance(parsed, list) != bool(kind and kind.is_array):
+            return False
+        if kind is None or kind.tag is None:
+            return True
+        tag = next(iter(parsed), None) if kind.is_array else parsed.get(kind.tag_field)
+        return tag is None or msgspec.json.decode(tag) == kind.tag
+
+
+class Renaming:
+    """Translates the JSON of one type. `labelled` are the classes whose records have labels in a form."""
+
+    def __init__(self, annotation: Any, labelled: Collection[type], recoders: Recoders, *, is_input: bool) -> None:
+        self.labelled = labelled
+        self.recoders = recoders
+        self.is_input = is_input
+        self._root = _Place([], None, []).inner([annotation], None)
+        models = _models_with_aliases(annotation)
+        self._sends_aliases = is_input and any(model.sends_aliases for model in models)
+        self.changes_output = self._root.has_renamed or self._sends_aliases
+        """Whether `written` is needed."""
+        expects_aliases = is_input and bool(models) and any(map(_expects_aliases, kinds_in(annotation)))
+        self._reads_all = self._root.has_renamed or expects_aliases
+        aliases = {re.escape(msgspec.json.encode(alias)) for model in models for alias in _aliases_in(model)}
+        self._find_alias = re.compile(b"|".join([rb"\\[u/]", *aliases])).search  # A key may have escapes.
+
+    @classmethod
+    def is_needed(cls, annotation: Any) -> bool:
+        return _has_renamed(annotation) or bool(_models_with_aliases(annotation))
+
+    def written(self, data: bytes, classes: Classes) -> bytes:
+        """The JSON to store or send, for that of the libraries."""
+        walk = _Walk(self, classes, is_reading=False, as_input=False)
+        style = "alias" if self._sends_aliases else "stored"
+        return msgspec.json.encode(walk.translated(msgspec.Raw(data), self._root, "$", style))
+
+    def read(self, data: Any, classes: Classes, *, as_input: bool) -> tuple[Any, Classes]:
+        """The JSON for the libraries, and the classes of its records, which its keys may no longer tell apart.
+
+        `as_input` says that it goes to validators as it is. Raises ValueError."""
+        if not self._reads_all and not self._find_alias(data):
+            return data, classes
+        walk = _Walk(self, dict(classes), is_reading=True, as_input=as_input)
+        return msgspec.json.encode(walk.translated(msgspec.Raw(data), self._root, "$", "python")), walk.classes
+
+
+def _expects_aliases(kind: object) -> bool:
+    return isinstance(kind, Model) and kind.expects_aliases
+
+
+def _aliases_in(model: Model) -> Iterator[str]:
+    for attributes in model.aliases.values():
+        for name, aliases in attributes.items():
+            yield from {aliases.written, *(path[0] for path in aliases.read)} - {name}
+
+
+class _Walk:
+    """One translation. `style` is the name of one of the `_Keys`."""
+
+    def __init__(self, renaming: Renaming, classes: Classes, *, is_reading: bool, as_input: bool) -> None:
+        self._renaming = renaming
+        self.classes = classes
+        self._is_reading = is_reading
+        self._as_input = as_input
+
+    def translated(self, data: msgspec.Raw, place: _Place, path: str, style: str) -> Any:
+        if not place.has_other_keys or not bytes(data).lstrip().startswith((b"{", b"[")):
+            return data
+        parsed = _split(data)
+        if member := self._member_for(parsed, place, path):
+            return self._of_member(parsed, member, path, style)
+        if isinstance(parsed, list):
+            return [self.translated(part, place.item(at), f"{path}[{at}]", style) for at, part in enumerate(parsed)]
+        items = enumerate(parsed.items())
+        return {key: self.translated(part, place.values, f"{path}[{at}]", style) for at, (key, part) in items}
+
+    def _of_member(self, parsed: Any, member: _Member, path: str, style: str) -> Any:
+        kind = member.kind
+        if self._as_input and _expects_aliases(kind):
+            style = "expected"
+
+        def attribute(name: str, part: msgspec.Raw, index: int) -> Any:
+            inner = f"{path}.{kind.label(name)}" if kind else f"{path}[{index}]"
+            return self.translated(part, member.places[name], inner, style)
+
+        if kind and kind.is_root:
+            return attribute("root", msgspec.Raw(msgspec.json.encode(parsed)), 0)
+        if kind and kind.is_array:
+            by_index = dict(enumerate(kind.names, start=0 if kind.tag is None else 1))
+            return [attribute(by_index[at], part, at) if at in by_index else part for at, part in enumerate(parsed)]
+        names = self._names_in(parsed, member)
+        result = {}
+        for index, (key, part) in enumerate(parsed.items()):
+            if key in names:
+                result[getattr(member.keys[names[key]], style)] = attribute(names[key], part, index)
+            elif key not in member.by_python_key:  # Otherwise, it is left from an earlier attribute with that name.
+                result.setdefault(key, part)
+        for name in member.keys.keys() - names.values() if self._is_reading else ():
+            for part in _found_at(member.keys[name].paths, parsed):
+                result.setdefault(getattr(member.keys[name], style), attribute(name, part, 0))
+        return result
+
+    def _names_in(self, parsed: dict[str, Any], member: _Member) -> dict[str, str]:
+        if self._is_reading:
+            return names_by_key(member.cls, member.model, parsed)
+        return {key: name for key, name in member.by_python_key.items() if key in parsed}
+
+    def _member_for(self, parsed: Any, place: _Place, path: str) -> _Member | None:
+        members = [one for one in place.members if one.has_outline_of(parsed)]
+        if path in self.classes:
+            return next((one for one in members if has_name(one.cls, self.classes[path][0])), None)
+        if not self._is_reading:
+            members = [one for one in members if one.cls not in self._renaming.labelled]
+        has_others = bool(place.values.types if isinstance(parsed, dict) else place.item(0).types)
+        if not members or (len(members) == 1 and not has_others):
+            return members[0] if members else None
+        ranks: list[list[_Member]] = [[], [], []]
+        for one in members:
+            ranks[self._distance(parsed, one)].append(one)
+        if ranks[0] or ranks[1] or has_others:
+            ranks.pop()
+        for rank in ranks:
+            found = self._accepting(parsed, rank, path)
+            if len(found) > 1 and place.model is None:
+                raise ambiguous([one.cls for one in found], path, is_input=self._renaming.is_input)
+            if found and found[0].kind and place.has_renamed and self._is_reading:
+                self.classes[path] = [found[0].cls.__name__]
+            if found:
+                return found[0]
+        return None if has_others else next(one for rank in ranks for one in rank)
+
+    def _distance(self, parsed: Any, member: _Member) -> int:
+        if not isinstance(parsed, dict):
+            return 1
+        names = self._names_in(parsed, member)
+        others = {key for key in parsed if key not in names}
+        return distance(member.kind, others, is_complete=len(names) == len(member.keys))
+
+    def _accepting(self, parsed: Any, members: list[_Member], path: str) -> list[_Member]:
+        """The members that accept the JSON. As in pydantic, those that need not convert it come first."""
+        exact: list[_Member] = []
+        others: list[_Member] = []
+        for member in members:
+            with suppress(Exception):
+                member.recode = member.recode or self._renaming.recoders(member.annotation)
+                stored = parsed if self._is_reading else self._of_member(parsed, member, path, "stored")
+                data = msgspec.json.encode(stored)
+                is_exact = msgspec.json.decode(member.recode(data)) == msgspec.json.decode(data)
+                (exact if is_exact else others).append(member)
+        return exact + others
+
+
+def _found_at(paths: list[list[Any]], parsed: dict[str, msgspec.Raw]) -> Iterator[msgspec.Raw]:
+    """The parts of an object at those of the paths that lead below its own keys."""
+    for first, *steps in paths:
+        with suppress(LookupError, TypeError, ValueError):
+            part = parsed[first]
+            for step in steps:
+                part = _split(part)[step]
+            if steps:
+                yield part
