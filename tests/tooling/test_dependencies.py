@@ -106,7 +106,9 @@ def test_lowest_constraints_have_each_dependency_at_its_lower_bound():
     extras = project["optional-dependencies"]
     bounds = {
         canonicalize_name(requirement.name): Version(bound.version)
-        for requirement in map(Requirement, (*project["dependencies"], *extras["backup"], *extras["otel"]))
+        for requirement in map(
+            Requirement, project["dependencies"] + extras["backup"] + extras["otel"] + extras["pydantic"]
+        )
         for bound in requirement.specifier
         if bound.operator == ">="
     }
