@@ -70,7 +70,8 @@ def _described(error: BaseException, home: str, frames: list[str], outer: tuple[
 
     path = (*outer, error)
     given = OSError.__reduce__(error)[1] if isinstance(error, OSError) else error.args  # With the names of its files.
-    args, attributes = [*map(as_json, given)], _mapped(as_json, vars(error))
+    args = list(map(as_json, given))
+    attributes = _mapped(as_json, vars(error))
     binary = [place for place, one in enumerate(args) if type(given[place]) is bytes and type(one) is not str]
     classes = [_name_of(cls, home) for cls in type(error).__mro__]
     return Raised(
@@ -81,7 +82,7 @@ def _described(error: BaseException, home: str, frames: list[str], outer: tuple[
 def _mapped(function: Callable[[Any], Any], value: Any) -> Any:
     if type(value) is dict:
         return {name: function(part) for name, part in value.items()}
-    return [*map(function, value)] if type(value) in (list, tuple) else value
+    return list(map(function, value)) if type(value) in (list, tuple) else value
 
 
 def decode_error(data: str, home: str) -> Exception:
@@ -92,7 +93,7 @@ def decode_error(data: str, home: str) -> Exception:
 def _recreated(raised: Raised, home: str) -> Exception:
     def with_inner(value: Any) -> Any:
         with suppress(msgspec.ValidationError):
-            if type(value) is dict and [*value] == [_INNER]:
+            if type(value) is dict and list(value) == [_INNER]:
                 return _recreated(msgspec.convert(value[_INNER], Raised), home)
         return _mapped(with_inner, value)
 

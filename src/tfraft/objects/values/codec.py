@@ -201,7 +201,7 @@ class ValueCodec:
 
     def translated(self, data: Any, form: Form | None, *, as_input: bool = False) -> tuple[Any, Form | None]:
         """Stored or sent JSON with the keys of `encode_unchecked`, and the form for it. Raises ValueError."""
-        if self._renaming is None:
+        if self._renaming is None or not self._renaming.applies_to(data):
             return data, form
         data, classes = self._renaming.read(data, form.classes if form else {}, as_input=as_input)
         return data, msgspec.structs.replace(form or Form(), classes=classes) if classes else form
@@ -220,7 +220,7 @@ class ValueCodec:
                 return self._decode_simply(data)
             if self._is_input:
                 return self._decode_input(data, form)
-            if self._renaming:
+            if self._renaming and self._renaming.applies_to(data):
                 data, form = self.translated(data, form)
             read = self._validated(data, form)
             if read is _UNDECIDED or (self.has_hooks and not _is_as_stored(read, data)):
@@ -234,7 +234,7 @@ class ValueCodec:
         return form is None or not form.classes or Reading(form.classes).fits(value)
 
     def _checked_form(self, value: Any, data: bytes, hints: Form | None) -> tuple[Form | None, bool]:
-        if self._renaming:
+        if self._renaming and self._renaming.applies_to(data):
             read = self._validated(*self.translated(data, hints, as_input=self._is_input))
         else:
             read = self._validated(data, hints)
@@ -328,7 +328,7 @@ class PlainArguments:
 
     def encode(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bytes | None:
         """The JSON of the arguments by name."""
-        if kwargs or [*map(type, args)] != self._types:
+        if kwargs or list(map(type, args)) != self._types:
             return None
         try:
             data = encode_unchecked(self._record(*args))

@@ -23,7 +23,8 @@ from tfraft.objects.values.records import ATOMS, kind_of
 STAND_INS: Final = (MappingProxyType, ChainMap, UserDict, UserList, range, array)
 """Like the views of a mapping, these are stored as their contents, and read back as the declared type."""
 
-_FEW: Final = 8
+FEW: Final = 8
+"""Up to this many parts, a loop is faster than checking all types at once."""
 _CONTAINERS: Final[dict[str, Any]] = {
     cls.__name__: cls
     for cls in (list, tuple, set, frozenset, deque, dict, OrderedDict, Counter, defaultdict, bytes, bytearray)
@@ -70,7 +71,7 @@ def form_of(value: Any, read: Any, containers: Containers) -> Form | None:
         return _form_of_record(kind, value, read_kind, read, containers)
     if kind or read_kind:
         raise _altered(value, read)
-    if type(value) is OrderedDict and type(read) is dict and value.keys() == read.keys() and [*value] != [*read]:
+    if type(value) is OrderedDict and type(read) is dict and value.keys() == read.keys() and list(value) != list(read):
         return _form_of_order(value, read, containers)
     if isinstance(read, list | tuple | dict | set | frozenset | deque):
         parts = _forms_of_parts(*_paired(value, read), containers)
@@ -82,7 +83,9 @@ def form_of(value: Any, read: Any, containers: Containers) -> Form | None:
         own = _form_of_settings(value, read)
     else:
         own = None if containers is Containers.CONVERTED else container_form(value, type(read), containers)
-    return Form(own.type, own.detail, parts) if own else Form(parts=parts) if parts else None
+    if own:
+        return Form(own.type, own.detail, parts)
+    return Form(parts=parts) if parts else None
 
 
 def _is_plainly_same(value: Any, read: Any) -> bool:
@@ -93,11 +96,13 @@ def _is_plainly_same(value: Any, read: Any) -> bool:
     if cls is not read.__class__:
         return False
     if cls is dict:
-        if [*value] != [*read] or not ATOMS.issuperset(map(type, value)):
+        if list(value) != list(read) or not ATOMS.issuperset(map(type, value)):
             return False
-        value, read = value.values(), read.values()
+        value = value.values()
+        read = read.values()
     elif cls is datetime:
-        zone, other = value.tzinfo, read.tzinfo  # pydantic makes a new `TzInfo` for each time.
+        zone = value.tzinfo
+        other = read.tzinfo  # pydantic makes a new `TzInfo` for each time.
         is_same_zone = zone is other or (
             type(zone) is type(other) and type(zone).__name__ == "TzInfo" and zone == other
         )
@@ -106,14 +111,17 @@ def _is_plainly_same(value: Any, read: Any) -> bool:
         return bool(ATOMS.issuperset(map(type, value)) and value == read)
     elif cls is not list and cls is not tuple:
         kind = kind_of(cls)
-        if kind is None or (kind.assigned_names and kind.assigned_names(value) != kind.assigned_names(read)):
+        if kind is None:
             return value is read
+        assigned_names = kind.assigned_names
+        if assigned_names and assigned_names(value) != assigned_names(read):
+            return False
         value = kind.values_of(value)
         read = kind.values_of(read)
     if value is None or read is None or len(value) != len(read):
         return False
-    if len(value) > _FEW and ATOMS.issuperset(map(type, value)):
-        return [*value] == [*read]
+    if len(value) > FEW and ATOMS.issuperset(map(type, value)):
+        return list(value) == list(read)
     for part, other in zip(value, read):  # noqa: B905 -- the lengths were compared
         is_same = type(other) in ATOMS and part == other if type(part) in ATOMS else _is_plainly_same(part, other)
         if not is_same:
@@ -180,7 +188,8 @@ def _paired(value: Any, read: Any) -> tuple[list[Any], list[Any], Iterable[Any]]
             raise _altered(value, read)
         ordered = [twins[member] for member in value]
         return list(value), ordered, map(repr, ordered)
-    values, reads = _flat(value) if kind is Mapping else list(value), _flat(read)
+    values = _flat(value) if kind is Mapping else list(value)
+    reads = _flat(read)
     return values, reads, range(len(reads))
 
 
@@ -189,7 +198,7 @@ def _flat(container: Any) -> list[Any]:
 
 
 def _forms_of_parts(
-    values: list[Any], reads: list[Any], labels: Iterable[Any], containers: Containers
+    values: Iterable[Any], reads: Iterable[Any], labels: Iterable[Any], containers: Containers
 ) -> dict[str, Form]:
     return {
         str(label): form
@@ -204,11 +213,15 @@ def _form_of_record(kind: Kind, value: Any, read_kind: Kind, read: Any, containe
         name = kind.cls.__name__
         other = read_kind.cls.__name__
         raise Altered(f"a `{name}` would be read back as a `{other}`: declare the type as `{other} | {name}`")
-    if kind.values_of(value) is None or kind.values_of(read) is None:
+    names: Iterable[str] = kind.names
+    values = kind.values_of(value)
+    reads = kind.values_of(read)
+    if values is None or reads is None:
         _check_attributes(kind, value, read)
-    fields = kind.fields_of(value)
-    reads = list(map(kind.fields_of(read).get, fields))
-    parts = _forms_of_parts(list(fields.values()), reads, kind.labelled(fields), containers)
+        names = fields = kind.fields_of(value)
+        values = fields.values()
+        reads = list(map(kind.fields_of(read).get, fields))
+    parts = _forms_of_parts(values, reads, map(kind.label, names) if kind.renamed else names, containers)
     if kind.assigned_names and kind.assigned_names(value) != kind.assigned_names(read):
         return Form("model", sorted(map(kind.label, kind.assigned_names(value))), parts)
     return Form(parts=parts) if parts else None

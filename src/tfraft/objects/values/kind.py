@@ -105,7 +105,8 @@ class Kind:
     def values_of(self, record: Any) -> Collection[Any] | None:
         """The values of the fields, quickly; None if there is more to the record than these."""
         if self._has_dict:
-            return record.__dict__.values() if tuple(record.__dict__) == self.names else None
+            own = record.__dict__
+            return own.values() if tuple(own) == self.names else None
         return [getattr(record, name, MISSING) for name in self.names]
 
     def fields_of(self, record: Any) -> dict[str, Any]:

@@ -1,18 +1,25 @@
-"""Finds what an argument has lost when it was decoded as the type of another version of the class."""
+"""Finds what JSON has lost or gained when it was decoded as the type of another version of the class."""
 
 from collections import deque
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 from tfraft.objects.values.models import Model
 from tfraft.objects.values.records import kind_of
 from tfraft.objects.values.renaming import names_by_key
 
 
-def dropped_from(
-    parsed: Any, value: Any, path: str, *, trusts_hooks: bool, model: Model | None = None
-) -> Iterator[str]:
-    """The paths of the attributes in parsed JSON that were dropped when it was decoded as `value`.
+class Difference(NamedTuple):
+    """For one record, the paths of the attributes that only its JSON had, and of those that have got a default."""
+
+    dropped: list[str]
+    defaulted: list[str]
+
+
+def differences(
+    parsed: Any, value: Any, path: str, *, trusts_hooks: bool = False, model: Model | None = None
+) -> Iterator[Difference]:
+    """The differences between parsed JSON, and the `value` as which it was decoded.
 
     With `trusts_hooks`, models that have a validator for their whole input are taken to use all of it. `model` is the
     nearest one around the value."""
@@ -24,22 +31,24 @@ def dropped_from(
     elif kind and isinstance(parsed, dict) and not (trusts_hooks and kind.reads_input):
         names = names_by_key(kind.cls, model, parsed)
         others = kind.other_keys_of(value)
-        yield from (f"{path}.{key}" for key in parsed if key not in names and key not in others)
+        dropped = [f"{path}.{key}" for key in parsed if key not in names and key not in others]
+        given = {*names.values(), *kind.unstored_names}
+        yield Difference(dropped, [f"{path}.{name}" for name in kind.names if name not in given])
         parts = [(parsed[key], getattr(value, name, None), f"{path}.{kind.label(name)}") for key, name in names.items()]
     elif isinstance(parsed, dict) and isinstance(value, dict):
         unknown = [f"{path}.{key}" for key in parsed if key not in value]
         if all(key in parsed for key in value):
-            yield from unknown
+            yield Difference(unknown, [])
             parts = [(parsed[key], one, path) for key, one in value.items()]
         elif len(parsed) == len(value):  # The keys of a dict were converted, or those of a TypedDict renamed.
             parts = [(part, one, path) for part, one in zip(parsed.values(), value.values(), strict=True)]
         elif len(parsed) > len(value):
-            yield unknown[-1]
+            yield Difference(unknown[-1:], [])
     elif isinstance(parsed, list) and isinstance(value, list | tuple | deque | set | frozenset):
         parts = [(part, one, path) for part, one in zip(parsed, value, strict=False)]
     for part, one, inner in parts:
         if isinstance(part, dict | list):
-            yield from dropped_from(part, one, inner, trusts_hooks=trusts_hooks, model=model)
+            yield from differences(part, one, inner, trusts_hooks=trusts_hooks, model=model)
 
 
 def is_within(given: Any, again: Any) -> bool:

@@ -102,9 +102,10 @@ class Model(Kind):
         return self.may_derive or self.reads_input or any(factory not in EMPTY_FACTORIES for factory in factories)
 
     def values_of(self, record: Any) -> Collection[Any] | None:
-        if record.__pydantic_extra__ or record.__pydantic_private__ or tuple(record.__dict__) != self.names:
+        own: dict[str, Any] = record.__dict__
+        if record.__pydantic_extra__ or record.__pydantic_private__ or tuple(own) != self.names:
             return None
-        return record.__dict__.values()  # type: ignore[no-any-return]
+        return own.values()
 
     def fields_of(self, record: Any) -> dict[str, Any]:
         fields = super().fields_of(record)
@@ -144,15 +145,18 @@ class Model(Kind):
     @cached_property
     def from_json(self) -> Callable[[bytes], Any]:
         """Returns a validated model. Raises ValueError."""
-        if "by_name" in inspect.signature(self.cls.model_validate_json).parameters:
-            return partial(self.cls.model_validate_json, by_alias=self._forgets_names, by_name=True)
+        validate: Callable[..., Any] = self.cls.model_validate_json
+        is_inherited = validate.__module__ == "pydantic.main"
+        if not is_inherited and "by_name" in inspect.signature(validate).parameters:
+            return partial(validate, by_alias=self._forgets_names, by_name=True)
         if self.aliases:
-            return self._reader_by_name(self.cls.__pydantic_validator__, self._schema())
-        return self.cls.model_validate_json  # type: ignore[no-any-return]
+            return self._reader_by_name(self.cls.__pydantic_validator__, self._schema(), self._forgets_names)
+        return self.cls.__pydantic_validator__.validate_json if is_inherited else validate
 
-    def _reader_by_name(self, validator: Any, schema: Any) -> Callable[[bytes], Any]:
+    def _reader_by_name(self, validator: Any, schema: Any, by_alias: bool = False) -> Callable[[bytes], Any]:
         if _version() >= _READS_NAMES_SINCE:
-            return partial(validator.validate_json, by_alias=False, by_name=True)
+            validate = validator.validate_json
+            return lambda data: validate(data, by_alias=by_alias, by_name=True)
         options = self._options(*_OF_REPRESENTATION, "hide_input_in_errors")
         validator = import_module("pydantic_core").SchemaValidator(_with_names_first(schema), options)
         return validator.validate_json  # type: ignore[no-any-return]

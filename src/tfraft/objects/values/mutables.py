@@ -5,7 +5,7 @@ from collections.abc import Collection, ItemsView, Iterator, Mapping, MappingVie
 from itertools import chain
 from typing import Any, Final
 
-from tfraft.objects.values.forms import STAND_INS
+from tfraft.objects.values.forms import FEW, STAND_INS
 from tfraft.objects.values.records import ATOMS, kind_of
 
 MUTABLE: Final = (list, dict, set, deque, bytearray)
@@ -24,10 +24,11 @@ def mutables_in(value: Any, found: list[Any] | None = None) -> list[Any]:
     if found is None:
         found = []
     parts: Collection[Any]
-    if value.__class__ is list:
+    cls = value.__class__
+    if cls is list:
         parts = value
         is_mutable = True
-    elif kind := kind_of(value.__class__):
+    elif kind := kind_of(cls):
         parts = kind.values_of(value) or kind.fields_of(value).values()
         is_mutable = not kind.is_frozen
     else:
@@ -35,7 +36,7 @@ def mutables_in(value: Any, found: list[Any] | None = None) -> list[Any]:
         is_mutable = isinstance(value, MUTABLE)
     if is_mutable:
         found.append(value)
-    if not ATOMS.issuperset(map(type, parts)):
+    if len(parts) <= FEW or not ATOMS.issuperset(map(type, parts)):
         for part in parts:
             if type(part) not in ATOMS:
                 mutables_in(part, found)

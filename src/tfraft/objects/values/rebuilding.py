@@ -63,10 +63,12 @@ class Rebuilder:
         return partial(_read_plain, cache(partial(model.part_reader, annotation)))
 
     def _container(self, annotation: Any, constraints: list[Any], model: Model | None) -> Read:
-        cls, arguments = class_of(annotation), get_args(annotation)
+        cls = class_of(annotation)
+        arguments = get_args(annotation)
         if not isinstance(cls, type) or not hasattr(cls, "__iter__"):
             return self._plain(annotation, model)
-        is_mapping, is_fixed = issubclass(cls, Mapping), cls is tuple and arguments[-1] is not ...
+        is_mapping = issubclass(cls, Mapping)
+        is_fixed = cls is tuple and arguments[-1] is not ...
         each = arguments[1:] if is_mapping else arguments if is_fixed else arguments[:1]
         readers = [self._compile(one, model) for one in each]
         outline: Any = list[Any]

@@ -176,9 +176,11 @@ class Renaming:
         self.changes_output = self._root.has_renamed or self._sends_aliases
         """Whether `written` is needed."""
         expects_aliases = is_input and bool(models) and any(map(_expects_aliases, kinds_in(annotation)))
-        self._reads_all = self._root.has_renamed or expects_aliases
+        applies_to_all = self._root.has_renamed or expects_aliases
         aliases = {re.escape(msgspec.json.encode(alias)) for model in models for alias in _aliases_in(model)}
-        self._find_alias = re.compile(b"|".join([rb"\\[u/]", *aliases])).search  # A key may have escapes.
+        pattern = b"" if applies_to_all else b"|".join([rb"\\[u/]", *aliases])  # A key may have escapes.
+        self.applies_to = re.compile(pattern).search
+        """Whether some JSON needs `read`."""
 
     @classmethod
     def is_needed(cls, annotation: Any) -> bool:
@@ -194,8 +196,6 @@ class Renaming:
         """The JSON for the libraries, and the classes of its records, which its keys may no longer tell apart.
 
         `as_input` says that it goes to validators as it is. Raises ValueError."""
-        if not self._reads_all and not self._find_alias(data):
-            return data, classes
         walk = _Walk(self, dict(classes), is_reading=True, as_input=as_input)
         return msgspec.json.encode(walk.translated(msgspec.Raw(data), self._root, "$", "python")), walk.classes
 

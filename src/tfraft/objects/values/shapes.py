@@ -131,7 +131,8 @@ def _choice(value: Any, name: str) -> tuple[str, list[str]]:
 
 def _parts_of(annotation: Any) -> list[tuple[str, Any]]:
     """The types in a type, each with what it adds to the path."""
-    cls, args = class_of(annotation), get_args(annotation)
+    cls = class_of(annotation)
+    args = get_args(annotation)
     if is_union(annotation):
         return [("", one) for one in args] + _records_among(annotation)
     if isinstance(cls, type) and issubclass(cls, Mapping) and len(args) == 2:
