@@ -14,7 +14,7 @@ from tests.objects.holder import Holder, echoing
 from tests.objects.recorded_models import VALUES, Camel, as_field, codecs_for, field_for, recording_of
 from tfraft import SettingError, TypeMismatch
 from tfraft.objects.values.codec import SEPARATOR, ValueCodec
-from tfraft.objects.values.losses import dropped_from
+from tfraft.objects.values.losses import differences
 
 RECORDINGS = {
     file.stem: json.loads(file.read_text(encoding="utf-8"))
@@ -65,7 +65,7 @@ def test_argument_is_read_with_its_values(annotation, value, packed):
 @pytest.mark.parametrize(("annotation", "value", "packed"), recorded("argument"))
 def test_aliases_in_an_argument_do_not_count_as_dropped(annotation, value, packed):
     parsed = msgspec.json.decode(packed.encode().partition(SEPARATOR)[0])
-    assert list(dropped_from(parsed, value, "value", trusts_hooks=False)) == []
+    assert not any(difference.dropped for difference in differences(parsed, value, "value"))
 
 
 @pytest.mark.parametrize("name", [name for name in VALUES if name != "key"])

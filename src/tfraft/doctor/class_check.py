@@ -14,6 +14,8 @@ from enum import StrEnum
 from functools import partial
 from typing import Any, Final
 
+import msgspec
+
 from tfraft.doctor.object_copy import MAX_ORDERED_ENTRIES, ObjectCopy
 from tfraft.errors import TypeMismatch
 from tfraft.objects.definition import DeclaredField, ObjectType, ReplicatedBase
@@ -25,7 +27,7 @@ from tfraft.objects.fields.stored_shapes import PREFIX, shapes_in, stored_schema
 from tfraft.objects.in_memory import BUSY_SHARE
 from tfraft.objects.runner import effects_of
 from tfraft.objects.user_code import UserCode
-from tfraft.objects.values.json_changes import changed_attributes
+from tfraft.objects.values.losses import differences
 from tfraft.record import record
 from tfraft.store import codec
 from tfraft.store.database import Database
@@ -235,13 +237,12 @@ def _lost_when_stored_again(declared: ObjectType, own: DeclaredField, database: 
     if not isinstance(stored, HashValue):
         return []
     values = [stored[own.stored_name.encode()]] if own.kind is None else stored.values()
-    names = set()
+    paths = set()
     for before in values:
         with suppress(TypeMismatch):  # The member of a union may need its note to be decoded.
-            after, _ = own.values.encode(own.values.decode(before))
-            for lost, _ in changed_attributes(before, after):
-                names.update(lost)
-    return [f"{own.stored_name}.{name}" for name in sorted(names)]
+            for difference in differences(msgspec.json.decode(before), own.values.decode(before), own.stored_name):
+                paths.update(difference.dropped)
+    return sorted(paths)
 
 
 def _describe_sizes(before: int, after: int) -> str:

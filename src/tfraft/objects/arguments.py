@@ -12,7 +12,7 @@ from tfraft.objects.deploys.needs import Needs
 from tfraft.objects.fields.hashes import Keyspace
 from tfraft.objects.raised import encode_error
 from tfraft.objects.values.codec import SEPARATOR, ValueCodec, encode_unchecked
-from tfraft.objects.values.losses import dropped_from, is_within
+from tfraft.objects.values.losses import differences, is_within
 from tfraft.objects.values.shapes import Shape, part_of
 from tfraft.store.failures import CommandFailed
 
@@ -60,8 +60,9 @@ def checked_arguments(
         if dropped := _dropped(method, given, arguments, trusts_hooks=extras.shape is None):
             needed = needed or {dropped: []}
             raise TypeMismatch(f"{method.title} has no attribute {dropped:.200} on the leader, which would ignore it")
-        for name in given:
-            if not all(map(can_be_dropped, part_of(needed, [name]))) and _is_changed(given[name], arguments[name]):
+        for name, codec in method.parameters.items():
+            lacks_a_kind = not all(map(can_be_dropped, part_of(needed, [name])))
+            if lacks_a_kind and _is_changed(codec, given[name], arguments[name]):
                 raise TypeMismatch(f"{method.title} has another type for {name} on the leader, which would change it")
     except TypeMismatch as error:
         if not needed:
@@ -79,8 +80,9 @@ def _conflict_with(theirs: Shape, method: MethodSignature, given: _Given) -> str
     return compare(passed, method.shape).conflict or compare(method.result_shape, theirs).conflict
 
 
-def _is_changed(given: msgspec.Raw, value: Any) -> bool:
-    return not is_within(msgspec.json.decode(given), msgspec.json.decode(encode_unchecked(value)))
+def _is_changed(codec: ValueCodec, given: msgspec.Raw, value: Any) -> bool:
+    translated, _ = codec.translated(given, None)
+    return not is_within(msgspec.json.decode(translated), msgspec.json.decode(encode_unchecked(value)))
 
 
 def check_result(method: MethodSignature, result: bytes, theirs: Shape) -> None:
@@ -100,6 +102,7 @@ def _decoded(method: MethodSignature, given: _Given, extras: Extras) -> dict[str
 def _dropped(method: MethodSignature, given: _Given, arguments: dict[str, Any], *, trusts_hooks: bool) -> str:
     """The path of an attribute that is in the JSON, but not in the arguments; empty if there is none."""
     for name, value in arguments.items() if method.has_records else ():
-        for path in dropped_from(msgspec.json.decode(given[name]), value, name, trusts_hooks=trusts_hooks):
-            return path
+        for difference in differences(msgspec.json.decode(given[name]), value, name, trusts_hooks=trusts_hooks):
+            if difference.dropped:
+                return difference.dropped[0]
     return ""

@@ -13,7 +13,7 @@ from tfraft.objects.arguments import extras_in, given_in
 from tfraft.objects.definition import RESULT, MethodSignature
 from tfraft.objects.deploys.comparison import compare
 from tfraft.objects.values.codec import SEPARATOR, encode_unchecked
-from tfraft.objects.values.json_changes import changed_attributes
+from tfraft.objects.values.losses import differences
 from tfraft.objects.values.shapes import part_of
 from tfraft.store import codec
 
@@ -45,11 +45,11 @@ def earlier_result(method: MethodSignature, key: bytes, outcome: bytes, encoded:
 def _check_attributes(method: MethodSignature, result: bytes) -> None:
     """The types of the attributes are not remembered, so each new one may stand for a lost one."""
     with suppress(TypeMismatch):  # The caller will get that error, unless its own version can read the result.
-        again = encode_unchecked(method.result.unpack(result))
-        for lost, gained in changed_attributes(result.partition(SEPARATOR)[0], again):
-            if lost and gained:
+        value = method.result.unpack(result)
+        for dropped, defaulted in differences(msgspec.json.decode(result.partition(SEPARATOR)[0]), value, RESULT):
+            if dropped and defaulted:
                 raise ResultUnknown(
-                    f"the method was executed earlier, but its result has {lost[0]} where the class now has {gained[0]}"
+                    f"the method was executed earlier, but its result has {dropped[0]} instead of {defaulted[0]}"
                 )
 
 

@@ -19,7 +19,7 @@ from tfraft.objects.fields.hashes import ChangedHash, Keyspace
 from tfraft.objects.fields.sharing import Sharing
 from tfraft.objects.values.codec import ValueCodec, encode_unchecked
 from tfraft.objects.values.forms import Form
-from tfraft.objects.values.json_changes import changed_attributes
+from tfraft.objects.values.losses import differences
 from tfraft.objects.values.mutables import has_parts, mutables_in, paths_in
 from tfraft.objects.values.records import ATOMS
 from tfraft.store.types.values import MAX_VALUE_BYTES
@@ -113,7 +113,7 @@ class FieldEntries:
             self.release(name)
             if codec.has_hooks:
                 self._sharing.originals.add(partial(codec.decode, data, form))
-            if codec.may_compute and _has_gained_attributes(data, value):
+            if codec.may_compute and _has_gained_attributes(codec, data, value):
                 self.held[name] = Held(value, codec, *codec.encode(value))
                 self.completed.append(name)
         return value
@@ -250,9 +250,10 @@ def _groups_in(value: Any, shared: dict[int, str]) -> dict[str, str]:
     return {path: shared[id(one)] for path, one in paths_in(value) if id(one) in shared} if shared else {}
 
 
-def _has_gained_attributes(data: bytes, value: Any) -> bool:
-    again = encode_unchecked(value)
-    return again != data and any(gained for _, gained in changed_attributes(data, again))
+def _has_gained_attributes(codec: ValueCodec, data: bytes, value: Any) -> bool:
+    if codec.json_of(value) == data:
+        return False
+    return any(difference.defaulted for difference in differences(msgspec.json.decode(data), value, ""))
 
 
 def _has_changed(held: Held, data: bytes, form: Form | None) -> bool:
@@ -260,4 +261,4 @@ def _has_changed(held: Held, data: bytes, form: Form | None) -> bool:
     if held.data is None:
         return True
     before = held.codec.decode(held.data, held.form)
-    return data != encode_unchecked(before) or form != held.codec.encode(before)[1]
+    return data != held.codec.json_of(before) or form != held.codec.encode(before)[1]

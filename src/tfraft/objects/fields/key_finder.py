@@ -17,7 +17,7 @@ from tfraft.objects.fields.hashes import ChangedHash
 from tfraft.objects.fields.layout import other_type
 from tfraft.objects.values.codec import encode_unchecked
 from tfraft.objects.values.keys import KeyCodec, in_one_form, mark_in, parts_of
-from tfraft.objects.values.records import compared_names, declared_names
+from tfraft.objects.values.records import declared_names, kind_of
 
 MAX_INDEXED_LATER: Final = 20_000
 """How many keys are indexed in a field that was stored without an index. Others are found only by their name."""
@@ -37,12 +37,12 @@ def _compared(part: Any) -> Any:
         return datetime.combine(date(2000, 1, 2), part).astimezone(UTC)
     if isinstance(part, list):
         return in_one_form(tuple(part), _compared)
-    if declared_names(part.__class__) is None:
+    kind = kind_of(part.__class__)
+    if kind is None:
         return part
-    names = compared_names(part.__class__)
-    if names is None:
+    if kind.compared_names is None:
         raise _OwnEquality
-    return {name: in_one_form(getattr(part, name), _compared) for name in names}
+    return {kind.label(name): in_one_form(getattr(part, name), _compared) for name in kind.compared_names}
 
 
 class KeyFinder:
@@ -92,7 +92,7 @@ class KeyFinder:
 
     def _lookup_without_zones(self, key: Any) -> bytes | None:
         """Release 0.2 has stored an unclear time without a mark, and without a note on its zone."""
-        key = self._codec.key_of(encode_unchecked(key))
+        key = self._codec.key_of(self._codec.json_of(key))
         found = self._lookup(key, self._codec.name_of(key))
         return None if found is None or self._entries.note_of(found).key else found
 

@@ -1,0 +1,299 @@
+"""A stored value never becomes a default because its attribute has got another name."""
+
+from dataclasses import dataclass, field, make_dataclass
+from datetime import datetime
+from decimal import Decimal
+from enum import Enum
+from itertools import count
+from typing import Annotated, Any, NamedTuple, TypedDict
+from uuid import UUID
+
+import msgspec
+import pydantic
+import pytest
+
+from tests.objects.holder import Holder
+from tests.objects.hosts import Hosts
+from tfraft import (
+    CommandError,
+    NotRenamedFrom,
+    Replicated,
+    ResultUnknown,
+    SettingError,
+    StoredAs,
+    TypeMismatch,
+    command,
+    query,
+)
+from tfraft.objects.deploys.comparison import Change, compare
+from tfraft.objects.values.shapes import shape_of
+
+RECORDS = [
+    lambda name, annotation: make_dataclass("Account", [(name, annotation, 0)]),
+    lambda name, annotation: pydantic.create_model("Account", **{name: (annotation, 0)}),
+    lambda name, annotation: msgspec.defstruct("Account", [(name, annotation, 0)]),
+    lambda name, annotation: msgspec.defstruct("Account", [(name, annotation, 0)], omit_defaults=True),
+]
+
+
+def bank_with(record, **options):
+    class Bank(Replicated, **options):
+        accounts: dict[str, record]
+
+        @command
+        def put(self, name: str, account: record) -> record:
+            self.accounts[name] = account
+            return account
+
+        @command
+        def open(self) -> record:
+            return self.accounts["ada"]
+
+        @query
+        def get(self, name: str) -> record:
+            return self.accounts[name]
+
+    return Bank
+
+
+def filled(record):
+    bank = bank_with(record).in_memory()
+    bank.put.blocking("ada", record(credits=60))
+    return bank
+
+
+# --- The rule ---
+
+
+def verdict(old, new):
+    return compare(shape_of("x", old), shape_of("x", new)).verdict
+
+
+def replaced(old_type, new_type):
+    return verdict(make_dataclass("Item", [("old", old_type)]), make_dataclass("Item", [("new", new_type)]))
+
+
+@dataclass
+class Point:
+    x: int
+
+
+@pytest.mark.parametrize(
+    "types",
+    [
+        (int, int | None),
+        (int, Decimal),
+        (str, datetime),
+        (str, Enum("Size", {"SMALL": "s"})),
+        (Any, list[int]),
+        (list[int], tuple[int, ...]),
+        (dict[str, int], dict[int, float]),
+        (Point, Point | None),
+    ],
+)
+def test_an_attribute_of_a_fitting_type_may_be_the_lost_one(types):
+    assert replaced(*types) is replaced(*reversed(types)) is Change.AMBIGUOUS
+
+
+@pytest.mark.parametrize(
+    "types",
+    [(int, str), (int, bool), (int, list[int]), (UUID, datetime), (list[int], list[str]), (Point, int | None)],
+)
+def test_an_attribute_of_another_type_is_new(types):
+    assert replaced(*types) is replaced(*reversed(types)) is Change.REMOVALS
+
+
+def test_attributes_of_different_members_of_a_union_are_unrelated():
+    def union(booked, cancelled):
+        return make_dataclass("Booked", [("id", str), *booked]) | make_dataclass("Cancelled", [("id", str), *cancelled])
+
+    assert verdict(union([("price", int)], []), union([], [("fee", int)])) is Change.REMOVALS
+    old = union([("price", int)], [("price", int)])
+    assert verdict(old, union([("fee", int)], [("price", int)])) is Change.AMBIGUOUS
+
+
+def test_the_rule_applies_to_a_typed_dict():
+    assert verdict(TypedDict("Item", {"old": int}), TypedDict("Item", {"new": int})) is Change.AMBIGUOUS
+
+
+def test_an_attribute_that_would_read_the_position_of_a_lost_one_is_never_new():
+    class Item(NamedTuple):
+        new: Annotated[int, NotRenamedFrom("old")]
+
+    assert verdict(NamedTuple("Item", [("old", int)]), Item) is Change.AMBIGUOUS
+
+
+# --- Attributes of records ---
+
+
+@pytest.mark.parametrize("make", RECORDS)
+def test_the_error_for_a_possible_rename_has_both_names_and_both_lines(make):
+    bank = bank_with(make("balance", int | None)).in_memory(upgrade_from=filled(make("credits", int)))
+    with pytest.raises(TypeMismatch) as caught:
+        bank.get.blocking("ada")
+    assert "have accounts.credits, but its class has accounts.balance instead" in str(caught.value)
+    assert '`balance: Annotated[int | None, StoredAs("credits")]`' in str(caught.value)
+    assert '`balance: Annotated[int | None, NotRenamedFrom("credits")]`' in str(caught.value)
+
+
+@pytest.mark.parametrize("make", RECORDS)
+def test_one_line_renames_an_attribute(make):
+    new = make("balance", Annotated[int, StoredAs("credits")])
+    assert bank_with(new).in_memory(upgrade_from=filled(make("credits", int))).get.blocking("ada") == new(balance=60)
+
+
+@pytest.mark.parametrize("make", RECORDS)
+def test_one_line_says_that_an_attribute_is_new(make):
+    new = make("visits", Annotated[int, NotRenamedFrom("credits")])
+    assert bank_with(new).in_memory(upgrade_from=filled(make("credits", int))).get.blocking("ada") == new()
+
+
+def test_a_key_with_a_renamed_attribute_is_found_by_an_equal_one():
+    old = make_dataclass("Coin", [("value", Decimal)], frozen=True)
+    new = make_dataclass("Coin", [("worth", Annotated[Decimal, StoredAs("value")])], frozen=True)
+    before = Holder({"x": dict[old, int]})
+    before.change(lambda self: self.x.update({old(Decimal("1.50")): 7}))
+    assert Holder({"x": dict[new, int]}, older=before).look(lambda self: self.x[new(Decimal("1.5"))]) == 7
+
+
+def test_an_addition_and_a_later_removal_are_no_rename_even_if_nothing_was_called_between_them():
+    both = make_dataclass("Account", [("credits", int, 0), ("visits", int, 0)])
+    between = bank_with(both).in_memory(upgrade_from=filled(RECORDS[0]("credits", int)))
+    new = RECORDS[0]("visits", int)
+    assert bank_with(new).in_memory(upgrade_from=between).get.blocking("ada") == new()
+
+
+def migrated(make):
+    """The old class, the new one, and hosts that have migrated the data after a call with a key."""
+    old_record = make("credits", int)
+    new_record = make("balance", int)
+    old = bank_with(old_record)
+    new = bank_with(new_record, schema=2)
+
+    def migrate(self, data):
+        for name, account in data.take("accounts", dict[str, old_record]).items():
+            self.accounts[name] = new_record(balance=account.credits)
+
+    new.migrate = migrate
+    hosts = Hosts(old, old)
+    hosts.caller(old).put.blocking("ada", old_record(credits=100))
+    hosts.caller(old).once("key").open.blocking()
+    hosts.start(1, new)
+    assert hosts.caller(new).get.blocking("ada").balance == 100
+    return hosts.caller(old), hosts.caller(new)
+
+
+@pytest.mark.parametrize("make", RECORDS)
+def test_an_old_caller_does_not_get_a_default_for_an_attribute_that_was_migrated(make):
+    with pytest.raises(ResultUnknown, match=r"has return\.balance where the caller has return\.credits"):
+        migrated(make)[0].get.blocking("ada")
+
+
+@pytest.mark.parametrize("make", RECORDS)
+def test_a_key_from_before_a_migration_does_not_return_a_default(make):
+    with pytest.raises(
+        ResultUnknown, match=r"earlier.* return.credits instead of return.balance"
+    ):
+        migrated(make)[1].once("key").open.blocking()
+
+
+# --- Fields of the class ---
+
+
+def holding(**fields):
+    old = Holder({name: type(value) for name, value in fields.items()})
+    old.assign(**fields)
+    return old
+
+
+def test_a_possible_rename_of_a_field_is_refused():
+    with pytest.raises(TypeMismatch, match=r'`balance: Annotated\[int, StoredAs\("credits"\)\]`'):
+        Holder({"balance": int}, older=holding(credits=60), balance=0).look(lambda self: self.balance)
+
+
+def test_a_renamed_mapping_is_still_stored_entry_by_entry():
+    new = Holder({"costs": Annotated[dict, StoredAs("prices")]}, older=holding(prices={"tea": 3}))
+    new.change(lambda self: self.costs.update(milk=2))
+    assert new.run("HLEN", "tf-raft:object:Holder:prices") == b":2\r\n"
+
+
+def test_a_field_that_was_never_assigned_can_be_replaced():
+    old = Holder({"limit": int, "name": str}, limit=0)
+    old.assign(name="ada")
+    assert Holder({"cap": int, "name": str}, older=old, cap=0).look(lambda self: self.cap) == 0
+
+
+def test_a_field_that_an_earlier_release_has_left_behind_is_no_obstacle():
+    old = holding(credits=60)
+    old.run("HDEL", "tf-raft:object:Holder", "$shapes")
+    assert Holder({"balance": int}, older=old, balance=0).look(lambda self: self.balance) == 0
+
+
+def test_two_fields_cannot_have_one_stored_name():
+    with pytest.raises(SettingError, match="would both be stored as credits"):
+        Holder({"credits": int, "balance": Annotated[int, StoredAs("credits")]})
+
+
+# --- Attributes with a factory ---
+
+
+def with_serial_numbers():
+    numbers = count(1)
+    fields = [("credits", int, 0), ("serial", int, field(default_factory=lambda: next(numbers)))]
+    return bank_with(make_dataclass("Account", fields)).in_memory(upgrade_from=filled(RECORDS[0]("credits", int)))
+
+
+def test_a_query_stores_the_value_of_a_new_factory_once():
+    bank = with_serial_numbers()
+    assert bank.get.blocking("ada") == bank.get.blocking("ada") == bank.open.blocking()
+
+
+def test_the_value_of_a_factory_is_stored_even_if_it_changes_only_later():
+    today = ["Monday"]
+    new = make_dataclass("Account", [("credits", int, 0), ("day", str, field(default_factory=lambda: today[0]))])
+    bank = bank_with(new).in_memory(upgrade_from=filled(RECORDS[0]("credits", int)))
+    bank.get.blocking("ada")
+    today[0] = "Tuesday"
+    assert bank.get.blocking("ada").day == "Monday"
+
+
+def test_a_query_that_changes_such_a_record_is_still_refused():
+    old = Holder({"x": Point})
+    old.assign(x=Point(1))
+    new = Holder({"x": make_dataclass("Point", [("x", int), ("y", int, field(default_factory=int))])}, older=old)
+    with pytest.raises(CommandError, match="make it a @command"):
+        new.look(lambda self: setattr(self.x, "x", 2))
+
+
+# --- Idempotency keys ---
+
+
+class Till(Replicated):
+    total: int = 0
+
+    @command
+    def pay(self, amount: int, rush: bool = False) -> int:
+        self.total += amount
+        return self.total
+
+
+class NewTill(Till, name="Till"):
+    @command
+    def pay(self, amount: int, note: str = "") -> int:
+        self.total += amount
+        return self.total
+
+
+def till_after_a_deploy():
+    old = Till.in_memory()
+    old.once("key").pay.blocking(4, rush=True)
+    return NewTill.in_memory(upgrade_from=old).once("key")
+
+
+def test_a_key_is_repeated_with_a_new_parameter_at_its_default_and_without_a_removed_one():
+    assert till_after_a_deploy().pay.blocking(4, note="") == 4
+
+
+def test_a_key_is_refused_with_another_value_for_a_new_parameter():
+    with pytest.raises(CommandError, match="already used for another call"):
+        till_after_a_deploy().pay.blocking(4, note="gift")
