@@ -42,7 +42,7 @@ def _compared(part: Any) -> Any:
         return part
     if kind.compared_names is None:
         raise _OwnEquality
-    return {kind.label(name): in_one_form(getattr(part, name), _compared) for name in kind.compared_names}
+    return {name: in_one_form(getattr(part, name), _compared) for name in kind.compared_names}
 
 
 class KeyFinder:
