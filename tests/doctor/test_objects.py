@@ -94,7 +94,7 @@ def status_with(condition, schema=1):
         ("migrating", "ready", ["migration-running"]),
         ("refused", "ready", ["class-refused"]),
         ("outdated", "outdated", ["class-outdated"]),
-        ("pending", "ready", ["objects-missing", "migration-pending"]),
+        ("pending", "ready", ["migration-pending"]),
         ("ready", "outdated", ["objects-missing"]),
         ("of a later release", "ready", ["objects-missing"]),
     ],

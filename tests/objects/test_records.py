@@ -3,7 +3,7 @@
 import itertools
 from collections import deque
 from collections.abc import MutableSet
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, make_dataclass
 from datetime import date
 from typing import ClassVar
 
@@ -218,6 +218,7 @@ def test_a_value_that_is_also_a_key_can_be_changed_only_after_that_is_removed(le
 
 
 def test_a_record_with_a_hook_gets_the_default_of_a_new_attribute():
-    old = Holder({"x": list[dict[str, date]]})
-    old.assign(x=[{}])
+    earlier = make_dataclass("Note", [("size", int, 0)])
+    old = Holder({"x": list[earlier]})
+    old.assign(x=[earlier()])
     assert Holder({"x": list[Note]}, older=old).look(lambda self: self.x) == [Note()]

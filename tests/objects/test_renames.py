@@ -191,9 +191,7 @@ def test_an_old_caller_does_not_get_a_default_for_an_attribute_that_was_migrated
 
 @pytest.mark.parametrize("make", RECORDS)
 def test_a_key_from_before_a_migration_does_not_return_a_default(make):
-    with pytest.raises(
-        ResultUnknown, match=r"earlier.* return.credits instead of return.balance"
-    ):
+    with pytest.raises(ResultUnknown, match=r"earlier.* return.credits instead of return.balance"):
         migrated(make)[1].once("key").open.blocking()
 
 
@@ -234,7 +232,99 @@ def test_two_fields_cannot_have_one_stored_name():
         Holder({"credits": int, "balance": Annotated[int, StoredAs("credits")]})
 
 
+def test_the_error_offers_each_lost_attribute_and_uses_the_name_in_python():
+    old = make_dataclass("Account", [("credits", int, 0), ("debts", int, 0)])
+    new = make_dataclass("Account", [("funds", Annotated[int, StoredAs("typo")], 0)])
+    with pytest.raises(TypeMismatch, match=r'`funds: \S+ StoredAs\("credits"\)]` or `funds: \S+ StoredAs\("debts"\)]`'):
+        bank_with(new).in_memory(upgrade_from=filled(old)).get.blocking("ada")
+
+
+# --- Slips in migrations, and changes of type ---
+
+
+def test_a_migration_that_takes_a_misspelled_field_fails():
+    def migrate(self, old):
+        self.limit = 100 * old.take("limt", int, 5)
+
+    with pytest.raises(TypeMismatch, match=r"takes Holder\.limt, but the old class has stored only limit"):
+        Holder({"limit": int}, older=holding(limit=60), schema=2, migrate=migrate).look(lambda self: self.limit)
+
+
+@pytest.mark.parametrize("taken", [[("balance", str, ""), ("note", str, "")], [("credits", int, 0)]])
+def test_a_migration_whose_old_type_would_lose_an_attribute_fails(taken):
+    def migrate(self, data):
+        self.x = new(note=getattr(data.take("x", make_dataclass("Account", taken)), "note", ""))
+
+    old = make_dataclass("Account", [("credits", int, 0), ("note", str, "")])
+    new = make_dataclass("Account", [("balance", str, ""), ("note", str, "")])
+    with pytest.raises(TypeMismatch, match="use a complete copy of the old type"):
+        Holder({"x": new}, older=holding(x=old(60, "vip")), schema=2, migrate=migrate).look(lambda self: self.x)
+
+
+@pytest.mark.parametrize("schema", [1, 2])
+def test_a_new_step_in_migrate_is_refused_until_the_schema_is_raised(schema):
+    def migrate(self, old):
+        self.price = 100 * old.take("price", int, 0)
+
+    old = Holder({"price": int}, schema=schema)
+    old.assign(price=3)
+    with pytest.raises(TypeMismatch, match=rf"new step for price.*schema={schema + 1}"):
+        Holder({"price": int}, older=old, schema=schema, migrate=migrate).look(lambda self: self.price)
+
+
+def test_the_removal_of_an_old_step_from_migrate_can_be_rolled_back():
+    def migrate(self, old):
+        self.price = 100 * old.take("price", int, 0)
+
+    first = Holder({"price": int}, older=holding(price=3), schema=2, migrate=migrate)
+    first.change(lambda self: None)
+    second = Holder({"price": int, "name": str}, older=first, schema=2)
+    assert Holder({"price": int}, older=second, schema=2, migrate=migrate).look(lambda self: self.price) == 300
+
+
+def test_an_old_caller_does_not_get_a_default_for_an_attribute_that_was_migrated_to_another_type():
+    old = bank_with(RECORDS[0]("credits", int))
+    record = make_dataclass("Account", [("balance", str, "")])
+    new = bank_with(record, schema=2)
+    hosts = Hosts(new)
+    hosts.caller(new).put.blocking("ada", record("60"))
+    with pytest.raises(ResultUnknown):
+        hosts.caller(old).get.blocking("ada")
+
+
+@pytest.mark.parametrize("annotation", [dict[str, dict[str, int]], dict[str, Any], dict[str, dict], dict])
+def test_a_dict_is_not_read_as_a_record(annotation):
+    old = Holder({"x": annotation})
+    old.assign(x={"ada": {"credits": 60}})
+    with pytest.raises(TypeMismatch, match="x may have dicts"):
+        Holder({"x": dict[str, RECORDS[0]("balance", int)]}, older=old).look(lambda self: self.x["ada"])
+
+
+def test_a_record_can_join_the_other_values_of_a_mapping():
+    old = Holder({"x": dict[str, int]})
+    old.assign(x={"ada": 60})
+    assert Holder({"x": dict[str, int | Point]}, older=old).look(lambda self: self.x["ada"]) == 60
+
+
+def test_an_alias_under_which_an_earlier_release_may_have_stored_a_value_cannot_be_removed():
+    aliased = pydantic.create_model("Account", credit_limit=(int, pydantic.Field(0, alias="creditLimit")))
+    old = Holder({"x": aliased})
+    old.run("HSET", "tf-raft:object:Holder", "$schema", "1", "x", '{"creditLimit":500}')
+    assert old.look(lambda self: self.x.credit_limit) == 500
+    with pytest.raises(TypeMismatch, match="alias creditLimit, which credit_limit no longer has"):
+        Holder({"x": RECORDS[1]("credit_limit", int)}, older=old).look(lambda self: self.x)
+
+
 # --- Attributes with a factory ---
+
+
+def test_a_dataclass_of_pydantic_gets_the_value_of_its_factory():
+    @pydantic.dataclasses.dataclass
+    class Tagged:
+        x: int
+        tags: list[str] = pydantic.Field(default_factory=list)
+
+    assert Holder({"x": Tagged}, older=holding(x=Point(1))).look(lambda self: self.x.tags) == []
 
 
 def with_serial_numbers():

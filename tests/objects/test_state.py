@@ -306,7 +306,8 @@ def test_keys_whose_record_has_changed_are_refused_instead_of_missing(old, new, 
         assert new(1) in self.x
 
     old, new = record_class(*old), record_class(*new)
-    one = Holder({"x": MutableSet[new]}, older=stored(MutableSet[old], {old(1)}), schema=schema, migrate=find)
+    members = {"migrate": find} if schema > 1 else {}
+    one = Holder({"x": MutableSet[new]}, older=stored(MutableSet[old], {old(1)}), schema=schema, **members)
     with pytest.raises(TypeMismatch, match=r"Holder\.x was stored .*raise the schema"):
         one.look(find)
 

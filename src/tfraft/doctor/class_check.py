@@ -34,6 +34,10 @@ from tfraft.store.database import Database
 from tfraft.store.types.values import HashValue
 
 _MAX_REASON_CHARACTERS: Final = 1000
+_NEW_FACTORY: Final = (
+    "; the first call that reads an old record stores its new default. If one call reads more than about 10,000, "
+    "store them in a migration, or read them in batches first"
+)
 
 
 class Verdict(StrEnum):
@@ -109,6 +113,7 @@ def _check(declared: ObjectType, database: Database, limits: MigrationLimits) ->
         problem = "The class has a lower schema than the data, so it cannot serve them. A migration cannot be undone."
         return replace(check, verdict=Verdict.FAILS, problem=problem)
     sizes_before = _sizes_of_fields(declared, database)
+    served = shapes_in(stored_shapes(database, declared)).declared_fields()
     if schema < declared.schema:
         migration = Migration(UserCode(declared), database, limits.effect_bytes)
         took_s = _run_migration(migration, limits.time_s)
@@ -118,7 +123,7 @@ def _check(declared: ObjectType, database: Database, limits: MigrationLimits) ->
         written_bytes = sum(len(codec.encode(words)) for words in migration.writes)
         check = replace(check, migration=MigrationCheck(took_s, written_bytes))
         effects_of(database, migration.writes)
-    fields = _check_fields(declared, database, sizes_before)
+    fields = _check_fields(declared, database, sizes_before, served)
     check = replace(check, fields=fields, verdict=worst_of([one.verdict for one in fields]))
     if declared.schema == 1 and _has_migrate(declared):
         problem = f"migrate() would never run. Raise the schema: class {declared.cls.__name__}(Replicated, schema=2)"
@@ -169,8 +174,12 @@ def _sizes_of_fields(declared: ObjectType, database: Database) -> dict[str, int]
     return {name.decode(errors="replace"): size for name, size in sizes.items() if not name.startswith(b"$")}
 
 
-def _check_fields(declared: ObjectType, database: Database, sizes_before: dict[str, int]) -> list[FieldCheck]:
-    """The fields of the class, followed by those that only the data have, or had before the migration."""
+def _check_fields(
+    declared: ObjectType, database: Database, sizes_before: dict[str, int], served: list[str]
+) -> list[FieldCheck]:
+    """The fields of the class, followed by those that only the data have, or had before the migration.
+
+    `served` are the fields of the class that has served the data last, if they are known."""
     comparison = compare_with_data(declared, database)
     sizes = _sizes_of_fields(declared, database)
     checks = []
@@ -178,14 +187,18 @@ def _check_fields(declared: ObjectType, database: Database, sizes_before: dict[s
         name = own.stored_name
         check = _check_field(declared, own, database, comparison.of_field(name), has_data=name in sizes)
         if check.verdict is Verdict.SAFE:
-            check = replace(check, detail=_describe_sizes(sizes_before.get(name, 0), sizes.get(name, 0)))
+            check = replace(check, detail=_describe_sizes(sizes_before.get(name, 0), sizes.get(name, 0)) + check.detail)
         checks.append(check)
     own_names = {own.stored_name for own in declared.fields.values()}
     for name in sorted((sizes.keys() | sizes_before.keys()) - own_names):
         if name not in sizes:
             checks.append(FieldCheck(name, Verdict.SAFE, f"{_values(sizes_before[name])} taken by migrate()"))
-        elif name in comparison.renames.values():
+        elif name in comparison.conflicts:
+            checks.append(FieldCheck(name, Verdict.NEEDS_MIGRATION, comparison.conflicts[name]))
+        elif any(name in paths for paths in comparison.renames.values()):
             checks.append(FieldCheck(name, Verdict.NEEDS_MIGRATION, "it may have been renamed"))
+        elif served and name not in served:
+            checks.append(FieldCheck(name, Verdict.SAFE, f"{_values(sizes[name])} left from an earlier deploy"))
         else:
             checks.append(FieldCheck(name, Verdict.DROPS, f"the whole field, with {_values(sizes[name])}", (name,)))
     return checks
@@ -196,19 +209,19 @@ def _check_field(
 ) -> FieldCheck:
     if (refusal := refusal_of(declared, comparison)) is not None:
         return FieldCheck(own.name, Verdict.NEEDS_MIGRATION, str(refusal))
-    if has_data and (failure := _failure_to_read(declared, own, database)):
+    state = ObjectState(database, declared, is_query=True)
+    if has_data and (failure := _failure_to_read(declared, own, state)):
         return FieldCheck(own.name, Verdict.NEEDS_MIGRATION, failure[:_MAX_REASON_CHARACTERS])
     dropped = comparison.dropped
     if has_data and own.inner_shape and own.stored_name not in shapes_in(stored_shapes(database, declared)).fields:
         dropped = _lost_when_stored_again(declared, own, database)
     if dropped:
         return FieldCheck(own.name, Verdict.DROPS, ", ".join(dropped), tuple(dropped))
-    return FieldCheck(own.name, Verdict.SAFE)
+    return FieldCheck(own.name, Verdict.SAFE, _NEW_FACTORY if state.has_completed_records() else "")
 
 
-def _failure_to_read(declared: ObjectType, own: DeclaredField, database: Database) -> str:
+def _failure_to_read(declared: ObjectType, own: DeclaredField, state: ObjectState) -> str:
     """The error of a query that reads all values of a field; empty if there is none."""
-    state = ObjectState(database, declared, is_query=True)
     try:
         UserCode(declared).run(own.title, state, partial(_read_all, state, own))
     except Exception as error:  # A validator may raise anything.

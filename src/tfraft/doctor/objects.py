@@ -11,30 +11,14 @@ from tfraft.server.object_problems import ObjectProblem, object_problems
 
 
 def deploy_blocked(facts: Facts) -> Iterator[Diagnosis]:
-    """A migration runs or has failed, or a class does not fit the stored data."""
-    for problem in object_problems(facts.cluster.statuses.values()):
+    """A migration is pending, runs or has failed, or a class does not fit the stored data."""
+    problems = object_problems(facts.cluster.statuses.values())
+    begun = {problem.status.name for problem in problems if problem.status.condition != ObjectCondition.PENDING}
+    for problem in problems:
+        if problem.status.condition == ObjectCondition.PENDING and problem.status.name in begun:
+            continue
         if problem.status.condition in _DIAGNOSES:  # Other rules report a server that is catching up.
             yield _DIAGNOSES[problem.status.condition](problem)
-
-
-def migration_pending(facts: Facts) -> Iterator[Diagnosis]:
-    """A server has a class with a higher schema than the data, and its migration has not been stored."""
-    statuses = facts.cluster.statuses
-    blocked = {problem.status.name for problem in object_problems(statuses.values())}
-    servers: dict[str, list[str]] = {}
-    for server, status in statuses.items():
-        for one in status.objects:
-            if one.condition == ObjectCondition.PENDING and one.name not in blocked:
-                servers.setdefault(one.name, []).append(server)
-    for name, ids in servers.items():
-        yield Diagnosis(
-            "migration-pending",
-            Severity.NOTE,
-            f"The data of {name} are not yet migrated to the class on {join_names(ids)}.",
-            "A migration begins with the first call on a leader that has the new class, so it may still fail.",
-            "Try it on a copy of the data with tf-raft check-class. To run it now, call a method with the new class.",
-            tuple(ids),
-        )
 
 
 def _failed(problem: ObjectProblem) -> Diagnosis:
@@ -85,7 +69,19 @@ def _migrating(problem: ObjectProblem) -> Diagnosis:
     )
 
 
+def _pending(problem: ObjectProblem) -> Diagnosis:
+    return Diagnosis(
+        "migration-pending",
+        Severity.WARNING,
+        f"The data of {problem.status.name} are not yet migrated to the class on {join_names(problem.servers)}.",
+        "A migration begins with the first call on a leader that has the new class, so it may still fail.",
+        "Before you restart another server, call any method with the new class. That cannot be rolled back.",
+        problem.servers,
+    )
+
+
 _DIAGNOSES: Final = {
+    ObjectCondition.PENDING.value: _pending,
     ObjectCondition.FAILED.value: _failed,
     ObjectCondition.REFUSED.value: _refused,
     ObjectCondition.OUTDATED.value: _outdated,

@@ -85,11 +85,12 @@ def _is_changed(codec: ValueCodec, given: msgspec.Raw, value: Any) -> bool:
     return not is_within(msgspec.json.decode(translated), msgspec.json.decode(encode_unchecked(value)))
 
 
-def check_result(method: MethodSignature, result: bytes, theirs: Shape) -> None:
+def check_result(method: MethodSignature, result: bytes, theirs: Shape, *, is_converted: bool) -> None:
     """Raises ResultUnknown if a caller with that shape of the method has another name for an attribute."""
     if b"{" not in result:  # It has no record.
         return
-    for their_path, own_path in compare(method.result_shape, part_of(theirs, [RESULT])).renames.items():
+    comparison = compare(method.result_shape, part_of(theirs, [RESULT]), is_converted=is_converted)
+    for their_path, (own_path, *_) in comparison.renames.items():
         raise ResultUnknown(f"the method was executed, but its result has {own_path} where the caller has {their_path}")
 
 

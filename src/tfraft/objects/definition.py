@@ -42,6 +42,7 @@ from tfraft.objects.values.forms import Containers, Form
 from tfraft.objects.values.keys import KeyCodec
 from tfraft.objects.values.markers import NotRenamedFrom, StoredAs, stored_name
 from tfraft.objects.values.records import kind_in
+from tfraft.objects.values.renaming import old_aliases_in
 from tfraft.objects.values.shapes import Shape, digest_of, is_outer_kind, shape_of
 
 P = ParamSpec("P")
@@ -286,6 +287,7 @@ class DeclaredField:
         self.shape: Shape = {self.stored_name: []} | parts
         self.inner_shape = {path: one for path, one in parts.items() if not is_outer_kind(path) and "!" not in path}
         """What decoding could silently drop or misread. Outside of records, msgspec itself refuses other kinds."""
+        self.aliases = old_aliases_in(annotation)
         info = self.values.info
         if isinstance(info, msgspec.inspect.CustomType) and not _can_be_stored(info.cls):
             instead = _DECLARED_AS.get(get_origin(values) or values, "")
@@ -376,6 +378,8 @@ class ObjectType:
             if other is not field:
                 raise SettingError(f"{other.title} and {field.title} would both be stored as {field.stored_name}")
         self.shape = {path: one for field in self.fields.values() for path, one in field.shape.items()}
+        self.named_by_migrate = _names_in(cls.migrate)
+        self.may_compute = any(field.values.may_compute for field in self.fields.values())
         # The module may have called `decimal.setcontext` below the class.
         is_same_thread = cls._thread_id == threading.get_ident()
         self.decimal_context = decimal.getcontext() if is_same_thread else cls._context.copy().run(decimal.getcontext)
@@ -411,6 +415,13 @@ class ObjectType:
         instance = object.__new__(self.cls)
         object.__setattr__(instance, "_backing", backing)
         return instance
+
+
+def _names_in(function: Callable[..., Any]) -> set[str]:
+    """The attributes and the words in quotes that the body of a function has."""
+    code = getattr(inspect.unwrap(function), "__code__", None)
+    words = [] if code is None else [*code.co_names, *code.co_consts]
+    return {word for word in words if isinstance(word, str) and word.isidentifier()}
 
 
 def _is_declared(member: object) -> bool:

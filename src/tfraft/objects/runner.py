@@ -30,7 +30,7 @@ from tfraft.objects.arguments import check_result, checked_arguments, extras_in
 from tfraft.objects.calls import PROBE
 from tfraft.objects.definition import MethodSignature, ObjectType, ReplicatedBase, type_of
 from tfraft.objects.deploys.migration import Migration
-from tfraft.objects.deploys.needs import Needs
+from tfraft.objects.deploys.needs import Needs, schema_of
 from tfraft.objects.fields.hashes import Keyspace
 from tfraft.objects.fields.pending import PendingWrites, Writes
 from tfraft.objects.fields.state import ObjectState
@@ -235,7 +235,7 @@ class MethodCall:
         else:
             result = self._execute(state, arguments, marker, extras.once_ttl_ms)
         if extras.shape is not None:
-            check_result(method, result, extras.shape)
+            check_result(method, result, extras.shape, is_converted=schema_of(self.args) != self.declared.schema)
         return result
 
     def _execute(self, state: ObjectState | None, arguments: dict[str, Any], marker: bytes, once_ttl_ms: int) -> bytes:

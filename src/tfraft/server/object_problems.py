@@ -27,8 +27,8 @@ class ObjectProblem:
 
     @property
     def is_temporary(self) -> bool:
-        """Whether it ends without an operator."""
-        return self.status.condition in (ObjectCondition.MIGRATING, ObjectCondition.UNKNOWN)
+        """Whether it ends without another class on the server."""
+        return self.status.condition in (ObjectCondition.MIGRATING, ObjectCondition.UNKNOWN, ObjectCondition.PENDING)
 
 
 def describe_object(status: ObjectStatus) -> str:
@@ -39,8 +39,8 @@ def describe_object(status: ObjectStatus) -> str:
 def object_problems(statuses: Iterable[NodeStatus]) -> list[ObjectProblem]:
     """The reasons for which a deploy must stop or wait, starting with the most serious.
 
-    A pending migration is none, since it may need the restart of the leader. Nor is an outdated class while another
-    server has a newer one: that is the usual state after a migration, until the deploy has ended."""
+    A pending migration is one, since it may still fail. An outdated class is none while another server has a newer
+    one: that is the usual state after a migration, until the deploy has ended."""
     servers: dict[ObjectStatus, list[ServerId]] = {}
     maybe_newer: set[str] = set()
     for status in statuses:
@@ -54,6 +54,6 @@ def object_problems(statuses: Iterable[NodeStatus]) -> list[ObjectProblem]:
     for one, ids in servers.items():
         if one.condition == ObjectCondition.OUTDATED and one.name in maybe_newer:
             continue
-        if one.condition in _TEXTS and one.condition != ObjectCondition.PENDING:
+        if one.condition in _TEXTS:
             problems.append(ObjectProblem(one, tuple(ids)))
     return sorted(problems, key=lambda problem: list(_TEXTS).index(problem.status.condition))

@@ -242,7 +242,7 @@ def test_log_without_a_leader_requires_the_name_of_a_node(shell: Shell) -> None:
         ("migrating", "migration of Shop running", "migration of Shop running on n1"),
         ("refused", "class Shop refused", "class Shop refused on n1"),
         ("unknown", "class Shop not checked yet", "class Shop not checked yet on n1"),
-        ("pending", "ok, migration of Shop pending", "healthy"),
+        ("pending", "migration of Shop pending", "migration of Shop pending on n1"),
         ("outdated", "ok, class Shop outdated", "healthy"),
     ],
 )

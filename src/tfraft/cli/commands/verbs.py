@@ -29,7 +29,7 @@ Exit codes:
 """
 _STATUS_EXITS: Final = """\
   7 a migration has failed, or a class does not fit its data
-  75 a migration is running
+  75 a migration is pending or running
 """
 
 

@@ -69,7 +69,7 @@ def _exit_code_of_status(now: health.ClusterHealth) -> ExitCode:
         return ExitCode.DATA_REFUSED
     if not (now.leader and health.quorum_in(now).holds):
         return ExitCode.UNHEALTHY
-    is_migrating = any(problem.status.condition == ObjectCondition.MIGRATING for problem in problems)
+    is_migrating = any(problem.status.condition != ObjectCondition.UNKNOWN for problem in problems)
     return ExitCode.TRY_AGAIN if is_migrating else ExitCode.OK
 
 

@@ -53,13 +53,13 @@ class Change(Enum):
 class Comparison:
     """`missing` is what the reader lacks or gives another meaning, and `added` what only the reader has.
 
-    `conflicts` say, by path, how it would misread values. `renames` has the old path for each new attribute that may
-    be a renamed one."""
+    `conflicts` say, by path, how it would misread values. `renames` has, for each new attribute that may be a
+    renamed one, the paths of the lost ones that it may stand for."""
 
     missing: Shape
     added: list[str]
     conflicts: dict[str, str]
-    renames: dict[str, str]
+    renames: dict[str, list[str]]
 
     @property
     def verdict(self) -> Change:
@@ -89,19 +89,22 @@ class Comparison:
             missing={path: meanings for path, meanings in self.missing.items() if root_of(path) == name},
             added=[path for path in self.added if root_of(path) == name],
             conflicts={path: text for path, text in self.conflicts.items() if root_of(path) == name},
-            renames={new: old for new, old in self.renames.items() if name in (root_of(new), root_of(old))},
+            renames={new: old for new, old in self.renames.items() if root_of(new) == name},
         )
 
 
-def compare(written: Shape, reader: Shape, writer: Shape | None = None) -> Comparison:
+def compare(written: Shape, reader: Shape, writer: Shape | None = None, *, is_converted: bool = False) -> Comparison:
     """Compare what values may contain with the type that reads them.
 
-    `writer` is what else is known of the type that wrote them, such as an attribute that no value has yet."""
+    `writer` is what else is known of the type that wrote them, such as an attribute that no value has yet. If a
+    migration lies between the two, an attribute `is_converted` to any type, so all types fit."""
     known = (writer or {}) | written
     missing = missing_from(reader, written)
     added = [path for path in reader if path not in known and not _is_remark(path)]
     conflicts = dict(_conflicts(written, reader))
-    renames = dict(_possible_renames(missing, added, known, reader))
+    if writer:
+        conflicts |= dict(_new_records(added, written, known, reader))
+    renames = dict(_possible_renames(missing, added, known, reader, is_converted))
     return Comparison(missing, added, conflicts, renames)
 
 
@@ -149,6 +152,17 @@ def _conflicts(written: Shape, reader: Shape) -> Iterator[tuple[str, str]]:
             yield path, f"{what}, but the other version of the class would take it for {taken_for[0]}"
 
 
+def _new_records(added: list[str], written: Shape, old: Shape, new: Shape) -> Iterator[tuple[str, str]]:
+    """The places where a record would read a dict, and replace the keys that it does not have with defaults."""
+    for place in _attributes_by_place(added):
+        if place in written and not _below(old, place):
+            kinds = {path for path in old if path.startswith((f"{place}:", f"{place}="))} - {f"{place}:list"}
+            is_any = not kinds - {f"{place}:NoneType"}
+            has_lost_values = "key" in _kinds_at(old, place) and not kinds.issubset(new)
+            if is_any or has_lost_values:
+                yield place, f"{place} may have dicts, but the other version of the class would take them for records"
+
+
 def _twins_of(attributes: set[str], shape: Shape, place: str) -> list[str]:
     """The members of the union at `place` that have the same JSON as a record with these attributes."""
     members = [path.removeprefix(f"{place}|") for path in shape if path.startswith(f"{place}|")]
@@ -162,8 +176,10 @@ def _below(shape: Shape, place: str) -> set[str]:
 # --- Attributes that may have been renamed ---
 
 
-def _possible_renames(missing: Shape, added: list[str], old: Shape, new: Shape) -> Iterator[tuple[str, str]]:
-    """The paths of a new attribute and of a lost one that it may stand for."""
+def _possible_renames(
+    missing: Shape, added: list[str], old: Shape, new: Shape, is_converted: bool
+) -> Iterator[tuple[str, list[str]]]:
+    """The path of a new attribute, and those of the lost ones that it may stand for."""
     lost = _attributes_by_place([path for path in missing if path not in new])
     gained = _attributes_by_place(added)
     # The members of a union are compared by their own paths. Those of the union mix the attributes of all.
@@ -171,13 +187,10 @@ def _possible_renames(missing: Shape, added: list[str], old: Shape, new: Shape) 
     for place in sorted(lost.keys() & gained.keys()):
         if any(f"{place}.".startswith(f"{union}.") for union in unions):
             continue
-        remaining = list(lost[place])
         for path in gained[place]:
-            candidates = [one for one in lost[place] if _may_be_renamed(one, old, path, new)]
+            candidates = [one for one in lost[place] if _may_be_renamed(one, old, path, new, is_converted)]
             if candidates:
-                likeliest = next((one for one in candidates if one in remaining), candidates[0])
-                remaining = [one for one in remaining if one != likeliest]
-                yield path, likeliest
+                yield path, candidates
 
 
 def _attributes_by_place(paths: list[str]) -> dict[str, list[str]]:
@@ -193,14 +206,14 @@ def _unions_in(shape: Shape) -> set[str]:
     return {path.rpartition("|")[0] for path in shape if "|" in path and can_be_dropped(path)}
 
 
-def _may_be_renamed(old_path: str, old: Shape, new_path: str, new: Shape) -> bool:
+def _may_be_renamed(old_path: str, old: Shape, new_path: str, new: Shape, is_converted: bool) -> bool:
     if old[old_path] and old[old_path] == new[new_path]:
         # The new one reads the value of the old one, whatever the class says of them.
         return True
     # After a rollback, and for an old caller, it is the lost attribute that has the marker.
     if f"{new_path}!{_split(old_path)[1]}" in new or f"{old_path}!{_split(new_path)[1]}" in old:
         return False
-    return _fit(_kinds_at(old, old_path), _kinds_at(new, new_path))
+    return is_converted or _fit(_kinds_at(old, old_path), _kinds_at(new, new_path))
 
 
 def _kinds_at(shape: Shape, place: str) -> set[str]:
@@ -211,12 +224,18 @@ def _kinds_at(shape: Shape, place: str) -> set[str]:
         if rest.startswith(":"):
             kinds.add(rest[1:])
         elif rest.startswith("="):
-            kinds.add("str" if rest.startswith(("='", '="')) else "int")
+            kinds.add(_kind_of_choice(rest[1:]))
         elif rest.startswith("."):
             kinds.add("record")
         elif rest.startswith("[key]"):
             kinds.add("key")
     return kinds - {"NoneType"}
+
+
+def _kind_of_choice(value: str) -> str:
+    if value in ("True", "False"):
+        return "bool"
+    return "str" if value.startswith(("'", '"')) else "int"
 
 
 def _fit(some: set[str], others: set[str]) -> bool:

@@ -16,7 +16,7 @@ from typing import Any, Final
 from tfraft.core.config import MAX_ENTRY_BYTES
 from tfraft.errors import CommandError
 from tfraft.objects.definition import DeclaredField, ObjectType
-from tfraft.objects.deploys.stored_data import check_old_type, compare_with_data, refusal_of
+from tfraft.objects.deploys.stored_data import check_old_name, check_old_type, compare_with_data, refusal_of
 from tfraft.objects.fields.hashes import Keyspace
 from tfraft.objects.fields.pending import Writes
 from tfraft.objects.fields.state import ObjectState
@@ -77,7 +77,9 @@ class _OldData:
             name = self._declared.fields[name].stored_name
         field = DeclaredField(self._declared.name, name, old_type)
         if self._state.has_old_data(field.stored_name):
-            check_old_type(field, self._state.shapes)
+            check_old_type(self._declared, field, self._state.shapes)
+        elif name not in self._declared.by_stored_name and self.schema == self._declared.schema - 1:
+            check_old_name(field, self._state.shapes)  # With more steps, it may be a field of a class in between.
         return self._state.take(field, default)
 
 

@@ -93,7 +93,7 @@ class Needs:
     def method_for(self, args: list[bytes], database: Keyspace, schema_of_data: int) -> MethodSignature:
         """The method that is called."""
         declared, name = self._types.get(args[1]), args[2].decode(errors="replace")
-        schema = max(_schema_of(args), schema_of_data)
+        schema = max(schema_of(args), schema_of_data)
         if declared is None:
             missing = f"the class {args[1].decode(errors='replace'):.100}: load it with --objects, or objects="
             self._refuse(args, Need(_probe(args, schema, _Terms())), missing)
@@ -142,9 +142,9 @@ class Needs:
 
     def refuse_unmigrated(self, args: list[bytes], migration: Migration, schema_of_data: int) -> NoReturn:
         """Look for a server that needs no migration for this call, or that has a better one."""
-        schema = max(_schema_of(args), schema_of_data)
+        schema = max(schema_of(args), schema_of_data)
         search, _ = self.find(Need(_probe(args, schema, _Terms())))
-        if search is Search.PENDING and 0 < _schema_of(args) < migration.declared.schema:
+        if search is Search.PENDING and 0 < schema_of(args) < migration.declared.schema:
             raise CommandFailed(f"TRYAGAIN {migration.title} has failed on this server".encode())
         raise CommandFailed(migration.failure)
 
@@ -158,7 +158,7 @@ class Needs:
 
     def _probe_for(self, args: list[bytes], database: Keyspace, call: Shape) -> bytes:
         terms = _Terms(call, self._known_of(database), self._started_s if self.found_for else 0.0)
-        return _probe(args, max(_schema_of(args), stored_schema(database, args[1])), terms)
+        return _probe(args, max(schema_of(args), stored_schema(database, args[1])), terms)
 
     def _known_of(self, database: Keyspace) -> dict[str, Shape]:
         """For each object, the part of the stored shapes that its class has on this server."""
@@ -175,7 +175,7 @@ class Needs:
     def answer(self, args: list[bytes], database: Keyspace, schema_of_data: int) -> bytes:
         """The reply to a probe, which names no method if it is about the data. Raises CommandFailed or TypeMismatch."""
         declared, name = self._types.get(args[1]), args[2].decode(errors="replace")
-        terms, schema = _TERMS.decode(args[3].removeprefix(PROBE) or b"{}"), max(_schema_of(args), schema_of_data)
+        terms, schema = _TERMS.decode(args[3].removeprefix(PROBE) or b"{}"), max(schema_of(args), schema_of_data)
         method = None if declared is None else declared.methods.get(name)
         if declared is None or declared.schema < schema or (name and method is None):
             raise CommandFailed(b"NOMETHOD the server does not have the class, the method or the schema")
@@ -210,7 +210,7 @@ def _declined(declared: ObjectType, why: str) -> bytes:
     return f"NOMETHOD {reason}: finish or roll back the deploy".encode()
 
 
-def _schema_of(args: list[bytes]) -> int:
+def schema_of(args: list[bytes]) -> int:
     """The schema of the caller; 0 if it has not said."""
     return to_integer(args[4]) if len(args) > 4 else 0
 

@@ -3,14 +3,15 @@
 import inspect
 import re
 from collections.abc import Callable
+from dataclasses import replace
 from functools import lru_cache, partial
 
 from tfraft.errors import TypeMismatch
 from tfraft.objects.definition import DeclaredField, ObjectType
 from tfraft.objects.deploys.comparison import Comparison, compare
 from tfraft.objects.fields.hashes import Keyspace
-from tfraft.objects.fields.stored_shapes import has_data, shapes_in, stored_shapes
-from tfraft.objects.values.shapes import Shape, annotation_at, part_of, root_of
+from tfraft.objects.fields.stored_shapes import StoredShapes, has_data, shapes_in, stored_schema, stored_shapes
+from tfraft.objects.values.shapes import Shape, declaration_at, part_of, root_of
 
 
 def compare_with_data(
@@ -18,13 +19,13 @@ def compare_with_data(
 ) -> Comparison:
     """What a class would make of the data. With `has_old_data`, only the fields for which it is true count."""
     shapes = stored_shapes(database, declared)
-    has_old_data = has_old_data or partial(has_data, database, declared)
     names = declared.by_stored_name.keys() | shapes_in(shapes).declared_fields()
-    return _compare(declared, shapes, frozenset(filter(has_old_data, names)))
+    filled = frozenset(filter(has_old_data or partial(has_data, database, declared), names))
+    return _compare(declared, shapes, filled, stored_schema(database, declared.name.encode()))
 
 
 @lru_cache(64)
-def _compare(declared: ObjectType, shapes: bytes, filled: frozenset[str]) -> Comparison:
+def _compare(declared: ObjectType, shapes: bytes, filled: frozenset[str], schema: int) -> Comparison:
     stored = shapes_in(shapes)
     written: Shape = {name: [] for name in stored.declared_fields() if name in filled}
     retired: Shape = {}
@@ -33,16 +34,44 @@ def _compare(declared: ObjectType, shapes: bytes, filled: frozenset[str]) -> Com
         retired |= stored.retired.get(name, {})
     comparison = compare(written, declared.shape, stored.declared)
     # What has been removed earlier counts only if its value or its position is used again.
-    conflicts = compare(retired, declared.shape).conflicts | comparison.conflicts
-    return Comparison(comparison.missing, comparison.added, conflicts, comparison.renames)
+    misread = compare(retired, declared.shape).conflicts | comparison.conflicts
+    for name in sorted(filled & declared.by_stored_name.keys()):
+        misread |= _lost_aliases(declared.by_stored_name[name], stored)
+    conflicts = {path: _misread(f"{declared.name}.{root_of(path)}", text) for path, text in misread.items()}
+    if stored.declared and schema == declared.schema:
+        for name in sorted(filled & declared.named_by_migrate.difference(stored.named_by_migrate)):
+            conflicts[name] = (
+                f"{declared.name}.migrate() has a new step for {name}, which would not run, as the data have schema "
+                f"{schema} already: raise it, with `class {declared.cls.__name__}(Replicated, schema={schema + 1})`"
+            )
+    return replace(comparison, conflicts=conflicts)
+
+
+def _lost_aliases(field: DeclaredField, stored: StoredShapes) -> dict[str, str]:
+    conflicts = {}
+    for alias, name in stored.aliases.get(field.stored_name, {}).items():
+        if alias not in field.aliases and _has_attribute(field.shape, name):
+            conflicts[field.stored_name] = f"release 0.3 may have used the alias {alias}, which {name} no longer has"
+    return conflicts
+
+
+def _has_attribute(shape: Shape, name: str) -> bool:
+    return any(path.endswith(f".{name}") for path in shape)
+
+
+def _misread(title: str, conflict: str) -> str:
+    return (
+        f"in the stored data of {title}, {conflict}: keep the old values, names and types. "
+        "Or raise the schema, and in migrate(), take the field with a copy of the old type"
+    )
 
 
 def refusal_of(declared: ObjectType, comparison: Comparison) -> TypeMismatch | None:
     """The error if a class must not use the data with which it was compared."""
-    for path, conflict in comparison.conflicts.items():
-        return _misread(declared.by_stored_name[root_of(path)], conflict)
+    if comparison.conflict:
+        return TypeMismatch(comparison.conflict)
     if comparison.renames:
-        questions = [_question(declared, old, new) for new, old in comparison.renames.items()]
+        questions = [_question(declared, new, old) for new, old in comparison.renames.items()]
         advice = (
             "To convert the values instead, raise the schema, and in migrate(), take each such field with its old name "
             "and a copy of its old type. The data are unchanged"
@@ -51,36 +80,43 @@ def refusal_of(declared: ObjectType, comparison: Comparison) -> TypeMismatch | N
     return None
 
 
-def check_old_type(field: DeclaredField, shapes: bytes) -> None:
-    """Raises TypeMismatch if a migration would lose or misread data by taking them as the type of `field`."""
+def _question(declared: ObjectType, new_path: str, old_paths: list[str]) -> str:
+    field = declared.by_stored_name[root_of(new_path)]
+    name, annotation = declaration_at(field.stored_name, field.annotation, new_path)
+    text = re.sub(r"(\w+\.|<locals>\.)+", "", inspect.formatannotation(annotation))  # Without the modules.
+    start = f"{name or field.name}: Annotated[{text},"
+    old_names = [f'"{path.rpartition(".")[2]}"' for path in old_paths]
+    renames = " or ".join(f"`{start} StoredAs({old_name})]`" for old_name in old_names)
+    return (
+        f"The stored data of {declared.name} have {' and '.join(old_paths)}, but its class has {new_path} instead. "
+        f"If that was renamed, write {renames}. "
+        f"If it is new, and the old values may be dropped, write `{start} NotRenamedFrom({', '.join(old_names)})]`."
+    )
+
+
+# --- The arguments of `OldData.take` ---
+
+
+def check_old_name(field: DeclaredField, shapes: bytes) -> None:
+    """Raises TypeMismatch if the class that has served the data had no such field, as after a typo."""
+    names = shapes_in(shapes).declared_fields()
+    if names and field.stored_name not in names:
+        raise TypeMismatch(f"migrate() takes {field.title}, but the old class has stored only {', '.join(names)}")
+
+
+def check_old_type(declared: ObjectType, field: DeclaredField, shapes: bytes) -> None:
+    """Raises TypeMismatch if a migration would misread data, or lose some that the new class may have a place for."""
     stored = shapes_in(shapes)
     name = field.stored_name
-    written = stored.retired.get(name, {}) | stored.fields.get(name, {})
-    if conflict := compare(written, field.shape).conflict:
-        raise _misread(field, conflict)
-    for new, old in compare(stored.fields.get(name, {}), field.shape, part_of(stored.declared, [name])).renames.items():
+    written: Shape = {name: []} | stored.fields.get(name, {})
+    comparison = compare(written, field.shape, part_of(stored.declared, [name]), is_converted=True)
+    conflicts = compare(stored.retired.get(name, {}), field.shape).conflicts | comparison.conflicts
+    for conflict in (conflicts | _lost_aliases(field, stored)).values():
+        raise TypeMismatch(_misread(field.title, conflict))
+    lost = [path for paths in comparison.renames.values() for path in paths]
+    lost += [path for path in comparison.dropped if _has_attribute(declared.shape, path.rpartition(".")[2])]
+    if lost:
         raise TypeMismatch(
-            f"the stored data have {old}, but the type with which migrate() takes {field.title} has {new} instead: "
-            "take it with a copy of the old type"
+            f"the stored data have {lost[0]}, but migrate() takes {field.title} with a type that lacks it: "
+            "use a complete copy of the old type"
         )
-
-
-def _misread(field: DeclaredField, conflict: str) -> TypeMismatch:
-    return TypeMismatch(
-        f"in the stored data of {field.title}, {conflict}: keep the old values, names and types. "
-        "Or raise the schema, and in migrate(), take the field with a copy of the old type"
-    )
-
-
-def _question(declared: ObjectType, old_path: str, new_path: str) -> str:
-    field = declared.by_stored_name[root_of(new_path)]
-    old_name = old_path.rpartition(".")[2]
-    new_name = new_path.rpartition(".")[2]
-    annotation = annotation_at(field.stored_name, field.annotation, new_path)
-    written = re.sub(r"(\w+\.|<locals>\.)+", "", inspect.formatannotation(annotation))  # Without the modules.
-    return (
-        f"The stored data of {declared.name} have {old_path}, but its class has {new_path} instead. "
-        f'If that was renamed, write `{new_name}: Annotated[{written}, StoredAs("{old_name}")]`. '
-        f"If it is new and {old_name} may be dropped, write `{new_name}: Annotated[{written}, "
-        f'NotRenamedFrom("{old_name}")]`.'
-    )

@@ -120,7 +120,7 @@ class ObjectState:
 
     def has_completed_records(self) -> bool:
         """Whether a record that was read has got an attribute from a factory."""
-        return any(entries.completed for entries in self._all_entries())
+        return self._declared.may_compute and any(entries.completed for entries in self._all_entries())
 
     def allow_completion(self) -> None:
         """After a query that has changed nothing, let another call of `writes` store those records."""

@@ -26,11 +26,16 @@ class StoredShapes(msgspec.Struct, omit_defaults=True):
     lost: the data may still have their values.
 
     `declared` is the shape of the class that has served the object last, also of what was never stored. It tells a
-    rename from an addition and a later removal. Releases up to 0.3 store none."""
+    rename from an addition and a later removal. Releases up to 0.3 store none.
+
+    `named_by_migrate` has the names that any `migrate` has used so far, so that a new step can be noticed. `aliases`
+    has those of each field that may still have data of such a release."""
 
     fields: dict[str, Shape] = {}
     retired: dict[str, Shape] = {}
     declared: Shape = {}
+    named_by_migrate: list[str] = []
+    aliases: dict[str, dict[str, str]] = {}
 
     def declared_fields(self) -> list[str]:
         """The names of the fields in `declared`."""
@@ -76,7 +81,11 @@ def shapes_in(data: bytes) -> StoredShapes:
 @lru_cache(64)
 def are_settled(declared: ObjectType, data: bytes) -> bool:
     """Whether a class like this one has stored these shapes. It then has all that the data may contain."""
-    return shapes_in(data).declared == declared.shape
+    stored = shapes_in(data)
+    if stored.declared != declared.shape or not declared.named_by_migrate.issubset(stored.named_by_migrate):
+        return False
+    fields = declared.by_stored_name
+    return all(name not in fields or old.keys() <= fields[name].aliases.keys() for name, old in stored.aliases.items())
 
 
 @lru_cache(64)
@@ -93,11 +102,18 @@ def updated(declared: ObjectType, data: bytes, has_old_data: Callable[[str], boo
     stored = shapes_in(data)
     fields = {name: shape for name, shape in stored.fields.items() if has_old_data(name)}
     retired = {name: shape for name, shape in stored.retired.items() if has_old_data(name)}
+    aliases = {name: old for name, old in stored.aliases.items() if has_old_data(name)}
     for name, field in declared.by_stored_name.items():
+        if not stored.declared and has_old_data(name):
+            aliases[name] = field.aliases
+        elif name in aliases:
+            aliases[name] = {alias: label for alias, label in aliases[name].items() if alias in field.aliases}
         own = field.inner_shape
         old = fields.get(name, own)
         fields[name] = own if name in changed else {path: old[path] for path in old if path in own}
         if lost := {path: meanings for path, meanings in old.items() if meanings and path not in own}:
             retired[name] = retired.get(name, {}) | lost
     fields = {name: fields[name] for name in sorted(fields) if fields[name]}
-    return encode_unchecked(StoredShapes(fields, retired, declared.shape))
+    aliases = {name: some for name, some in aliases.items() if some}
+    named = sorted(declared.named_by_migrate.union(stored.named_by_migrate))
+    return encode_unchecked(StoredShapes(fields, retired, declared.shape, named, aliases))

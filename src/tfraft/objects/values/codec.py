@@ -73,6 +73,15 @@ def _decode_model(kind: Model, data: bytes | msgspec.Raw) -> Any:
     return kind.from_json(bytes(data))
 
 
+def _decode_with_defaults(decode: Callable[[Any], Any], data: bytes | msgspec.Raw) -> Any:
+    value = decode(data)
+    for _, part in parts_in(value):
+        kind = kind_of(part.__class__)
+        if kind and kind.needs_defaults:
+            kind.set_defaults(part)
+    return value
+
+
 def _is_as_stored(read: Any, data: bytes | msgspec.Raw) -> bool:
     """False says nothing. A record may have got further attributes since it was stored."""
     again = encode_unchecked(read)
@@ -134,6 +143,8 @@ class ValueCodec:
         except (TypeError, NameError) as error:
             raise SettingError(f"{name} has a type that cannot be stored: {error}") from None
         kinds = kinds_in(annotation)
+        if self._decode_at_once and any(kind.needs_defaults for kind in kinds):
+            self._decode_at_once = partial(_decode_with_defaults, self._decode_at_once)
         self.records: list[type] = [kind.cls for kind in kinds]
         """The classes of the records that a value may contain."""
         self.has_hooks = any(kind.has_hooks for kind in kinds)

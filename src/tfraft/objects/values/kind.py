@@ -40,6 +40,8 @@ class Kind:
     refuses_others = False
     reads_input = False
     """Whether a hook gets the whole JSON, and so may use keys that are no attributes."""
+    needs_defaults = False
+    """Whether `set_defaults` must follow each decoding, because msgspec does not understand them."""
     tag_field: str | None = None
     tag: object = None
     unstored_names: Collection[str] = ()

@@ -46,6 +46,11 @@ def model_kind(cls: Any) -> "Model | None":
     return Model(cls) if hasattr(cls, "__pydantic_validator__") and hasattr(cls, "model_validate_json") else None
 
 
+def is_field_info(default: object) -> bool:
+    """Whether the default of a dataclass is a `Field(…)`, which has a `default_factory` or no default at all."""
+    return type(default).__name__ == "FieldInfo" and type(default).__module__.startswith("pydantic")
+
+
 def check_pydantic(cls: type) -> None:
     """Raises TypeError if this is a model of a version that is not supported."""
     modules = {base.__module__ for base in cls.__mro__ if base.__name__ == "BaseModel"}

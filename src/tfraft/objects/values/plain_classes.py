@@ -6,6 +6,7 @@ from functools import partial
 from typing import Any
 
 from tfraft.objects.values.kind import Kind
+from tfraft.objects.values.models import is_field_info
 
 
 def plain_kind(cls: Any) -> Kind | None:
@@ -24,16 +25,33 @@ class _Dataclass(Kind):
         for field in fields:
             if field.default_factory is not dataclasses.MISSING:
                 self.factories[field.name] = field.default_factory
+            elif is_field_info(field.default):
+                self._add_field_info(field.name, field.default)
             elif field.default is not dataclasses.MISSING:
                 self.defaults[field.name] = field.default
         if _has_generated_equality(cls):
             self.compared_names = tuple(field.name for field in fields if field.compare)
 
+    def _add_field_info(self, name: str, info: Any) -> None:
+        self.needs_defaults = True
+        if info.default_factory:
+            self.factories[name] = info.default_factory
+        elif not info.is_required():
+            self.defaults[name] = info.default
+
     def set_defaults(self, record: Any) -> None:
         """msgspec leaves a missing attribute to the class, and then omits it from the JSON."""
         for field in dataclasses.fields(record):
             if field.init:
-                self.set_attribute(record, field.name, getattr(record, field.name))
+                value = getattr(record, field.name)
+                self.set_attribute(record, field.name, self._default(field.name) if is_field_info(value) else value)
+
+    def _default(self, name: str) -> Any:
+        if name in self.factories:
+            return self.factories[name]()
+        if name not in self.defaults:
+            raise ValueError(f"Object missing required field `{name}`")
+        return self.defaults[name]
 
 
 class _AttrsClass(Kind):

@@ -200,6 +200,15 @@ class Renaming:
         return msgspec.json.encode(walk.translated(msgspec.Raw(data), self._root, "$", "python")), walk.classes
 
 
+def old_aliases_in(annotation: Any) -> dict[str, str]:
+    """The aliases with which release 0.3.0 may have stored attributes of this type, each with its stored name."""
+    aliases: dict[str, str] = {}
+    for model in _models_with_aliases(annotation):
+        for cls in model.aliases:
+            aliases |= {one.alias: one.stored for one in _keys_of(cls, model).values() if one.alias != one.stored}
+    return aliases
+
+
 def _expects_aliases(kind: object) -> bool:
     return isinstance(kind, Model) and kind.expects_aliases
 

@@ -47,9 +47,13 @@ def shape_of(root: str, annotation: Any) -> Shape:
     return shape
 
 
-def annotation_at(root: str, annotation: Any, path: str) -> Any:
-    """The declared type of the attribute with this path in the `shape_of` a type."""
-    return next(unwrapped(part)[0] for found, part, _ in _places_in(root, annotation) if found == path)
+def declaration_at(root: str, annotation: Any, path: str) -> tuple[str, Any]:
+    """The name in Python and the type of the attribute with this path in a shape. The root has no name."""
+    wrapped, outer = next((part, outer) for found, part, outer in _places_in(root, annotation) if found == path)
+    label = path.rpartition(".")[2]
+    renamed = renamed_among(attribute_types(outer[-1])) if outer else {"": label}
+    name = next((name for name, other in renamed.items() if other == label), label)
+    return name, unwrapped(wrapped)[0]
 
 
 def _places_in(root: str, annotation: Any) -> Iterator[tuple[str, Any, tuple[Any, ...]]]:
