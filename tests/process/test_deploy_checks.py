@@ -28,9 +28,7 @@ def test_failing_migration_is_reported_before_and_during_a_deploy(tmp_path):
 
         third.end()
         site.serve("n3", CALM, "--objects", NEW)
-        eventually(
-            lambda: "migration of Shop pending on n3" in site.tf_raft("status", at="n1").stdout, "n3 to catch up"
-        )
+        eventually(lambda: "Shop pending on n3" in site.tf_raft("status", at="n1").stdout, "n3 to catch up")
         with new.connect(site.address("n1"), timeout_s=DEADLINE_S) as shop, pytest.raises(ValueError, match="int"):
             shop.fill.blocking(water="0")
 

@@ -187,7 +187,8 @@ def _check_fields(
         name = own.stored_name
         check = _check_field(declared, own, database, comparison.of_field(name), has_data=name in sizes)
         if check.verdict is Verdict.SAFE:
-            check = replace(check, detail=_describe_sizes(sizes_before.get(name, 0), sizes.get(name, 0)) + check.detail)
+            amount = _describe_sizes(sizes_before.get(name, 0), sizes.get(name, 0))
+            check = replace(check, detail=amount + check.detail)
         checks.append(check)
     own_names = {own.stored_name for own in declared.fields.values()}
     for name in sorted((sizes.keys() | sizes_before.keys()) - own_names):

@@ -160,7 +160,7 @@ def _new_records(added: list[str], written: Shape, old: Shape, new: Shape) -> It
             is_any = not kinds - {f"{place}:NoneType"}
             has_lost_values = "key" in _kinds_at(old, place) and not kinds.issubset(new)
             if is_any or has_lost_values:
-                yield place, f"{place} may have dicts, but the other version of the class would take them for records"
+                yield place, f"{place} has no records, but the other version of the class would read records there"
 
 
 def _twins_of(attributes: set[str], shape: Shape, place: str) -> list[str]:
