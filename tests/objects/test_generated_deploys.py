@@ -183,7 +183,7 @@ class Deploys:
 
 
 def test_each_call_has_the_result_of_plain_python_or_is_refused():
-    outcomes = sum((Deploys(seed).run() for seed in range(16)), Counter())
+    outcomes = sum((Deploys(seed).run() for seed in range(30)), Counter())
     assert outcomes["done"] > outcomes["refused"] > outcomes["moves"] > 0
     assert outcomes["repeated"] > 0
 

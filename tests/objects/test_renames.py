@@ -227,6 +227,13 @@ def test_a_field_that_an_earlier_release_has_left_behind_is_no_obstacle():
     assert Holder({"balance": int}, older=old, balance=0).look(lambda self: self.balance) == 0
 
 
+def test_a_query_leaves_the_data_of_an_earlier_release_as_they_are():
+    old = holding(credits=60)
+    old.run("HDEL", "tf-raft:object:Holder", "$shapes")
+    Holder({"credits": int}, older=old).look(lambda self: self.credits)
+    assert old.run("HEXISTS", "tf-raft:object:Holder", "$shapes") == b":0\r\n"
+
+
 def test_two_fields_cannot_have_one_stored_name():
     with pytest.raises(SettingError, match="would both be stored as credits"):
         Holder({"credits": int, "balance": Annotated[int, StoredAs("credits")]})
@@ -310,7 +317,7 @@ def test_an_alias_under_which_an_earlier_release_may_have_stored_a_value_cannot_
     aliased = pydantic.create_model("Account", credit_limit=(int, pydantic.Field(0, alias="creditLimit")))
     old = Holder({"x": aliased})
     old.run("HSET", "tf-raft:object:Holder", "$schema", "1", "x", '{"creditLimit":500}')
-    assert old.look(lambda self: self.x.credit_limit) == 500
+    assert old.change(lambda self: self.x.credit_limit) == 500
     with pytest.raises(TypeMismatch, match="alias creditLimit, which credit_limit no longer has"):
         Holder({"x": RECORDS[1]("credit_limit", int)}, older=old).look(lambda self: self.x)
 

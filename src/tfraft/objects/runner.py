@@ -31,6 +31,7 @@ from tfraft.objects.calls import PROBE
 from tfraft.objects.definition import MethodSignature, ObjectType, ReplicatedBase, type_of
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.needs import Needs, schema_of
+from tfraft.objects.deploys.stored_data import compare_with_data
 from tfraft.objects.fields.hashes import Keyspace
 from tfraft.objects.fields.pending import PendingWrites, Writes
 from tfraft.objects.fields.state import ObjectState
@@ -39,6 +40,7 @@ from tfraft.objects.fields.stored_shapes import (
     SHAPES,
     are_settled,
     has_data,
+    shapes_in,
     stored_schema,
     stored_shapes,
     updated,
@@ -158,7 +160,7 @@ class MethodRunner:
         for (name, outcome), count in self._calls.items():
             yield "object_calls_total", {"object": name.decode(), "outcome": outcome}, count
 
-    def shape_writes(self, declared: ObjectType, database: Keyspace) -> Writes:
+    def shape_writes(self, declared: ObjectType, database: Keyspace, *, is_command: bool = False) -> Writes:
         """The command, if any, that notes that this class serves the data, and forgets what it has removed. From then
         on, a leader with this class need not ask the other servers. Raises CommandFailed or TypeMismatch."""
         name = declared.name.encode()
@@ -167,6 +169,8 @@ class MethodRunner:
             return []
         if not self.needs.check_data(database, declared):
             return []
+        if not (is_command or shapes_in(shapes).declared or compare_with_data(declared, database).missing):
+            return []  # Opening or reading the data of an earlier release leaves them as they are.
         new_shapes = updated(declared, shapes, partial(has_data, database, declared), changed=())
         return [] if new_shapes == shapes else [[b"HSET", PREFIX + name, SHAPES, new_shapes]]
 
@@ -286,10 +290,11 @@ class MethodCall:
         state = ObjectState(self.database, self.declared, is_query=not self.method.writes)
         if 0 < state.schema < self.declared.schema:
             state = self._after(self._migrated(may_write, state.schema))
-        elif state.outdated_fields and (writes := self.runner.shape_writes(self.declared, self.database)):
-            if may_write:
+        elif state.outdated_fields:
+            writes = self.runner.shape_writes(self.declared, self.database, is_command=may_write)
+            if writes and may_write:
                 state = self._after(writes)
-            elif self.runner.is_leader() and _could_be_a_command(self.args):
+            elif writes and self.runner.is_leader() and _could_be_a_command(self.args):
                 raise CommandFailed(f"UNSTORED the shapes of {self.declared.name} are not stored yet".encode())
         # A command that frees space must pass during a shortage, so it is not refused for the defaults.
         if may_write and state.lacks_defaults():

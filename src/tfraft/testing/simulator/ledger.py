@@ -71,10 +71,11 @@ def transfer_of_old_class(amount: int) -> tuple[Words, ...]:
     return (b"HSET", key, b"$schema", b"1"), (b"HINCRBY", key, b"moved", b"%d" % amount)
 
 
-def transfer_of_old_release(amount: int) -> tuple[Words, ...]:
-    """Commands with the effect of a transfer by a leader that stores no shapes. The next call or tick stores them."""
+def transfer_of_other_class(amount: int) -> tuple[Words, ...]:
+    """Commands with the effect of a transfer by a class with one field. The next call or tick stores its own shapes."""
     key = PREFIX + b"SimulatedLedger"
-    return (b"HDEL", key, SHAPES), (b"HINCRBY", key, b"moved", b"%d" % amount)
+    shapes = b'{"declared":{"moved":[]},"named_by_migrate":["accounts","moved"]}'
+    return (b"HSET", key, SHAPES, shapes), (b"HINCRBY", key, b"moved", b"%d" % amount)
 
 
 def rebook(source: str, target: str, amount: int) -> Words:

@@ -22,7 +22,7 @@ from tfraft.testing.simulator.ledger import (
     rebook,
     transfer,
     transfer_of_old_class,
-    transfer_of_old_release,
+    transfer_of_other_class,
 )
 from tfraft.testing.simulator.plan import Workload
 from tfraft.testing.simulator.random_streams import Draw, pick
@@ -190,7 +190,7 @@ def _as_method(draw: Draw, operation: ClientOperation) -> ClientOperation:
     if (kind := draw()) > 0.9:
         return replace(operation, scripts=transfer_of_old_class(amount))
     if kind > 0.85:
-        return replace(operation, scripts=transfer_of_old_release(amount))
+        return replace(operation, scripts=transfer_of_other_class(amount))
     failing = [transfer(*accounts, amount, fails=True)] if kind < 0.2 else []
     if draw() < 0.5:
         return replace(operation, scripts=(*failing, transfer(*accounts, amount)))
