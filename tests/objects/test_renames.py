@@ -112,6 +112,21 @@ def test_attributes_of_different_members_of_a_union_are_unrelated():
     assert verdict(old, union([("fee", int)], [("price", int)])) is Change.AMBIGUOUS
 
 
+@pytest.mark.parametrize(
+    "wrap",
+    [
+        lambda cat: (list[cat], tuple[cat]),
+        lambda cat: (list[cat], pydantic.RootModel[list[cat]]),
+        lambda cat: (cat, cat | make_dataclass("Dog", [("lives", int), ("owner", str)])),
+        lambda cat: (cat | make_dataclass("Dog", [("age", int)]), cat),
+    ],
+)
+def test_a_record_is_found_by_its_class_if_the_type_around_it_changes_too(wrap):
+    old = make_dataclass("Cat", [("lives", int, 0)])
+    new = make_dataclass("Cat", [("age", int, 0)])
+    assert verdict(wrap(old)[0], wrap(new)[1]) is Change.AMBIGUOUS
+
+
 def test_the_rule_applies_to_a_typed_dict():
     assert verdict(TypedDict("Item", {"old": int}), TypedDict("Item", {"new": int})) is Change.AMBIGUOUS
 

@@ -12,8 +12,9 @@ shapes (see `values/shapes.py`).
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from enum import Enum
+from itertools import product
 from typing import Final
 
 from tfraft.objects.values.shapes import Shape, root_of
@@ -104,7 +105,7 @@ def compare(written: Shape, reader: Shape, writer: Shape | None = None, *, is_co
     conflicts = dict(_conflicts(written, reader))
     if writer:
         conflicts |= dict(_new_records(added, written, known, reader))
-    renames = dict(_possible_renames(missing, added, known, reader, is_converted))
+    renames = dict(_possible_renames(written, known, reader, is_converted))
     return Comparison(missing, added, conflicts, renames)
 
 
@@ -155,12 +156,13 @@ def _conflicts(written: Shape, reader: Shape) -> Iterator[tuple[str, str]]:
 def _new_records(added: list[str], written: Shape, old: Shape, new: Shape) -> Iterator[tuple[str, str]]:
     """The places where a record would read a dict, and replace the keys that it does not have with defaults."""
     for place in _attributes_by_place(added):
-        if place in written and not _below(old, place):
-            kinds = {path for path in old if path.startswith((f"{place}:", f"{place}="))} - {f"{place}:list"}
-            is_any = not kinds - {f"{place}:NoneType"}
-            has_lost_values = "key" in _kinds_at(old, place) and not kinds.issubset(new)
-            if is_any or has_lost_values:
-                yield place, f"{place} has no records, but the other version of the class would read records there"
+        if place not in written or _below(old, place):
+            continue
+        kinds = _kinds_at(old, place)
+        is_any = kinds.issubset(_COLLECTIONS)
+        is_changed_dict = "key" in kinds and not kinds.issubset(_kinds_at(new, place))
+        if is_any or is_changed_dict:
+            yield place, f"{place} has no records, but the other version of the class would read records there"
 
 
 def _twins_of(attributes: set[str], shape: Shape, place: str) -> list[str]:
@@ -176,34 +178,61 @@ def _below(shape: Shape, place: str) -> set[str]:
 # --- Attributes that may have been renamed ---
 
 
-def _possible_renames(
-    missing: Shape, added: list[str], old: Shape, new: Shape, is_converted: bool
-) -> Iterator[tuple[str, list[str]]]:
+def _possible_renames(written: Shape, old: Shape, new: Shape, is_converted: bool) -> Iterator[tuple[str, list[str]]]:
     """The path of a new attribute, and those of the lost ones that it may stand for."""
-    lost = _attributes_by_place([path for path in missing if path not in new])
-    gained = _attributes_by_place(added)
-    # The members of a union are compared by their own paths. Those of the union mix the attributes of all.
-    unions = _unions_in(old) & _unions_in(new)
-    for place in sorted(lost.keys() & gained.keys()):
-        if any(f"{place}.".startswith(f"{union}.") for union in unions):
-            continue
-        for path in gained[place]:
-            candidates = [one for one in lost[place] if _may_be_renamed(one, old, path, new, is_converted)]
+    old_attributes = _attributes_by_place(old)
+    new_attributes = _attributes_by_place(new)
+    for old_place, new_place in _same_records(old, new):
+        before = old_attributes[old_place]
+        after = new_attributes[new_place]
+        lost = [path for name, path in before.items() if name not in after and path in written]
+        gained = [path for name, path in after.items() if name not in before]
+        for path in gained:
+            candidates = [one for one in lost if _may_be_renamed(one, old, path, new, is_converted)]
             if candidates:
                 yield path, candidates
 
 
-def _attributes_by_place(paths: list[str]) -> dict[str, list[str]]:
-    attributes = defaultdict(list)
+def _same_records(old: Shape, new: Shape) -> Iterator[tuple[str, str]]:
+    """The old and the new place of each record: the same place, or another one that has its class in that field."""
+    # The members of a union are compared by their own paths. Those of the union mix the attributes of all.
+    unions = _unions_in(old) & _unions_in(new)
+    for place in _attributes_by_place(old):
+        if not _is_in_any(place, unions):
+            yield place, place
+    new_classes = _classes_in(new)
+    for key, old_places in _classes_in(old).items():
+        new_places = new_classes.get(key, set())
+        yield from product(sorted(old_places - new_places), sorted(new_places - old_places))
+
+
+def _classes_in(shape: Shape) -> dict[tuple[str, str], set[str]]:
+    """The places of the records, by their field and the name of their class."""
+    unions = _unions_in(shape)
+    places = defaultdict(set)
+    for path in filter(_is_remark, shape):
+        place, _, name = path.partition("#")
+        if name and not _is_in_any(place, unions):
+            places[root_of(place), name].add(place)
+    return places
+
+
+def _attributes_by_place(paths: Iterable[str]) -> defaultdict[str, dict[str, str]]:
+    """For each record, the paths of its attributes by name."""
+    attributes: defaultdict[str, dict[str, str]] = defaultdict(dict)
     for path in paths:
         place, name = _split(path)
         if can_be_dropped(path) and not re.search(r"[|\[*]", name):
-            attributes[place].append(path)
+            attributes[place][name] = path
     return attributes
 
 
 def _unions_in(shape: Shape) -> set[str]:
     return {path.rpartition("|")[0] for path in shape if "|" in path and can_be_dropped(path)}
+
+
+def _is_in_any(place: str, unions: set[str]) -> bool:
+    return any(f"{place}.".startswith(f"{union}.") for union in unions)
 
 
 def _may_be_renamed(old_path: str, old: Shape, new_path: str, new: Shape, is_converted: bool) -> bool:
@@ -243,7 +272,7 @@ def _fit(some: set[str], others: set[str]) -> bool:
     if not some or not others:
         return True
     collections = [{_COLLECTIONS[kind] for kind in kinds if kind in _COLLECTIONS} for kinds in (some, others)]
-    if collections[0] != collections[1] and collections[0].isdisjoint(collections[1]):
+    if any(collections) and not set.intersection(*collections):
         return False
     some = some - _COLLECTIONS.keys()
     others = others - _COLLECTIONS.keys()
