@@ -77,9 +77,9 @@ def test_only_methods_that_free_space_pass_during_a_shortage():
 
 
 def test_a_method_that_writes_too_much_changes_nothing():
-    leader = leader_with_bank(script_effect_bytes=900)
-    reply = leader.run("EVALMETHOD", "Bank", "deposit", f'{{"account": "{"x" * 900}", "amount": 1}}')
-    assert reply.startswith(b"-ERR the method was stopped, and has changed nothing: it writes more than 900 bytes")
+    leader = leader_with_bank(script_effect_bytes=300)
+    reply = leader.run("EVALMETHOD", "Bank", "deposit", f'{{"account": "{"x" * 300}", "amount": 1}}')
+    assert reply.startswith(b"-ERR the method was stopped, and has changed nothing: it writes more than 300 bytes")
     assert leader.store.query(BALANCES).endswith(b'{"ada":100}\r\n')
 
 

@@ -40,6 +40,7 @@ from tfraft.objects.fields.stored_shapes import (
     SHAPES,
     are_settled,
     has_data,
+    shape_bytes_in,
     shapes_in,
     stored_schema,
     stored_shapes,
@@ -147,8 +148,8 @@ class MethodRunner:
             self._calls[args[1] if args[1] in self.types else b"", outcome] += 1
         commands = [*map(codec.encode, writes)]
         if self._effect_bytes is not None and sum(map(len, commands)) > self._effect_bytes:
-            own = commands[0 if call is None else call.writes_of_migration :]  # A migration has the limit for itself.
-            if sum(map(len, own)) > self._effect_bytes:
+            first = 0 if call is None else call.writes_of_migration  # A migration has the limit for itself.
+            if sum(map(len, commands[first:])) - shape_bytes_in(writes[first:]) > self._effect_bytes:
                 raise ScriptStopped(f"it writes more than {self._effect_bytes:,} bytes (script_effect_bytes)")
         return reply, writes, commands
 

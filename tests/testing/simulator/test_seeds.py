@@ -81,6 +81,7 @@ def test_campaign_violates_no_property(first: int) -> None:
         pytest.param(119_705, id="the transfer of a lost snapshot was never restarted"),
         pytest.param(116_674, id="a snapshot was stored before the log was restarted after it"),
         pytest.param(106_031, id="a leader lost its quorum together with a disk"),
+        pytest.param(6_700_074, id="the stored shapes counted towards the limit of a migration"),
     ],
 )
 def test_seeds_that_once_failed_pass(seed: int) -> None:

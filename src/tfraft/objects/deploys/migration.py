@@ -20,6 +20,7 @@ from tfraft.objects.deploys.stored_data import check_old_name, check_old_type, c
 from tfraft.objects.fields.hashes import Keyspace
 from tfraft.objects.fields.pending import Writes
 from tfraft.objects.fields.state import ObjectState
+from tfraft.objects.fields.stored_shapes import shape_bytes_in
 from tfraft.objects.raised import encode_error
 from tfraft.objects.user_code import Overdue, UserCode
 from tfraft.store import codec
@@ -161,7 +162,7 @@ def excess_of(writes: Writes, effect_bytes: int) -> str:
     """Says which limit of one entry these writes exceed, if any."""
     commands = [*map(codec.encode, writes)]
     size_bytes = sum(map(len, commands))
-    if size_bytes > effect_bytes:
+    if size_bytes > effect_bytes and size_bytes - shape_bytes_in(writes) > effect_bytes:
         return f"it writes more than {effect_bytes:,} bytes (script_effect_bytes)"
     if size_bytes > MAX_COMPRESSED_BYTES and len(compressed.compress(commands)) > MAX_COMPRESSED_BYTES:
         return f"its writes have more than {MAX_COMPRESSED_BYTES:,} bytes after compression, which is a fixed limit"

@@ -71,6 +71,16 @@ def has_data(database: Keyspace, declared: ObjectType, name: str) -> bool:
     return is_single or database.get(b"%b:%b" % (key, name.encode())) is not None
 
 
+def shape_bytes_in(writes: list[list[bytes]]) -> int:
+    """The size of the shapes in these commands. They do not count towards the limit of a method or a migration."""
+    size_bytes = 0
+    for name, key, *words in writes:
+        if name == b"HSET" and b":" not in key.removeprefix(PREFIX):
+            members = dict(zip(words[::2], words[1::2], strict=True))
+            size_bytes += len(members.get(SHAPES, b""))
+    return size_bytes
+
+
 @lru_cache(64)
 def shapes_in(data: bytes) -> StoredShapes:
     """Do not change the result. Raises TypeMismatch."""
