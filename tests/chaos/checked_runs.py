@@ -27,7 +27,8 @@ def checked_run(plan: ChaosPlan, directory: Path, scenario: Scenario, least_oper
 
     with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
         result = runner.run(run_scenario(plan, directory, with_enough_operations))
-    assert [*result.broken, *linearizability_errors(result.operations)] == []
+    errors = [*result.broken, *linearizability_errors(result.operations)]
+    assert not errors, errors
     assert result.answered.total() >= least_operations
     return result
 

@@ -10,6 +10,7 @@ import pytest
 
 from tests.chaos.checked_runs import SMALL, answered, checked_run, short_and_long
 from tests.support.recorder import DEADLINE_S
+from tests.support.server_processes import CALM
 from tfraft.core.config import RaftConfig
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster, wait_until
 from tfraft.testing.chaos.damage_faults import Damage, flip_bit, truncate
@@ -144,7 +145,7 @@ def test_follower_without_memory_for_an_entry_stops(tmp_path: Path) -> None:
             assert "needs a restart: MemoryError()" in server.last_log_line()
             await cluster.restart([follower])
 
-    checked_run(ChaosPlan(clients=2), tmp_path, scenario, least_operations=1)
+    checked_run(ChaosPlan(clients=2, options=(CALM,)), tmp_path, scenario, least_operations=1)
 
 
 def resident_bytes(pid: int) -> int:
