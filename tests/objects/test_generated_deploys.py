@@ -2,6 +2,7 @@
 
 from collections import Counter
 from copy import deepcopy
+from itertools import pairwise
 from random import Random
 
 import pytest
@@ -10,7 +11,7 @@ from tests.objects.generated_classes import SHELVES, first_version, next_version
 from tests.objects.hosts import Hosts
 from tfraft import Refused, ResultUnknown, TypeMismatch
 
-UNKNOWN = object()
+UNKNOWN = "any value of a factory"
 
 
 class Deploys:
@@ -111,7 +112,7 @@ class Deploys:
                 if must_pass:
                     raise
             except KeyError:  # A migration lacks a member.
-                assert not self.keeps_members(self.current)
+                assert not all(map(self.keeps_members, versions))
         assert self.hosts.moves <= 3
         self.outcomes["moves"] += self.hosts.moves
 
@@ -164,7 +165,8 @@ class Deploys:
             item = self.hosts.caller(version.cls).once(number + 1).pay.blocking(0, **defaults)
         except ResultUnknown:
             has_other_members = len({earlier.members for earlier in self.history}) > 1
-            assert has_other_members or not all(earlier.is_seamless for earlier in self.history[1:])
+            has_lost_a_slot = any(old.identities - new.identities for old, new in pairwise(self.history))
+            assert has_other_members or has_lost_a_slot or not all(earlier.is_seamless for earlier in self.history[1:])
         else:
             self.compare(version, item, self.payments[number], is_stored=False)
             self.outcomes["repeated"] += 1
@@ -186,6 +188,10 @@ def test_each_call_has_the_result_of_plain_python_or_is_refused():
     outcomes = sum((Deploys(seed).run() for seed in range(30)), Counter())
     assert outcomes["done"] > outcomes["refused"] > outcomes["moves"] > 0
     assert outcomes["repeated"] > 0
+
+
+def test_a_key_is_not_misread_by_a_caller_whose_version_is_neither_that_of_the_result_nor_that_of_the_leader():
+    Deploys(2151).run()
 
 
 @pytest.mark.campaign

@@ -11,10 +11,10 @@ import msgspec
 from tfraft.errors import CommandError, ResultUnknown, TypeMismatch
 from tfraft.objects.arguments import extras_in, given_in
 from tfraft.objects.definition import RESULT, MethodSignature
-from tfraft.objects.deploys.comparison import compare
+from tfraft.objects.deploys.comparison import can_be_dropped, compare
 from tfraft.objects.values.codec import SEPARATOR, encode_unchecked
 from tfraft.objects.values.losses import differences
-from tfraft.objects.values.shapes import part_of
+from tfraft.objects.values.shapes import Shape, part_of
 from tfraft.store import codec
 
 
@@ -38,19 +38,25 @@ def earlier_result(method: MethodSignature, key: bytes, outcome: bytes, encoded:
     if conflict := compare(written, method.result_shape).conflict:
         raise ResultUnknown(f"the method was executed earlier, and in its result, {conflict}")
     if method.has_records:
-        _check_attributes(method, result)
+        _check_attributes(method, result, extras_in(encoded).shape or method.result_shape)
     return result
 
 
-def _check_attributes(method: MethodSignature, result: bytes) -> None:
-    """The types of the attributes are not remembered, so each new one may stand for a lost one."""
+def _check_attributes(method: MethodSignature, result: bytes, theirs: Shape) -> None:
+    """The types of the attributes are not remembered, so each new one may stand for a lost one.
+
+    `theirs` is the caller's shape, whose version may be neither that of the result nor that of this server."""
+    unknown_here = [path for path in theirs if can_be_dropped(path) and path not in method.result_shape]
     with suppress(TypeMismatch):  # The caller will get that error, unless its own version can read the result.
         value = method.result.unpack(result)
         for dropped, defaulted in differences(msgspec.json.decode(result.partition(SEPARATOR)[0]), value, RESULT):
-            if dropped and defaulted:
-                raise ResultUnknown(
-                    f"the method was executed earlier, but its result has {dropped[0]} instead of {defaulted[0]}"
-                )
+            lost = [path for path in dropped if path not in theirs]
+            if not lost:
+                continue
+            place = lost[0].rpartition(".")[0]
+            gained = [path for path in unknown_here if path.rpartition(".")[0] == place and path not in dropped]
+            for path in defaulted + gained:
+                raise ResultUnknown(f"the method was executed earlier, but its result has {lost[0]} instead of {path}")
 
 
 def _are_same_arguments(method: MethodSignature, earlier: bytes, encoded: bytes) -> bool:
