@@ -57,7 +57,10 @@ class Report:
 
     `seeds` is the number of random clusters that have passed. They are only tried if all scenes have passed.
     `broken_rules` has each rule that any run has broken, once, beginning with that of `failure`. If that one
-    does not violate safety, `unsafe_failure` may have another that does."""
+    does not violate safety, `unsafe_failure` may have another that does.
+
+    Only for a whole node: `searched` is the number of runs of the search for failures. `not_shown` has "log" and
+    "vote" if the node must have had them, but has never shown them."""
 
     passed: list[str]
     failed: list[str]
@@ -67,6 +70,8 @@ class Report:
     broken_rules: tuple[Rule, ...] = ()
     unsafe_failure: FailedRun | None = None
     cost: WriteCost | None = None
+    searched: int = 0
+    not_shown: tuple[str, ...] = ()
 
     @property
     def is_unsafe(self) -> bool:
@@ -75,12 +80,12 @@ class Report:
 
     @property
     def grade(self) -> int:
-        """From 0 to 100: the share of scenes that passed, where all random clusters together count as one more.
+        """From 0 to 100: the share of scenes that passed, where all other runs together count as one more.
 
         An unsafe file gets 0, because it must not outscore a safe one, however incomplete that is."""
         if self.is_unsafe:
             return 0
-        all_seeds = not self.failed and self.seeds == self.wanted_seeds
+        all_seeds = not self.failed and self.seeds == self.wanted_seeds and self.failure is None
         return 100 * (len(self.passed) + all_seeds) // (len(self.passed) + len(self.failed) + 1)
 
 

@@ -269,7 +269,8 @@ class RecordedProgram:
             self._writer.add_failure(broken.mistake)
             raise
         shown = _packed_log(turn.shown) if turn.shown else ()
-        self._writer.add(function, list(map(self._without_content, turn.effects)), turn.role, turn.term, *shown)
+        effects = list(map(self._without_content, turn.effects))
+        self._writer.add(function, effects, turn.role, turn.term, turn.voted_for, *shown)
         return turn
 
     def _without_content(self, effect: NodeEffect) -> NodeEffect:
@@ -294,13 +295,13 @@ class ReplayedProgram:
 
     def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
         """See `NodeProgram`."""
-        effects, role, term, *shown = self._reader.take(function)
+        effects, role, term, voted_for, *shown = self._reader.take(function)
         for effect in effects:
             if effect[0] == "answer":
                 msgspec.convert(effect[2], tuple[int | bool, int | bool | str | None])
             elif effect[0] != "timer":
                 effect[2] = Measured(int(effect[2]))
-        return NodeTurn(effects, role, term, _unpacked_log(*shown) if shown else None)
+        return NodeTurn(effects, role, term, _unpacked_log(*shown) if shown else None, voted_for)
 
 
 def _packed_log(shown: ShownLog) -> tuple[Any, ...]:

@@ -95,6 +95,7 @@ class _Output(msgspec.Struct, forbid_unknown_fields=True):
     log: msgspec.Raw = msgspec.Raw(b"null")
     commit_index: int | None = None
     snapshot_index: int | None = None
+    voted_for: str | msgspec.UnsetType | None = msgspec.UNSET
     state: msgspec.Raw = msgspec.Raw(b"null")
 
 
@@ -326,7 +327,15 @@ class CommandProgram:
             raise WrongUse(f"its id is {output.id}, not {self._events}: does each event get exactly one line?")
         process.state = output.state
         effects = [effect for action in output.actions or () if (effect := self._effect_of(process, action))]
-        return NodeTurn(_sorted_sends(effects), output.role, output.term, _changed_log(process, output))
+        shown = _changed_log(process, output)
+        return NodeTurn(_sorted_sends(effects), output.role, output.term, shown, self._shown_vote(output))
+
+    def _shown_vote(self, output: _Output) -> str | None:
+        if output.voted_for is msgspec.UNSET:
+            return None
+        if output.voted_for and output.voted_for not in self._servers:
+            raise WrongUse(f"`voted_for` is the name of a server or null, not {output.voted_for!r:.60}")
+        return output.voted_for or ""
 
     def _effect_of(
         self, process: _NodeProcess, action: _Send | _Reply | _Save | _SetTimer | _CancelTimer

@@ -38,12 +38,14 @@ class ShownLog:
 class NodeTurn:
     """What one call has done, in its order, and the role and term that the server claims afterwards.
 
-    `shown` is None if the log is the same as before, or if the server does not show it."""
+    `shown` is None if the log is the same as before, or if the server does not show it. `voted_for` is empty if the
+    server has not voted in this term, and None if it does not show its vote."""
 
     effects: list[NodeEffect]
     role: str
     term: int
     shown: ShownLog | None = None
+    voted_for: str | None = None
 
 
 def shown_log(entries: Any, commit_index: Any, snapshot_index: Any = 0) -> ShownLog:
@@ -155,7 +157,14 @@ class BareNode:
         ):
             given = f"{self.role!r:.40} and {self.current_term!r:.40}"
             raise WrongUse(f"me.role must be a string and me.current_term a whole number, not {given}")
-        return NodeTurn(effects, role.lower(), self.current_term, self.__changed_log())
+        return NodeTurn(effects, role.lower(), self.current_term, self.__changed_log(), self.__shown_vote())
+
+    def __shown_vote(self) -> str | None:
+        """The attribute is the student's own, so a value of another kind is no mistake. It only shows nothing."""
+        vote = vars(self).get("voted_for", False)
+        if vote is None:
+            return ""
+        return vote if type(vote) is str and (not vote or vote in self.__servers) else None
 
     def __changed_log(self) -> ShownLog | None:
         on_inspect = vars(self.__module).get("on_inspect")

@@ -15,7 +15,8 @@ from tfraft.course.final.advice import explained
 from tfraft.course.final.command import STARTS
 from tfraft.course.final.cost import write_cost
 from tfraft.course.final.failures import Failure, NodeRun, failures_of
-from tfraft.course.final.moves import PATIENCE_MS
+from tfraft.course.final.moves import PATIENCE_MS, DirectedNetwork
+from tfraft.course.final.network import Handled
 from tfraft.course.final.program import NodeProgram
 from tfraft.course.final.scenes import SCENES, NodeScene, random_play
 from tfraft.course.final.symptoms import (
@@ -25,6 +26,7 @@ from tfraft.course.final.symptoms import (
     Milestone,
 )
 from tfraft.course.printed import capturing
+from tfraft.course.server import LEADER
 from tfraft.course.student import HAS_FUNCTIONS, IS_PYTHON, Guarantee, Mistake, Rule
 
 _IMPATIENCE_MS: Final = 2_000
@@ -79,6 +81,8 @@ class NodeCheck:
         """The failure after which the program could not be called any more."""
         self._has_flooded = False
         self._never_compacts = False
+        self._shows: dict[str, bool] = {}
+        """Whether the node shows its "log" and its "vote", once it must have had them."""
 
     def play_all(
         self,
@@ -123,14 +127,15 @@ class NodeCheck:
         """The result so far. It takes a few more runs."""
         titles, first, failures = [scene.title for scene in self._scenes], self.first, self._in_order()
         cost = None if self._fatal else write_cost(self._program)
+        not_shown = tuple(sorted(what for what, is_shown in self._shows.items() if not is_shown))
         if first is None:
-            return Report(titles, [], self._seeds, self._seeds, None, cost=cost)
+            return Report(titles, [], self._seeds, self._seeds, None, cost=cost, not_shown=not_shown)
         failed, failure = titles if self._fatal else self._failed, self._explained(first)
         rules = tuple(dict.fromkeys((failure.mistake.rule, *(one.finding.rule for one in (first, *failures)))))
         unsafe = [one for one in failures if one.finding.rule.is_safety and not first.finding.rule.is_safety]
         hidden = explained(_clearest(unsafe)) if unsafe and failure.mistake.rule is not DISCARDS_MEMORY else None
         passed = [title for title in titles if title not in failed]
-        return Report(passed, failed, self._passed_seeds, self._seeds, failure, rules, hidden, cost)
+        return Report(passed, failed, self._passed_seeds, self._seeds, failure, rules, hidden, cost, not_shown=not_shown)
 
     def _in_order(self) -> list[Failure]:
         # In the order of the scenes, because one can be charged with a failure before it is played.
@@ -187,6 +192,7 @@ class NodeCheck:
             self._has_flooded |= FLOOD in world.findings
             self._never_compacts |= UNBOUNDED in world.findings and not world.findings[UNBOUNDED].advice
             self._is_mute &= not any(call.is_answered for call in world.calls)
+            self._note_shown(world)
             errors += None in world.findings
             for failure in (replace(one, run=run) for one in failures_of(scene, world)):
                 if self._fatal is None and failure.finding.error and failure.finding.error.is_fatal:
@@ -194,6 +200,21 @@ class NodeCheck:
                 if failure.finding.rule.is_safety or not is_decided:
                     self._charge(failure)
         return errors
+
+    def _note_shown(self, world: DirectedNetwork) -> None:
+        """A log that stays empty, or a vote that is never given, counts as not shown."""
+        if self._shows.get("log") and self._shows.get("vote"):
+            return
+        if any(call.is_answered for call in world.calls):
+            self._shows.setdefault("log", False)
+        for event in world.events:
+            if isinstance(event, Handled) and (turn := event.turn) is not None:
+                if turn.role == LEADER:
+                    self._shows.setdefault("vote", False)
+                if turn.voted_for and turn.voted_for != event.server:
+                    self._shows["vote"] = True
+                if turn.shown is not None and turn.shown.commit_index:
+                    self._shows["log"] = True
 
     def _charge(self, failure: Failure) -> None:
         scene, symptom = failure.scene, failure.finding.symptom
