@@ -10,8 +10,9 @@ from typing import Final
 from tfraft.course.check import SEEDS, OnResult, Report, check
 from tfraft.course.final.command import CommandProgram
 from tfraft.course.final.cost import COST_SCENES
+from tfraft.course.final.milestones import HINTS
 from tfraft.course.final.program import FileProgram, NodeProgram
-from tfraft.course.final.scenes import HINTS, NODE_SEEDS, SCENES, NodeScene
+from tfraft.course.final.scenes import NODE_SEEDS, SCENES, NodeScene
 from tfraft.course.final.snapshot_scenes import SNAPSHOT_SCENES
 from tfraft.course.final.verdict import check_node
 from tfraft.course.steps import STEPS, CourseStep, StepFiles
@@ -37,7 +38,10 @@ class FinalStep(StepFiles):
 AnyStep = CourseStep | FinalStep
 
 NODE: Final = FinalStep(
-    "node", "the whole server, on messages, timers and a disk, as clients see it (§6.3)", SCENES, HINTS
+    "node",
+    "the whole server, on messages, timers and a disk, as clients see it (§6.3)",
+    SCENES,
+    tuple(hint for _, hint in HINTS),
 )
 NODE_WITH_SNAPSHOTS: Final = replace(NODE, scenes=(*SCENES, *SNAPSHOT_SCENES, *COST_SCENES))
 SYLLABUS: Final[dict[str, AnyStep]] = {**STEPS, NODE.name: NODE}

@@ -1,4 +1,4 @@
-"""The scenes of the final step by milestone, its random runs, and its hints."""
+"""The scenes of the final step by milestone, and its random runs."""
 
 import random
 from collections.abc import Callable, Iterable, Sequence
@@ -403,19 +403,3 @@ _CLIENTS: Final = (
     NodeScene(Milestone.CLIENTS, "many faults follow each other", _variants(_random_run, product(range(1001, 1013)))),
 )
 SCENES: Final = (*_ELECTIONS, *_LOG, *_CRASHES, *_CLIENTS)
-
-
-HINTS: Final = (
-    "Work in the order of the milestones. Begin with two timers, one for elections and one for heartbeats, and with "
-    "messages that have a type and a term. Figure 3.1 (Figure 2 of the paper) lists their fields.",
-    "Handle terms once, for all messages: a higher term makes you a follower, and a reply of a lower term is ignored.",
-    "Restart the election timer in three cases only: you start an election, you grant a vote, or the leader of your "
-    "term sends entries. A leader that steps down needs a running timer, too.",
-    "An AppendEntries has the entries from next_index on, and the index and term of the entry before them. Let the "
-    "reply say up to which index it confirms: by the time it arrives, the leader's log may be longer.",
-    "Put the client, the number and the command into the entry, for reads as well. Answer when you apply the entry.",
-    "A request can be in the log twice. When you apply an entry, look up the last number of its client: execute only a "
-    "higher one, and answer the same one with the result that you remember.",
-    "Whenever the term, the vote or the log changes, save before the next send. After a restart the state is empty, "
-    "and is rebuilt when the entries are committed again.",
-)
