@@ -106,6 +106,8 @@ class Handled:
     turn: NodeTurn | None = None
     sent: list[Packet] = field(default_factory=list)
     printed: str = ""
+    timers: int = 0
+    """The number of timers that the server has afterwards."""
 
 
 class NodeNetwork:
@@ -346,6 +348,7 @@ class NodeNetwork:
             self._stop(name, "crashes after a send, before the save that follows it")
             return
         event.turn = turn
+        event.timers = len(host.timers)
         if packet and event.sent and turn.role == LEADER:
             self._echoes += [self.now_ms] * len(event.sent)
         is_new = turn.role != host.role or turn.term != host.term

@@ -154,16 +154,10 @@ class NodeCheck:
                 facts = f"{_KEEPS_MEMORY.facts}. The failure: {seen}"
                 return FailedRun(failure.scene.title, [], replace(_KEEPS_MEMORY, facts=facts))
             remark = _DOES_NOT_REPEAT
-        elif Milestone.LOG <= failure.milestone <= Milestone.SNAPSHOTS <= self._scenes[-1].milestone:
-            remark = "" if self._never_compacts else self._about_snapshots(failure)
+        elif Milestone.LOG <= failure.milestone < Milestone.SNAPSHOTS <= self._scenes[-1].milestone:
+            remark = "" if self._never_compacts else _MAYBE_A_SNAPSHOT
         run = explained(again or failure)
         return replace(run, mistake=replace(run.mistake, advice=f"{run.mistake.advice} {remark}".strip()))
-
-    def _about_snapshots(self, failure: Failure) -> str:
-        """A mistake in snapshots often shows first in a scene that aims at another one."""
-        failed = [one for one in self._scenes if one.milestone is Milestone.SNAPSHOTS and one.title in self._failed]
-        others = [f"“{one.title}” fails, too: {one.advice}" for one in failed if one is not failure.scene]
-        return " ".join([_MAYBE_A_SNAPSHOT] * (failure.milestone < Milestone.SNAPSHOTS) + others[:2])
 
     def _in_new_processes(self, failure: Failure) -> tuple[object, Failure | None]:
         """A fingerprint of the same run, and the same kind of failure if it has one."""
