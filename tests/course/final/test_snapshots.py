@@ -34,6 +34,8 @@ DESIGNS = {
     "group commit": edited(
         with_group_commit(WITH_SNAPSHOTS), "*state[:2], state[2][:]", "*state[:3], state[3][:], state[4]"
     ),
+    "separate saves": Path(__file__).with_name("node_with_separate_saves.py").read_text(),
+    "hidden state": Path(__file__).with_name("node_with_hidden_state.py").read_text(),
 }
 IS_NEW = "if end > me.applied:"
 SUFFIX = "if end >= me.base and term_at(me, end) == term else"
