@@ -1,5 +1,6 @@
 """Checks the file of a student: the scenes of the step, then random clusters. Explains the first failure."""
 
+import re
 import textwrap
 from collections.abc import Callable, Sequence
 from dataclasses import replace
@@ -24,6 +25,7 @@ MAX_LINES_AFTER: Final = 12
 _MAX_FAILURES: Final = 8
 """The number of failed runs after which the other runs of a scene are left out."""
 _WIDTH: Final = 100
+_LOOK_AT: Final = "Look at:   "
 
 
 @record
@@ -173,9 +175,25 @@ def explanation(failure: FailedRun, path: Path, width: int = _WIDTH) -> list[str
         lines += ["What this leads to:", *_shortened(failure.aftermath, MAX_LINES_AFTER)]
     if mistake.harm and mistake.harm != mistake.facts:
         lines += wrapped("Harm:      ", f"{mistake.harm}.", width)
-    lines += wrapped("Look at:   ", mistake.advice, width)
+    lines += advice_lines(mistake.advice, width)
     if failure.messages:
         lines += ["The last messages before the mistake:", *(f"  {line}"[: width + 20] for line in failure.messages)]
+    return lines
+
+
+def advice_lines(advice: str, width: int = _WIDTH) -> list[str]:
+    """Each question begins a line, and the rest of a long one is indented. A remark stays with the question before."""
+    items: list[str] = []
+    for sentence in re.split(r"(?<=[.?]) (?=[A-Z])", advice):
+        if items and not sentence.endswith("?"):
+            items[-1] += f" {sentence}"
+        else:
+            items.append(sentence)
+    lines: list[str] = []
+    for item in items:
+        label = " " * len(_LOOK_AT) if lines else _LOOK_AT
+        indent = " " * (len(_LOOK_AT) + 2)
+        lines += textwrap.wrap(item, width, initial_indent=label, subsequent_indent=indent, break_on_hyphens=False)
     return lines
 
 

@@ -129,7 +129,8 @@ def test_mistake_fails_in_a_scene(path, mistake, threshold):
 def test_snapshot_without_sessions_executes_a_request_twice(path):
     code = edited(WITH_SNAPSHOTS, *MISTAKES["no sessions in the snapshot"])
     _, mistake = next(mistakes_in(path, code, 20, SNAPSHOT_SCENES[3:4]))
-    assert (mistake.symptom, mistake.advice) == ("executed twice", SNAPSHOT_SCENES[3].advice)
+    assert mistake.symptom == "executed twice"
+    assert mistake.advice.startswith("Does a snapshot have the last number and result of each client?")
 
 
 def test_compacted_log_without_its_snapshot_index_is_told_to_show_that(path):

@@ -186,11 +186,11 @@ def test_advice_asks_about_the_code_that_is_wrong(path, changes, title, advice):
     assert advice in explained(next(failures_in(scene, FileProgram(path)))).mistake.advice
 
 
-def test_advice_begins_with_the_symptom_and_ends_with_the_scene(path):
+def test_advice_follows_the_symptom_and_not_the_scene(path):
     scene = next(scene for scene in SCENES if scene.title == "all servers crash")
     path.write_text(MISTAKES["the leader commits at once"])
     advice = explained(next(failures_in(scene, FileProgram(path)))).mistake.advice
-    assert advice == f"{EARLY_WRITE.advice} Also check what this scene aims at: {scene.advice}"
+    assert advice == EARLY_WRITE.advice
 
 
 def harm_in(mistake):

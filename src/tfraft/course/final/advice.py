@@ -4,29 +4,33 @@ from dataclasses import replace
 
 from tfraft.course.check import FailedRun
 from tfraft.course.final.failures import Failure
+from tfraft.course.final.network import Handled
+from tfraft.course.final.stalls import Stall, stall_of
 from tfraft.course.final.story import RunStory
 from tfraft.course.final.symptoms import (
-    COMMITS_DIFFER,
-    LEADER_LACKS_ENTRY,
-    LOGS_DIFFER,
+    ABOUT_SNAPSHOTS,
+    AFTER_A_RESTART,
     LOST_WRITE,
     OF_ONE_ROLE,
     OTHER_ENTRY,
-    SHOW_SNAPSHOT,
     STALE_READ,
-    UNBOUNDED,
     WITHOUT_A_FAULT,
     WRONG_ANSWER,
     Milestone,
 )
 from tfraft.course.student import Mistake
+from tfraft.trace.step import Step
 
 
 def explained(failure: Failure) -> FailedRun:
     """The failure with its story and advice."""
     mistake, title, first = mistake_of(failure), failure.scene.title, failure.cause or failure.finding
-    story = RunStory(failure.world, replace(failure.finding, moment=first.moment, origin=first.origin))
+    moment = first.moment
     sign = f"The first sign of the mistake: {first.facts}" if failure.cause else "The mistake begins with this request"
+    if stall := stall_of(failure.world, failure.finding):
+        moment = stall.moment
+        sign = stall.facts
+    story = RunStory(failure.world, replace(failure.finding, moment=moment, origin=first.origin))
     trace = story.trace(f"node: {title}", sign, f"{mistake.facts[:1].upper()}{mistake.facts[1:]}. {mistake.rule.text}")
     return FailedRun(title, story.sentences(), mistake, story.printed(), trace, messages=story.messages())
 
@@ -40,32 +44,48 @@ def mistake_of(failure: Failure) -> Mistake:
     facts = f"{finding.symptom.name}: {finding.facts}"
     if cause is not None and finding.symptom is not STALE_READ:
         facts += f". The first sign: {cause.facts}"
+    if stall := stall_of(failure.world, finding):
+        facts += f". {stall.facts}"
     result = f"{harm.symptom.name}: {harm.facts}" if harm and harm.symptom else ""
     if failure.is_of_later_milestone:
         facts += f". This counts against milestone {failure.milestone}, {failure.milestone.name.lower()}"
-    return Mistake(finding.rule, facts, harm=result, symptom=finding.symptom.name, advice=_advice(failure))
+    return Mistake(finding.rule, facts, harm=result, symptom=finding.symptom.name, advice=_advice(failure, stall))
 
 
-def _advice(failure: Failure) -> str:
-    symptom, scene, first = failure.finding.symptom, failure.scene, failure.cause or failure.finding
+def _advice(failure: Failure, stall: Stall | None) -> str:
+    """It depends on the symptom and on what has happened in the run, but not on what the scene aims at."""
+    first = failure.cause or failure.finding
+    assert first.symptom is not None
+    advice = stall.advice if stall and stall.advice else _about_raft(failure)
+    if first.symptom not in ABOUT_SNAPSHOTS or not _has_snapshots(failure):
+        return advice
+    about_snapshots = ABOUT_SNAPSHOTS[first.symptom]
+    if stall and stall.advice:
+        return advice if stall.last_timer else f"{advice} {about_snapshots}"
+    return f"{about_snapshots} {advice}"
+
+
+def _about_raft(failure: Failure) -> str:
+    symptom, first = failure.finding.symptom, failure.cause or failure.finding
     assert symptom is not None
     assert first.symptom is not None
     advice = first.advice or first.symptom.advice
-    if scene.milestone is Milestone.SNAPSHOTS and symptom is not UNBOUNDED:
-        return f"{scene.advice} {SHOW_SNAPSHOT}" if SHOW_SNAPSHOT in advice else scene.advice
     if advice in OF_ONE_ROLE:
         return advice
     is_about_an_entry = LOST_WRITE in (symptom, symptom.leads_to) or symptom is WRONG_ANSWER
     if is_about_an_entry and any(failure.world.calls[place].has_outlived_leader for place in first.calls):
         return OTHER_ENTRY
-    if first.symptom in (LOST_WRITE, WRONG_ANSWER) and not first.advice and failure.world.is_calm(first.end):
-        return WITHOUT_A_FAULT
-    # The scene's question is more precise, but comes last: a symptom has many causes, and a scene aims at only one.
-    is_aimed = scene.symptom in (symptom, symptom.leads_to) and failure.milestone is scene.milestone
-    if not (scene.symptom and scene.advice and is_aimed) or first.symptom in (
-        COMMITS_DIFFER,
-        LOGS_DIFFER,
-        LEADER_LACKS_ENTRY,
-    ):
+    if first.symptom not in (LOST_WRITE, WRONG_ANSWER) or first.advice:
         return advice
-    return f"{advice} Also check what this scene aims at: {scene.advice}"
+    if failure.world.is_calm(first.end):
+        return WITHOUT_A_FAULT
+    steps = [event for event in failure.world.events[: first.end] if isinstance(event, Step)]
+    has_restarted = any(step.action == "Restart" and step.t > 0 for step in steps)
+    return f"{advice} {AFTER_A_RESTART}" if has_restarted else advice
+
+
+def _has_snapshots(failure: Failure) -> bool:
+    """Runs of their milestone write until there are some. In others, only a shown log tells."""
+    turns = (event.turn for event in failure.world.events[: failure.finding.end] if isinstance(event, Handled))
+    shows_one = any(turn and turn.shown and turn.shown.snapshot_index for turn in turns)
+    return shows_one or failure.scene.milestone is Milestone.SNAPSHOTS

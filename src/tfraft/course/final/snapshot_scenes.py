@@ -273,73 +273,34 @@ def _random_faults(world: DirectedNetwork, seed: int) -> None:
     random_play(0, seed).plays[0](world)
 
 
-def _scene(title: str, advice: str, *plays: partial[None], size: int = 3) -> NodeScene:
-    return NodeScene(Milestone.SNAPSHOTS, title, plays, advice=advice, size=size)
+def _scene(title: str, *plays: partial[None], size: int = 3) -> NodeScene:
+    return NodeScene(Milestone.SNAPSHOTS, title, plays, size=size)
 
-
-_INDEXES: Final = "Does every use of an index subtract the number of discarded entries?"
 
 SNAPSHOT_SCENES: Final = (
-    _scene(
-        "the saved state stays bounded",
-        f"Does a snapshot end at the last applied entry, and keep its index and term? {_INDEXES}",
-        partial(_same_keys),
-    ),
-    _scene(
-        "servers restart from their snapshots",
-        "Is the snapshot a copy of the data at the last applied entry, which later writes do not change? Is it saved "
-        "together with the shorter log? Does a server that restarts go on with the entry after the snapshot?",
-        partial(_restarts),
-    ),
+    _scene("the saved state stays bounded", partial(_same_keys)),
+    _scene("servers restart from their snapshots", partial(_restarts)),
     _scene(
         "a follower needs a snapshot",
-        "Does the leader send its snapshot if it has discarded the next entry, and count the reply only up to the end "
-        "of that snapshot? Does the follower save it, take a copy as its data, and go on with the entry after it?",
         *(partial(_far_behind, more_writes=writes) for writes in (0, 2)),
         partial(_restart_after_an_install),
     ),
     _scene(
         "a request is sent again after a snapshot",
-        "Does the snapshot have the last number and result of each client? Are they restored after a restart, and "
-        "when a follower installs the leader's snapshot?",
         partial(_repeated_request, leader="s1", restarts=True),
         *(partial(_repeated_request, leader="s3", restarts=restarts) for restarts in (False, True)),
     ),
     _scene(
         "an old snapshot arrives late",
-        "Does a follower ignore a snapshot that ends at or before its commit index, and skip the entries of a request "
-        "that are in its own snapshot?",
         *(partial(_old_snapshot, has_newer=has_newer) for has_newer in (False, True)),
         partial(_overtaken_snapshot),
     ),
-    _scene(
-        "a snapshot ends before the log does",
-        "Does a server keep the entries after its own snapshot? Does a follower keep those after the leader's "
-        "snapshot if it has the last entry of that snapshot, with the same term, and discard its log otherwise?",
-        partial(_entries_after_the_snapshot),
-        partial(_conflict),
-    ),
-    _scene(
-        "an election follows a snapshot",
-        "Does the last index of a log count the discarded entries? Is the last term of an empty log that of the last "
-        "entry in the snapshot, also after a restart?",
-        *(partial(_stale_candidate, voter=voter) for voter in ("s1", "s2")),
-    ),
+    _scene("a snapshot ends before the log does", partial(_entries_after_the_snapshot), partial(_conflict)),
+    _scene("an election follows a snapshot", *(partial(_stale_candidate, voter=voter) for voter in ("s1", "s2"))),
     _scene(
         "a snapshot is taken in a later term",
-        "Is the term of a snapshot that of the last entry in it? The current term, and that of the last entry of the "
-        "log, can be higher.",
         *(partial(_in_a_later_term, is_behind=is_behind) for is_behind in (True, False)),
     ),
-    _scene(
-        "a follower passes a snapshot on",
-        "Does a follower keep the snapshot that it installs, unchanged by later writes, to send it when it leads?",
-        partial(_passed_on),
-        size=5,
-    ),
-    _scene(
-        "many faults surround a snapshot",
-        f"Does a snapshot have only committed entries, and the term of the last one? {_INDEXES}",
-        *(partial(_random_faults, seed=seed) for seed in range(2001, 2005)),
-    ),
+    _scene("a follower passes a snapshot on", partial(_passed_on), size=5),
+    _scene("many faults surround a snapshot", *(partial(_random_faults, seed=seed) for seed in range(2001, 2005))),
 )

@@ -89,11 +89,17 @@ LOST_IN_A_CRASH: Final = (
     "and restored at a start? Does a reply confirm only the entries up to the end of its request? Does a voter "
     "compare the last terms first, then the lengths, as numbers?"
 )
+AFTER_A_RESTART: Final = (
+    "Are the term, the vote and the log restored at a start? Are the data and the numbers of the clients both rebuilt "
+    "from the log, as far as a leader says that it is committed?"
+)
 STALE_READ: Final = Symptom(
     "stale read",
     Rule("A read shows every write that was confirmed before it was sent.", "§6.4", Guarantee.STATE_MACHINE_SAFETY),
     "Does a read go through the log? If not, the leader must first commit an entry of its own term, and hear from a "
-    "majority in reply to messages that it has sent after the read arrived.",
+    "majority of different servers, in reply to messages that it has sent after the read arrived. Does a new leader "
+    "reset what it knew in an earlier term? Does a follower leave reads to the leader, or else wait until it has "
+    "applied the leader's commit index?",
     Milestone.CLIENTS,
 )
 EXECUTED_TWICE: Final = Symptom(
@@ -142,8 +148,9 @@ WRONG_RESULT: Final = (
 TWO_LEADERS: Final = Symptom(
     "two leaders in one term",
     Rule("At most one server leads in each term.", "§3.4", Guarantee.ELECTION_SAFETY),
-    "Does a server give one vote in each term, also across a restart? Does a candidate count only granted votes of its "
-    "current term, each server once, and does it need more than half?",
+    "Does a server keep its vote until the term changes, also its own, and across a restart? Does only a candidate "
+    "count votes, and only granted ones of its current term? Does each server count once, and does a winner need more "
+    "than half? Does every message with a higher term make a server a follower, also a reply?",
 )
 EARLY_WRITE: Final = Symptom(
     "confirmed write can be lost",
@@ -231,24 +238,24 @@ OF_ONE_ROLE: Final = (FOLLOWER_COMMITS, OLD_TERM_COMMIT, MINORITY_COMMIT, LEADER
 NO_LEADER: Final = Symptom(
     "no leader",
     Rule("A majority of servers that can reach each other elects a leader.", "§3.4", Guarantee.PROGRESS),
-    "Elections start, but none is won. Are the timeouts random, is the vote free again in a new term, does an equally "
-    "complete log get the vote, and does the winner set its role?",
+    "Elections start, but none is won. Is the vote free again in a new term? Are the timeouts random? Does an equally "
+    "complete log get the vote? Does the winner set its role?",
 )
 NO_ELECTION: Final = (
-    "No election starts. Does every server that does not lead have a running election timer, and is that restarted "
+    "No election starts. Does every server that does not lead have a running election timer? Is that restarted "
     "only by an election, a granted vote, or the leader of the current term?"
 )
 UNSTABLE: Final = Symptom(
     "the leader does not stay",
     Rule("A healthy cluster has one leader and keeps it: heartbeats prevent elections.", "§3.4", Guarantee.PROGRESS),
     "Does the leader send heartbeats again and again, well within the election timeout? Does each one restart the "
-    "election timer, and does a leader ignore its own?",
+    "election timer? Does a leader ignore its own election timer?",
 )
 NO_ANSWER: Final = Symptom(
     "no answer",
     Rule("While a majority of servers can reach each other, every request gets an answer.", "§3.9", Guarantee.PROGRESS),
-    "There is a leader. Does it send the entry, go back after a refusal, commit with a bare majority, and answer when "
-    "it applies the entry?",
+    "There is a leader. Does it send the entry? Does it go back after a refusal? Does it commit with a bare majority? "
+    "Does it answer when it applies the entry?",
 )
 NO_SECOND_ANSWER: Final = "Later requests are answered. Does a request that is sent again get the remembered result?"
 HELD_BACK: Final = Symptom(
@@ -262,6 +269,39 @@ FLOOD: Final = Symptom(
     Rule("A reply causes another request only if there is more to send.", "", Guarantee.PROGRESS),
     "Does a reply cause a request to all servers, or a request that is refused again at once? After a refusal, the "
     "leader must go back; a follower must replace conflicts by the leader's entries, and confirm only those.",
+)
+
+# --- Advice if it is known what a stalled run lacks ---
+
+NO_TIMER: Final = (
+    "A timer elapses only once. Does a server set its election timer when it starts? Does it set that timer when it "
+    "starts an election, and when it stops leading? Does a leader set its heartbeat timer again each time?"
+)
+TIMER_NEVER_ELAPSES: Final = (
+    "No election starts. Is the election timer restarted only by an election, a granted vote, or the leader of the "
+    "current term?"
+)
+NO_HEARTBEAT: Final = (
+    "Does the leader set its heartbeat timer again each time that it elapses? Is that timer much shorter than the "
+    "election timeout? Does every follower get a heartbeat, also if there is nothing new?"
+)
+FOLLOWER_TIMES_OUT: Final = (
+    "Does every request of the current leader restart the election timer, also a refused one? Is the election timeout "
+    "much longer than the time between heartbeats?"
+)
+LEADER_TIMES_OUT: Final = "Does a leader cancel its election timer, or do nothing when it elapses?"
+NO_REPLY: Final = (
+    "Does every way through the handler of this message end with a reply? Does the server also reply to a request "
+    "that it refuses, or that has nothing new?"
+)
+NOT_SENT: Final = "Does the leader send to every follower with each heartbeat, however far that is behind?"
+NO_REPAIR: Final = (
+    "Does the leader lower next_index after a refusal? Does it send the entries from there on, with the index and term "
+    "of the entry before them? Does the follower accept them if it has that entry?"
+)
+NO_COMMIT: Final = (
+    "Does the leader raise match_index when a follower confirms entries? Does it count itself, and commit with a bare "
+    "majority? Does it apply each committed entry, and answer its client?"
 )
 
 # --- Only with --snapshots ---
@@ -285,3 +325,43 @@ SLOW_REPAIR: Final = Symptom(
     "Does the leader try again at once after a refusal, or else go back by more than one entry, as to the end of the "
     "follower's log or to the start of the conflicting term? Does it then send several entries at a time?",
 )
+
+# --- Further questions if a run has snapshots ---
+
+_SNAPSHOT_AND_LOG: Final = (
+    "Does a follower refuse the snapshot of an older term? Does it keep its data and its log if a snapshot ends at or "
+    "before its commit index, and still reply? Does it keep the entries after a snapshot whose last entry it has, and "
+    "only then? Are a snapshot and the shorter log saved together, before the reply? Is the term of a snapshot that "
+    "of its last entry? Do the last index and the last term of a log include the snapshot?"
+)
+_SNAPSHOT_AND_DATA: Final = (
+    "Is a snapshot a copy of the data at the last applied entry, which later writes leave alone? Does a server that "
+    "installs or restores one take a copy, and go on with the next entry? Does an old snapshot leave newer data alone?"
+)
+_SNAPSHOT_AND_CLIENTS: Final = (
+    "Does a snapshot have the last number and result of each client? Are they restored after a restart, and when a "
+    "follower installs a snapshot?"
+)
+_SNAPSHOT_AND_PROGRESS: Final = (
+    "Does the leader send its snapshot if it has discarded the next entry? Does a follower reply to every snapshot, "
+    "also to one that it does not need? Does the leader then go on with the entry after the snapshot? Does every use "
+    "of an index subtract the number of discarded entries?"
+)
+ABOUT_SNAPSHOTS: Final = {
+    LOST_WRITE: f"{_SNAPSHOT_AND_LOG} {_SNAPSHOT_AND_DATA}",
+    EARLY_WRITE: "Does the reply to a snapshot confirm only the entries up to the end of that snapshot?",
+    UNSAVED_WRITE: "Does a follower save a snapshot before it confirms it?",
+    LEADER_DELETES: _SNAPSHOT_AND_LOG,
+    DELETES_COMMITTED: _SNAPSHOT_AND_LOG,
+    LOGS_DIFFER: _SNAPSHOT_AND_LOG,
+    LEADER_LACKS_ENTRY: _SNAPSHOT_AND_LOG,
+    COMMITS_DIFFER: _SNAPSHOT_AND_LOG,
+    STALE_READ: _SNAPSHOT_AND_DATA,
+    EXECUTED_TWICE: f"{_SNAPSHOT_AND_CLIENTS} {_SNAPSHOT_AND_DATA}",
+    WRONG_ANSWER: f"{_SNAPSHOT_AND_DATA} {_SNAPSHOT_AND_CLIENTS}",
+    TWO_LEADERS: "Is the term of a message with a snapshot compared like that of any other message?",
+    NO_LEADER: "Do the last index and the last term of a log include the snapshot?",
+    UNSTABLE: "Does the leader send its snapshot if it has discarded the next entry? Does that restart the timer?",
+    NO_ANSWER: _SNAPSHOT_AND_PROGRESS,
+    FLOOD: _SNAPSHOT_AND_PROGRESS,
+}
