@@ -1,12 +1,27 @@
 """The debugger can go back to any event, and continue from there."""
 
 import random
+import re
+from contextlib import suppress
 
 import pytest
 
-from tests.course.final.nodes import ANSWER, FIGURE_8, MISTAKES, SAFETY_MISTAKES, WITH_CLASSES, edited
+from tests.course.final.nodes import (
+    ANSWER,
+    CONFIRM,
+    FIGURE_8,
+    MISTAKES,
+    PROGRESS_MISTAKES,
+    SAFETY_MISTAKES,
+    WITH_CLASSES,
+    edited,
+)
+from tests.course.final.test_snapshots import WITH_SNAPSHOTS
+from tfraft.course.check import advice_lines
 from tfraft.course.debugger.changes import ValueRow, rows_of
-from tfraft.course.debugger.requests import OwnMove
+from tfraft.course.debugger.folds import folds_of
+from tfraft.course.debugger.requests import OwnMove, SavedMove
+from tfraft.course.debugger.saved_moves import make_again, make_first, read_moves
 from tfraft.course.debugger.targets import DebugTarget, name_of
 from tfraft.course.debugger.timeline import RunTimeline
 from tfraft.course.debugger.views import TimelineView
@@ -16,8 +31,17 @@ from tfraft.course.final.program import FileProgram
 from tfraft.course.final.symptoms import (
     FOLLOWER_COMMITS,
     FOLLOWER_DOES_NOT_SAVE,
+    FOLLOWER_TIMES_OUT,
     LEADER_DOES_NOT_SAVE,
+    LEADER_TIMES_OUT,
+    NO_COMMIT,
+    NO_HEARTBEAT,
+    NO_LEADER,
+    NO_REPAIR,
+    NO_REPLY,
+    NO_TIMER,
     OLD_TERM_COMMIT,
+    TIMER_NEVER_ELAPSES,
     TWO_LEADERS,
 )
 from tfraft.course.syllabus import NODE, NODE_WITH_SNAPSHOTS
@@ -28,6 +52,34 @@ ENUM_TIMERS = "import enum\nSTATE = {}\nTimer = enum.Enum('Timer', 'BEAT')\n" + 
     '"heartbeat"', "Timer.BEAT"
 )
 NODES = {"solution": NODE.answer, "classes": WITH_CLASSES, "enum": ENUM_TIMERS}
+MOVES = """{"format": "tf-raft moves 1",
+"scene": "figure-8", "run": 1, "snapshots": false, "first_seed": 1,
+"moves": [{"action": "wait"}]}"""
+STALLS = {
+    name: (PROGRESS_MISTAKES[name], *expected)
+    for name, *expected in [
+        ("a deposed leader has no timer", "only one", "sN receives RequestVote from sN", NO_TIMER),
+        ("a refused candidate restarts the timer", "only one", "sN receives RequestVote from sN", TIMER_NEVER_ELAPSES),
+        ("only one heartbeat", "an idle cluster keeps", "sN receives Vote from sN", NO_HEARTBEAT),
+        (
+            "heartbeats do not restart the timer",
+            "an idle cluster keeps",
+            "sN receives AppendEntries from sN",
+            FOLLOWER_TIMES_OUT,
+        ),
+        ("a leader times out", "an idle cluster keeps", "sN timer election", LEADER_TIMES_OUT),
+        ("a vote lasts for ever", "the leader crashes", "sN receives RequestVote from sN", NO_LEADER.advice),
+        ("a commit needs all servers", "the leader crashes during a write", "sN receives Appended from sN", NO_COMMIT),
+    ]
+}
+STALLS["no timer at the start"] = ("{}\n    restart_election_timer(me)", "{}"), "is elected", "sN starts", NO_TIMER
+STALLS["no reply"] = (CONFIRM, ""), "a healthy cluster", "sN receives AppendEntries from sN", NO_REPLY
+STALLS["next_index never goes back"] = (
+    PROGRESS_MISTAKES["next_index never goes back"],
+    "a follower catches up",
+    "sN receives Appended from sN",
+    NO_REPAIR,
+)
 
 
 class Unwatched(FileProgram):
@@ -41,10 +93,10 @@ class Unwatched(FileProgram):
 
 @pytest.fixture
 def timeline_of(tmp_path):
-    def recorded(code, name):
+    def recorded(code, name, run=0):
         (path := tmp_path / "node.py").write_text(code)
         scene, seed = DebugTarget("").scene_named(name)
-        return RunTimeline(Unwatched(path), NodeRun(scene, scene.plays[0], seed))
+        return RunTimeline(Unwatched(path), NodeRun(scene, scene.plays[run], seed))
 
     return recorded
 
@@ -93,7 +145,8 @@ def test_guarantees_are_checked_after_leaving_the_recorded_run(timeline_of):
     timeline.move(OwnMove(5, "fire", "s2"))
     assert timeline.failure is None
     timeline.move(OwnMove(6, "wait"))
-    assert timeline.failure.finding.symptom is TWO_LEADERS
+    assert timeline.failure.finding.rule.is_safety
+    assert TWO_LEADERS in timeline.world.findings
 
 
 def test_likely_cause_of_figure_8_is_the_wrong_commit(timeline_of):
@@ -114,6 +167,97 @@ def test_likely_cause_of_figure_8_is_the_wrong_commit(timeline_of):
 )
 def test_advice_is_about_the_role_that_has_erred(timeline_of, mistake, scene, advice):
     assert mistake_of(timeline_of(edited(NODE.answer, *SAFETY_MISTAKES[mistake]), scene).failure).advice == advice
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("changes", "scene", "title", "advice"), STALLS.values(), ids=list(STALLS))
+def test_stall_is_marked_and_advised_on_where_progress_ends(timeline_of, changes, scene, title, advice):
+    runs = (timeline_of(edited(NODE.answer, *changes), scene, run) for run in (0, 1))
+    timeline = next(one for one in runs if one.failure)
+    view = TimelineView(timeline)
+    marked = view.row(dict(view.marks())["progress ends"])["title"]
+    assert (re.sub(r"s\d", "sN", marked), mistake_of(timeline.failure).advice) == (title, advice)
+
+
+@pytest.mark.slow
+def test_follower_that_never_answers_a_snapshot_is_asked_about_its_reply(timeline_of):
+    timeline = timeline_of(edited(WITH_SNAPSHOTS, '    send(me, leader, "confirmed", end)\n', ""), "needs a snapshot")
+    view = TimelineView(timeline)
+    assert view.row(dict(view.marks())["progress ends"])["title"] == "s3 receives snapshot from s1"
+    assert "Does a follower reply to every snapshot" in mistake_of(timeline.failure).advice
+
+
+def test_verbose_stall_names_the_last_timer_and_leaves_out_what_repeats(timeline_of):
+    timeline = timeline_of(edited(NODE.answer, *PROGRESS_MISTAKES["a deposed leader has no timer"]), "only one")
+    lines = [line.strip() for line in TimelineView(timeline).lines()]
+    after = lines[lines.index("^^^ no timer left") - 1 :]
+    assert (after[0], len(after) < 20) == ("=> has no timer", True)
+
+
+def test_only_long_series_of_known_events_are_folded():
+    assert folds_of([*"ab" * 6, None, *"ab" * 5, "c", *"a" * 10]) == [(3, 12), (25, 34)]
+
+
+def test_each_question_of_the_advice_begins_a_line():
+    lines = advice_lines("No luck. Is it set? Is me.log long enough to be wrapped? It may be.", 40)
+    assert [line[11:] for line in lines] == [
+        "No luck.",
+        "Is it set?",
+        "Is me.log long enough to be",
+        "  wrapped? It may be.",
+    ]
+
+
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 5))])
+def test_described_moves_give_the_same_run_which_passes_its_audit(timeline_of, seed):
+    timeline, rng, saved = timeline_of(NODE.answer, "the leader crashes"), random.Random(seed), []
+    for _ in range(60 if seed else 15):
+        move = random_move(timeline, rng)
+        if move.action in ("drop", "duplicate") and not timeline.event(move.event).in_flight:
+            continue
+        with suppress(SettingError):
+            description = make_first(timeline, move)
+            saved[len(timeline.moves) - 1 :] = [description]
+    again = timeline_of(NODE.answer, "the leader crashes")
+    for move in saved:
+        make_again(again, move)
+    assert list(TimelineView(again).lines()) == list(TimelineView(timeline).lines())
+    make_again(again, SavedMove("audit"))
+    assert again.failure is None
+
+
+def test_move_finds_its_message_although_changed_code_sends_more(timeline_of):
+    timeline = timeline_of(NODE.answer, "a leader is elected")
+    make_first(timeline, OwnMove(4, "fire", "s1"))
+    saved = make_first(timeline, OwnMove(5, "deliver", number=1))
+    chatty = edited(NODE.answer, "def start_election(me):\n", 'def start_election(me):\n    send(me, "s3", "Hello")\n')
+    again = timeline_of(chatty, "a leader is elected")
+    again.move(OwnMove(4, "fire", "s1"))
+    make_again(again, saved)
+    assert TimelineView(again).row(6)["title"] == "s3 receives RequestVote from s1"
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_file_of_moves_is_read_as_editors_save_it(tmp_path, encoding):
+    (path := tmp_path / "moves.json").write_text(f"\n{MOVES}\n\n", encoding, newline="\r\n")
+    assert read_moves(path).moves == (SavedMove("wait"),)
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        ("\n", "is empty"),
+        (MOVES[:-2], "is cut off"),
+        ('{"type": "start"}', "is no file of moves"),
+        (MOVES.replace("moves 1", "moves 2"), "from another release"),
+        (MOVES.replace("wait", "wiat"), "'wiat'"),
+        (MOVES.replace('{"action": "wait"}', ""), "length >= 1"),
+    ],
+)
+def test_unusable_file_of_moves_is_refused_with_the_cause(tmp_path, text, cause):
+    (path := tmp_path / "moves.json").write_text(text)
+    with pytest.raises(SettingError, match=cause):
+        read_moves(path)
 
 
 def test_each_scene_is_found_by_its_name():

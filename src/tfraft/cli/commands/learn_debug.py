@@ -5,15 +5,18 @@ import shlex
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 
 from tfraft.cli.commands.learn_code import StudentCode
+from tfraft.cli.commands.learn_results import failure_lines, result_value
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_line, print_result
-from tfraft.cli.signals import Signals, run_until_signal
+from tfraft.cli.signals import Signals, exit_once, handling_signals, run_until_signal
 from tfraft.course.check import FailedRun
 from tfraft.course.debugger.process import DebuggerProcess
 from tfraft.course.debugger.requests import CheckScene, SceneResult
+from tfraft.course.debugger.saved_moves import read_moves
 from tfraft.course.debugger.targets import DebugTarget, name_of
 from tfraft.course.final.verdict import OF_NO_SCENE
 from tfraft.course.syllabus import NODE, AnyStep, milestones_of
@@ -72,17 +75,52 @@ def next_commands(code: StudentCode, failure: FailedRun, options: Sequence[str])
     ]
 
 
+def with_moves(
+    what: str, code: StudentCode, find_target: Callable[[], DebugTarget], file: str, *, verbose: bool, as_json: bool
+) -> int:
+    """Make the moves of a file again, and show the result in the terminal or in the debugger."""
+    saved = read_moves(Path(file))
+    request = CheckScene(saved.scene, verbose, run=saved.run, moves=saved.moves)
+
+    def find_saved_target() -> DebugTarget:
+        return replace(find_target(), snapshots=saved.snapshots, first_seed=saved.first_seed)
+
+    if what == "debug":
+        return _serve(find_saved_target, request)
+    with handling_signals(exit_once):
+        result = check_scene(find_saved_target(), request, None)
+    report, failure = result.report, result.report.failure
+    debug_line = f"{code.line_for('debug', NODE)} --moves {shlex.quote(file)}"
+    if failure is None and not report.passed:
+        raise SettingError(f"{file} has no verdict. {' '.join(result.notes)}   ({debug_line})")
+    lines = [*result.events, ""] if result.events else []
+    if failure is None:
+        lines += [f"ok      {report.passed[0]}", ""]
+        lines.append("They violate no guarantee, and the cluster works again when it is healed.")
+        lines.append(f"This was one run. To check all scenes: {code.line_for('check', NODE)}")
+    else:
+        lines += [f"FAILED  {failure.title}", "", *failure_lines(failure, report, code.path), *result.notes, ""]
+        lines.append(f"Debug it: {debug_line}")
+    print_result(result_value(NODE, report, is_whole=False), lines, as_json=as_json, ok=failure is None)
+    return ExitCode.OK if failure is None else ExitCode.VIOLATION
+
+
 def debug(find_target: Callable[[], DebugTarget], scene: str) -> int:
     """Serve the debugger's page, until Ctrl-C."""
+    return _serve(find_target, CheckScene(scene, stops_early=True))
+
+
+def _serve(find_target: Callable[[], DebugTarget], request: CheckScene) -> int:
     from tfraft.dashboard.page_server import DebuggerPageServer  # It takes long to load.
 
     async def work(signals: Signals) -> ExitCode:
         with closing(DebuggerProcess(find_target)) as debugger:
-            if not scene:
+            if not request.scene:
                 print_line("Looking for the first scene that fails …")
-            failure = (await asyncio.to_thread(debugger.check, CheckScene(scene, stops_early=True))).report.failure
+            result = await asyncio.to_thread(debugger.check, request)
+            failure = result.report.failure
             async with DebuggerPageServer(debugger.answer) as server:
-                verdict = f"FAILED  {failure.title}" if failure else "No failure."
+                verdict = f"FAILED  {failure.title}" if failure else " ".join(result.notes) or "No failure."
                 print_line(f"{verdict}\nDebugger: {server.url}   (Ctrl-C stops it)")
                 with closing(debugger):  # The server waits for its requests, which wait for the debugger.
                     await asyncio.get_running_loop().create_future()

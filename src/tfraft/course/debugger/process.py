@@ -38,7 +38,7 @@ class DebuggerProcess:
     def check(self, request: CheckScene) -> SceneResult:
         """Build the node, and check it. Raises SettingError for an unknown scene or server."""
         with self._lock:
-            self._start(PlayScene(request.scene))
+            self._start(PlayScene(request.scene, request.run, request.moves))
             answer = self._exchange(request)
             return msgspec.json.decode(answer, type=SceneResult) if answer else self._ended()
 

@@ -13,12 +13,39 @@ class _Request(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The key `type` tells the kinds apart."""
 
 
+MoveAction = Literal[
+    "deliver", "drop", "duplicate", "fire", "crash", "restart", "isolate", "heal", "request", "repeat", "wait", "audit"
+]
+_Count = Annotated[int, msgspec.Meta(ge=1)]
+_Key = Annotated[str, msgspec.Meta(min_length=1, max_length=20)]
+
+
+@inspected
+class SavedMove(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+    """A move in words, because a change of the code gives events and messages other numbers.
+
+    It follows the `occurrence`-th event with the title `after` since the previous move; without a title, it follows
+    that move. `subject` is a timer, a request, or a kind of message, of which it takes the `latest`-th from the end."""
+
+    action: MoveAction
+    after: str = ""
+    occurrence: _Count = 1
+    server: str = ""
+    subject: str = ""
+    latest: _Count = 1
+    verb: Literal["GET", "SET", "APPEND"] = "APPEND"
+    key: _Key = "x"
+
+
 @inspected
 class PlayScene(_Request, tag="play", frozen=True):
-    """Build the node, and play this run of a scene. Without a scene, show the first failure of a whole check."""
+    """Build the node, and play this run of a scene. Without a scene, show the first failure of a whole check.
+
+    Then make these moves, as far as they are possible."""
 
     scene: str = ""
-    run: Annotated[int, msgspec.Meta(ge=1)] = 1
+    run: _Count = 1
+    moves: tuple[SavedMove, ...] = ()
 
 
 @inspected
@@ -47,13 +74,11 @@ class OwnMove(_Request, tag="move", frozen=True):
     `number` is that of a message, of a timer of the server, or of a request."""
 
     event: int
-    action: Literal[
-        "deliver", "drop", "duplicate", "fire", "crash", "restart", "isolate", "heal", "request", "repeat", "wait"
-    ]
+    action: MoveAction
     server: str = "s1"
     number: Annotated[int, msgspec.Meta(ge=0)] = 0
     verb: Literal["GET", "SET", "APPEND"] = "APPEND"
-    key: Annotated[str, msgspec.Meta(min_length=1, max_length=20)] = "x"
+    key: _Key = "x"
 
 
 @inspected
@@ -65,6 +90,9 @@ class CheckScene(_Request, tag="check", frozen=True):
     server: str | None = None
     stops_early: bool = False
     """Whether to leave out the scenes after the first that fails. Then use only the `failure` of the report."""
+    run: _Count = 1
+    moves: tuple[SavedMove, ...] = ()
+    """If there are any, the report is about this run of the scene with these moves, and an audit after them."""
 
 
 PageRequest = PlayScene | TryNextRun | ShowRun | ShowEvent | OwnMove

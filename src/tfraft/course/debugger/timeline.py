@@ -17,7 +17,7 @@ from tfraft.course.final.failures import Failure, NodeRun, failures_of, failures
 from tfraft.course.final.moves import DirectedNetwork
 from tfraft.course.final.network import Handled, Packet
 from tfraft.course.final.program import ShownLog
-from tfraft.course.final.symptoms import Stalled, Symptom
+from tfraft.course.final.symptoms import Milestone, Stalled, Symptom
 from tfraft.course.student import Mistake
 from tfraft.errors import SettingError
 from tfraft.record import record
@@ -208,6 +208,11 @@ def _effect_of(world: DirectedNetwork, move: OwnMove) -> str:
         case "wait":
             world.run(WAIT_MS)
             return f"{WAIT_MS} ms have passed"
+        case "audit":
+            for name in [name for name, host in world.hosts.items() if not host.is_up]:
+                world.restart(name)
+            world.audit(Milestone.LOG if world.calls else Milestone.ELECTIONS)
+            return "the healed cluster has been checked"
         case _:
             assert_never(move.action)
     return ""

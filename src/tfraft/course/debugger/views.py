@@ -1,16 +1,19 @@
 """The events of a timeline for people: as documents for the page, and as lines for the terminal."""
 
-from collections.abc import Iterator
+import re
+from collections.abc import Hashable, Iterator
 from itertools import combinations, product
 from typing import Any, Final
 
 import msgspec
 
 from tfraft.course.debugger.changes import rows_of, text_of_json
+from tfraft.course.debugger.folds import folds_of
 from tfraft.course.debugger.timeline import RunEvent, RunTimeline, ServerAfterEvent
 from tfraft.course.final.network import Handled, Packet
 from tfraft.course.final.picture import MessageLabels, message_text, show
 from tfraft.course.final.program import NodeEffect, NodeTurn
+from tfraft.course.final.stalls import stall_of
 from tfraft.course.final.symptoms import EXECUTED_TWICE
 from tfraft.course.final.values import json_of, printable
 from tfraft.course.observers import StepMaker
@@ -20,9 +23,13 @@ from tfraft.trace.step import Network, Step
 
 Document = dict[str, Any]
 
+STALL_MARKS: Final = ("progress ends", "no timer left", "check gives up")
+
 _MAX_REQUESTS: Final = 60
 _EARLIER_MESSAGES: Final = 30
 _MAX_ACTIONS: Final = 200
+_NUMBER: Final = re.compile(r"(?<![a-z\d])\d+")
+"""Not that in the name of a server or a client."""
 
 
 class TimelineView:
@@ -30,6 +37,8 @@ class TimelineView:
 
     def __init__(self, timeline: RunTimeline) -> None:
         self._timeline = timeline
+        failure = timeline.failure
+        self._stall = stall_of(failure.world, failure.finding) if failure else None
         self._sent_in: dict[int, int] = {}
         self._arrives_in: dict[int, list[int]] = {}
         """The numbers of events by the numbers of messages."""
@@ -43,6 +52,9 @@ class TimelineView:
         """The events that matter for the failure, in their order, each with its name."""
         if (failure := self._timeline.failure) is None:
             return []
+        if self._stall is not None:
+            ends = zip(STALL_MARKS, (self._stall.moment, self._stall.last_timer, failure.finding.end), strict=True)
+            return [(name, self._timeline.number_at(at)) for name, at in ends if at]
         first = failure.cause or failure.finding
         moments = [("likely cause", first.origin), ("harm", (failure.harm or failure.finding).end)]
         # It is right to execute a request once, and the second time shows only in a read.
@@ -53,11 +65,31 @@ class TimelineView:
         names = {self._timeline.number_at(at): name for name, at in moments if at}
         return [(name, number) for number, name in sorted(names.items())]
 
+    def folds(self) -> list[tuple[int, int]]:
+        """The first and last numbers of the series of events that differ from earlier ones only in numbers."""
+        count = len(self._timeline.events)
+        kept = {count, *(number for _, number in self.marks())}
+        kept.update(move.event + 1 for _, move in self._timeline.moves)
+        return folds_of(None if number in kept else self._form(number) for number in range(1, count + 1))
+
+    def _form(self, number: int) -> Hashable | None:
+        """None for a fault or progress."""
+        event, result = self._timeline.event(number), self._result(number)
+        if not isinstance(event.what, Handled) or re.search("commits|snapshot|answers|fails|crashes", result):
+            return None
+        sends = tuple((packet[1], _outline(packet[2])) for packet in event.what.sent)
+        return title_of(event), _NUMBER.sub("", f"{result} {event.what.printed}"), sends
+
     def row(self, number: int) -> Document:
         """An event in the list of events. `result` has its changes of role, term and commit index."""
         event = self._timeline.event(number)
         printed = event.what.printed if isinstance(event.what, Handled) else ""
-        row = {"server": _server_of(event), "ms": event.now_ms, "title": _title(event), "result": self._result(number)}
+        row = {
+            "server": _server_of(event),
+            "ms": event.now_ms,
+            "title": title_of(event),
+            "result": self._result(number),
+        }
         return row | {"printed": printed.strip()[:200]}
 
     def _before(self, number: int, name: str) -> ServerAfterEvent:
@@ -78,6 +110,8 @@ class TimelineView:
             parts += [f"snapshot at {new.shown.snapshot_index}"] * (
                 new.shown.snapshot_index != old.shown.snapshot_index
             )
+        if not new.timers and (old.timers or old.role == "down"):
+            parts.append("has no timer")
         clients = dict.fromkeys(client for kind, client, _ in call.result.effects if kind == "answer")
         return ", ".join([*parts, f"answers {' '.join(clients)}"] if clients else parts)
 
@@ -124,7 +158,7 @@ class TimelineView:
         return {
             "name": name,
             "role": new.role,
-            "timers": [(_timer_text(timer), max(round(ms), 0)) for timer, ms in new.timers[:_MAX_ACTIONS]],
+            "timers": [(timer_text(timer), max(round(ms), 0)) for timer, ms in new.timers[:_MAX_ACTIONS]],
             "variables": rows_of(old.variables if has_failed else new.variables, old.variables),
             "saved": rows_of(json_of(new.disk), json_of(old.disk)),
             "shows_log": new.shown is not None,
@@ -146,10 +180,17 @@ class TimelineView:
     # --- For the terminal ---
 
     def lines(self) -> Iterator[str]:
-        """All events, each with its prints and its actions."""
-        marks = {number: name for name, number in self.marks()}
+        """All events, each with its prints and its actions, except for those that a stall repeats."""
+        marks = self.marks()
+        folds = {first: last for first, last in self.folds() if first > marks[0][1]} if self._stall else {}
+        folded_until = 0
         for number, event in enumerate(self._timeline.events, 1):
-            title, below = _title(event), []
+            if number in folds:
+                folded_until = folds[number]
+                yield f"{'':16}… events {number} to {folded_until} repeat earlier ones, apart from numbers"
+            if number <= folded_until:
+                continue
+            title, below = title_of(event), []
             if isinstance(event.what, Handled):
                 if packet := event.what.received:
                     title += f" (sent in {self._sent_in[packet[4]]}): {text_of_json(json_of(packet[2]))}"
@@ -158,8 +199,7 @@ class TimelineView:
             below += [f"=> {text}" for text in [_error_of(event) or self._result(number)] if text]
             yield f"{number:5} {event.now_ms / 1000:6.2f} s  {title}"
             yield from (f"{'':20}{line}" for line in below)
-            if number in marks:
-                yield f"{'':16}^^^ {marks[number]}"
+            yield from (f"{'':16}^^^ {name}" for name, marked in marks if marked == number)
 
     def input_of(self, server: str) -> str:
         """The lines that the process of a server has read. Each `id` is the number of its event."""
@@ -178,15 +218,29 @@ def _label(message: Any) -> OwnMessage:
     return MessageLabels().labelled("", "", 0, message)
 
 
-def _title(event: RunEvent) -> str:
+def kind_of(message: Any) -> str:
+    """The type of a message, as far as it shows one."""
+    return _label(message).kind
+
+
+def _outline(message: Any) -> str:
+    """The type of a message and its truth values, which tell a refusal from a confirmation."""
+    label = _label(message)
+    values = label.fields.get("values")
+    values = values if isinstance(values, list) else label.fields.values()
+    return f"{label.kind} {[value for value in values if isinstance(value, bool)]}"
+
+
+def title_of(event: RunEvent) -> str:
+    """Such as `s1 receives Vote from s2`."""
     if (call := event.call) is None:
         assert isinstance(event.what, Step)
         return _links_text(event) if event.what.network else event.what.text or f"{event.what.node} crashes"
     match call.function, call.arguments:
         case "on_message", (sender, message):
-            return f"{call.server} receives {_label(message).kind} from {sender}"
+            return f"{call.server} receives {kind_of(message)} from {sender}"
         case "on_timer", (timer,):
-            return f"{call.server} timer {_timer_text(timer)}"
+            return f"{call.server} timer {timer_text(timer)}"
         case "on_request", (client, number, command):
             return f"{call.server} receives {' '.join(command):.40} from {client} (#{number})"
         case _:
@@ -202,14 +256,15 @@ def _links_text(event: RunEvent) -> str:
     return f"only these links work: {', '.join(links)}" if links else "all links are cut"
 
 
-def _timer_text(timer: str | tuple[str, int]) -> str:
+def timer_text(timer: str | tuple[str, int]) -> str:
+    """The name of a timer."""
     return printable(timer if isinstance(timer, str) else timer[0])[:60]
 
 
 def _action_text(effect: NodeEffect) -> str:
     kind, subject, value = effect
     if kind == "timer":
-        name = _timer_text(subject)
+        name = timer_text(subject)
         return f"cancel timer {name}" if value is None else f"set timer {name} to {value:.0f} ms"
     if kind == "answer":
         return f"reply to {subject} #{value[0]}: {text_of_json(json_of(value[1]))}"
@@ -222,7 +277,7 @@ def _input_of(event: RunEvent) -> bytes:
     if call.line:
         return json_of({key: value for key, value in call.line.items() if key not in ("id", "type")})
     names = {"on_start": "saved", "on_timer": "name", "on_message": "sender message"}
-    values = map(_timer_text, call.arguments) if call.function == "on_timer" else call.arguments
+    values = map(timer_text, call.arguments) if call.function == "on_timer" else call.arguments
     arguments = zip(names.get(call.function, "client number command").split(), values, strict=True)
     return json_of({"now": call.clock_ms, **dict(arguments)})
 

@@ -7,6 +7,7 @@ import os
 import signal
 import sys
 from contextlib import ExitStack
+from dataclasses import replace
 from pathlib import Path
 from typing import Final, assert_never
 
@@ -23,10 +24,11 @@ from tfraft.course.debugger.requests import (
     ShowRun,
     TryNextRun,
 )
+from tfraft.course.debugger.saved_moves import MovesFile, make_again, make_first
 from tfraft.course.debugger.tape import DebuggedProgram, WatchedProgram
 from tfraft.course.debugger.targets import DebugTarget, name_of
 from tfraft.course.debugger.timeline import RunTimeline
-from tfraft.course.debugger.views import Document, TimelineView
+from tfraft.course.debugger.views import STALL_MARKS, Document, TimelineView
 from tfraft.course.final.advice import explained, mistake_of
 from tfraft.course.final.command import STARTS, CommandProgram
 from tfraft.course.final.failures import Failure, NodeRun, failures_of
@@ -57,11 +59,21 @@ class Debugger:
         self._is_whole_check = not request.scene
         self._report: Report | None = None
         self._untried: list[NodeRun] = []
+        self._moves = list(request.moves)
+        """The student's moves. The timeline has only the first ones if the others are no longer possible."""
+        self._is_about_moves = bool(request.moves)
+        self._obstacle = ""
+        """Which move is no longer possible, and why."""
         scene, seed = target.scene_named(request.scene or _WITHOUT_A_FAILURE)
         runs = [NodeRun(scene, play, seed) for play in scene.plays]
-        if isinstance(request, PlayScene) and request.scene:
+        if request.moves and request.run > len(runs):
+            raise SettingError(f"the moves are for run {request.run}, but “{scene.title}” has only {len(runs)}")
+        if request.moves or (isinstance(request, PlayScene) and request.scene):
             self._untried = runs
             self._show(runs.pop(min(request.run, len(runs)) - 1), None)
+            self._make_moves_again()
+            if isinstance(request, CheckScene):
+                self._report = self._report_on_moves()
             return
         check = NodeCheck(program, [scene] if request.scene else target.scenes)
         if request.scene:
@@ -84,6 +96,38 @@ class Debugger:
         if self._is_whole_check and self._report and set(self._report.broken_rules[:1]) & OF_NO_SCENE:
             self._rerun = PlayScene()
 
+    def _make_moves_again(self) -> None:
+        if self._failure and self._failure.finding.rule in OF_NO_SCENE:
+            self._obstacle = "Your moves are kept until the node runs again." if self._moves else ""
+            return
+        for number, move in enumerate(self._moves, 1):
+            try:
+                make_again(self._timeline, move)
+            except SettingError as error:
+                self._obstacle = f"Move {number} of {len(self._moves)} ({move.action}) is no longer possible: {error}."
+                return
+
+    def _report_on_moves(self) -> Report:
+        """It has neither a pass nor a failure if a move is impossible, and nothing has failed until then."""
+        timeline = self._timeline
+        if self._obstacle and timeline.failure is None:
+            return Report([], [], 0, 0, None)
+        if timeline.failure is None and self._moves[-1].action != "audit":
+            self._move(OwnMove(len(timeline.events), "audit"))
+        self._view = TimelineView(timeline)
+        title = timeline.run.scene.title
+        if timeline.moves:
+            title += ", with your moves"
+        if timeline.failure is None:
+            return Report([title], [], 0, 0, None)
+        failure = replace(explained(timeline.failure), title=title)
+        return Report([], [title], 0, 0, failure, (failure.mistake.rule,))
+
+    def _move(self, move: OwnMove) -> None:
+        saved = make_first(self._timeline, move)
+        self._moves[len(self._timeline.moves) - 1 :] = [saved]
+        self._obstacle = ""
+
     def _try_next_run(self) -> None:
         run = self._untried.pop(0)
         self._program.is_inspected = False
@@ -102,13 +146,16 @@ class Debugger:
                 return self._view.details(request.event)
             case TryNextRun():
                 before = self._timeline
-                if self._untried and not before.moves:  # After a move, the node's processes are in use.
+                if self._untried and not self._moves:  # After a move, the node's processes are in use.
                     self._try_next_run()
                 return self._run(kept=len(before.events) if self._timeline is before else 0)
             case OwnMove():
-                self._timeline.move(request)
+                self._move(request)
             case ShowRun(recorded=True):
                 self._timeline.discard_moves()
+                self._moves = []
+                self._obstacle = ""
+                self._report = None if self._is_about_moves else self._report
             case ShowRun() | PlayScene():
                 pass
             case _:
@@ -124,19 +171,33 @@ class Debugger:
         failure = timeline.failure if timeline.moves else timeline.failure or self._failure
         is_unbuilt = self._failure is not None and self._failure.finding.rule is STARTS
         return {
-            "rerun": self._rerun,
+            "rerun": PlayScene(self._rerun.scene, self._rerun.run, tuple(self._moves)),
+            "moves_file": self._moves_file(),
+            "obstacle": self._obstacle,
             "runs": len(scene.plays),
             "scenes": [(name_of(title), title) for title in dict.fromkeys((*titles, scene.title))],
-            "untried": 0 if timeline.moves else len(self._untried),
+            "untried": 0 if self._moves else len(self._untried),
             "has_failed": failure is not None,
             "verdict": self._verdict(failure),
             "build_output": explained(self._failure).printed if self._failure and is_unbuilt else "",
             "marks": self._view.marks(),
+            "folds": self._view.folds(),
             "left_at": timeline.moves[0][1].event if timeline.moves else None,
             "is_python": not self._target.command,
             "kept": kept,
             "events": [self._view.row(number + 1) for number in range(kept, len(timeline.events))],
         }
+
+    def _moves_file(self) -> MovesFile | None:
+        if not self._timeline.moves:
+            return None
+        return MovesFile(
+            scene=name_of(self._timeline.run.scene.title),
+            run=self._rerun.run,
+            snapshots=self._target.snapshots,
+            first_seed=self._target.first_seed,
+            moves=tuple(self._moves[: len(self._timeline.moves)]),
+        )
 
     def _verdict(self, failure: Failure | None) -> list[str]:
         reported = self._report and self._report.failure
@@ -144,6 +205,8 @@ class Debugger:
             return self._explanation(reported.mistake)
         if failure is None and self._timeline.moves:
             return ["No guarantee is violated so far."]
+        if failure is None and self._moves:
+            return ["The recorded run passes."]
         if failure is None and self._untried:
             return [f"This run passes. Checking the rest of the scene: {len(self._untried)} to go…"]
         if failure is None:
@@ -158,7 +221,8 @@ class Debugger:
 
     def _result(self, request: CheckScene) -> SceneResult:
         assert self._report is not None
-        run, notes = self._timeline.run, list[str]()
+        run = self._timeline.run
+        notes = [self._obstacle] if self._obstacle else []
         heading = f"Run {self._rerun.run} of {len(run.scene.plays)} of “{run.scene.title}”:"
         events = [heading, *self._view.lines()] if request.is_verbose else []
         if request.server is None:
@@ -175,7 +239,10 @@ class Debugger:
             place = (
                 f"the event with the id {number}" if call.line else f"{call.function}() at me.now == {call.clock_ms}"
             )
-            notes.append(f"The {name} is on {call.server}, in {place}.")
+            if name in STALL_MARKS:
+                notes.append(f"{name.capitalize()}: on {call.server}, in {place}.")
+            else:
+                notes.append(f"The {name} is on {call.server}, in {place}.")
         script = _SCRIPT.format(
             path=self._target.path, scene=run.scene.title, run=self._rerun.run, seed=self._target.first_seed
         )

@@ -1,5 +1,7 @@
 /** The list of events, with the buttons that step through it, and a search.
  *
+ * A series of events that only repeat earlier ones is a single row, unless the present event is one of them.
+ *
  * @import {Controls, EventRow, Run} from "./types.js"
  */
 
@@ -56,15 +58,20 @@ export class EventList {
     );
     const numbers = this.#listed();
     const place = numbers.indexOf(at);
+    const near = numbers.slice(Math.max(place - AROUND, 0), place + AROUND);
+    const folds = this.#folds().filter(([first, last]) => last >= near[0] && first <= near[near.length - 1]);
+    const items = [...folds, ...near].sort((one, other) => startOf(one) - startOf(other));
     arrange(
       byId("rows"),
-      numbers.slice(Math.max(place - AROUND, 0), place + AROUND),
-      (number) => events[number - 1],
-      (number) => this.#row(number, events[number - 1]),
-      (row, number) => {
-        change(row, "aria-current", number === at && "step");
-        change(row, "data-mark", marks.find(([, event]) => event === number)?.[0]);
-        change(row, "data-own", number > (run?.left_at ?? Infinity));
+      items,
+      (item) => (Array.isArray(item) ? item : events[item - 1]),
+      (item) => (Array.isArray(item) ? this.#foldRow(item) : this.#row(item, events[item - 1])),
+      (row, item) => {
+        const names = marks.filter(([, event]) => event === item).map(([name]) => name);
+        change(row, "aria-current", item === at && "step");
+        change(row, "data-mark", names.join(", ") || null);
+        change(row, "data-own", startOf(item) > (run?.left_at ?? Infinity));
+        if (Array.isArray(item)) change(row.children[0], "aria-expanded", String(contains(item, at)));
       },
     );
     // Unlike scrollIntoView, this does not move the whole page on a phone.
@@ -73,13 +80,28 @@ export class EventList {
     if (top < 0 || top + row?.offsetHeight > list.clientHeight) list.scrollTop += top - list.clientHeight / 2;
   }
 
-  /** The numbers of the events that match the search, and that of the present one. */
+  /** A search looks at all events, so nothing is folded then. */
+  #folds() {
+    return this.#search.value.trim() ? [] : (this.#shown[3]?.folds ?? []);
+  }
+
+  /** The numbers of the events that match the search and are not folded, and that of the present one. */
   #listed() {
     const [events, at] = this.#shown;
     const wanted = this.#search.value.trim().toLowerCase();
-    return events.flatMap(({ title, result, printed }, row) =>
-      !wanted || row + 1 === at || `${title} ${result} ${printed}`.toLowerCase().includes(wanted) ? [row + 1] : [],
+    const isListed = events.map(
+      ({ title, result, printed }) => !wanted || `${title} ${result} ${printed}`.toLowerCase().includes(wanted),
     );
+    for (const fold of this.#folds()) if (!contains(fold, at)) isListed.fill(false, fold[0] - 1, fold[1]);
+    return events.flatMap((_, row) => (isListed[row] || row + 1 === at ? [row + 1] : []));
+  }
+
+  /** A click goes to its first event, which unfolds it, or back to the event before it. @param {[number, number]} fold */
+  #foldRow(fold) {
+    const [first, last] = fold;
+    const toggle = () => this.controls.goTo(contains(fold, this.#shown[1]) ? first - 1 : first);
+    const text = `${(last - first + 1).toLocaleString("en")} events repeat earlier ones`;
+    return make("li", { class: "fold" }, button(text, toggle, `Events ${first} to ${last} differ only in details`));
   }
 
   /** @param {number} number @param {EventRow} event */
@@ -91,4 +113,14 @@ export class EventList {
       make("span", {}, title, result && make("b", {}, ` · ${result}`), printed && make("samp", {}, printed)),
     );
   }
+}
+
+/** @param {[number, number]} fold @param {number} event */
+function contains([first, last], event) {
+  return first <= event && event <= last;
+}
+
+/** The number of an event, or that of the first in a fold. @param {number | [number, number]} item */
+function startOf(item) {
+  return Array.isArray(item) ? item[0] : item;
 }

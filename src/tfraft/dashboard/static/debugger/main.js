@@ -54,13 +54,21 @@ class DebuggerPage {
     if (this.details) this.load({ type: "move", event: this.details.number, ...move }, "Running…", () => Infinity);
   }
 
-  /** Build the node again, and play a scene: by default the same. @param {{scene?: string, run?: number}} choice */
+  /**
+   * Build the node again, and play a scene: by default the same, with the student's moves.
+   *
+   * @param {{scene?: string, run?: number, moves?: object[]}} choice
+   */
   rerun(choice = {}) {
     if (Object.keys(choice).length) this.#place = 1;
     else if (this.events.slice(0, 2).every(({ result }) => result !== "fails"))
       this.#place = this.run?.left_at ?? this.at;
     const body = { type: "play", ...this.run?.rerun, ...choice };
-    this.load(body, "Building and running…", (run) => firstSign(run) ?? this.#place);
+    this.load(
+      body,
+      "Building and running…",
+      (run) => firstSign(run) ?? (run.left_at === null ? this.#place : Infinity),
+    );
   }
 
   /**
@@ -125,13 +133,27 @@ class DebuggerPage {
     change(byId("run"), "disabled", run.has_failed);
     change(byId("verdict"), "data-failed", run.has_failed);
     const left = run.left_at;
-    const back = () => this.load({ type: "run", recorded: true }, "", () => left ?? 1);
+    const back = () => this.load({ type: "run", recorded: true }, "", (recorded) => left ?? firstSign(recorded) ?? 1);
+    const save = () => download("moves.json", run.moves_file);
+    const ownRun = make(
+      "p",
+      { class: "buttons" },
+      left !== null && `Your own run, after event ${left}.`,
+      left !== null && button("Save moves", save, "For tf-raft learn check node --moves moves.json"),
+      button(left === null ? "Discard your moves" : "Back to the recorded run", back),
+    );
     refill(
       byId("verdict"),
-      left !== null && make("p", {}, `Your own run, after event ${left}. `, button("Back to the recorded run", back)),
+      run.obstacle && make("p", { class: "error" }, run.obstacle),
+      run.rerun.moves.length > 0 && ownRun,
       ...run.verdict.map((line) => {
         const [, label, text] = /^([\w ]{1,10}:)?\s*(.*)$/s.exec(line) ?? [];
-        return make("p", {}, label && make("b", {}, `${label} `), text);
+        return make(
+          "p",
+          { "data-labelled": Boolean(label) || line.startsWith(" ") },
+          make("b", {}, label && `${label} `),
+          text,
+        );
       }),
       run.build_output && make("pre", {}, run.build_output),
     );
@@ -174,7 +196,15 @@ function request(body) {
 
 /** @param {Run} run */
 function firstSign({ marks }) {
-  return marks.find(([name]) => name === "first sign")?.[1];
+  return marks.find(([name]) => name === "first sign" || name === "progress ends")?.[1];
+}
+
+/** @param {string} name @param {object | null} value */
+function download(name, value) {
+  const file = new Blob([`${JSON.stringify(value, null, 2)}\n`], { type: "application/json" });
+  const link = make("a", { href: URL.createObjectURL(file), download: name });
+  link.click();
+  URL.revokeObjectURL(link.href);
 }
 
 const page = new DebuggerPage();
@@ -182,8 +212,8 @@ addEventListener("keydown", (event) => page.onKey(event));
 byId("rerun").addEventListener("click", () => page.rerun());
 for (const id of ["scene", "run"]) {
   byId(id).addEventListener("change", () => {
-    page.rerun({ scene: byId("scene").value, run: id === "run" ? Number(byId("run").value) : 1 });
+    page.rerun({ scene: byId("scene").value, run: id === "run" ? Number(byId("run").value) : 1, moves: [] });
     byId("rows").focus(); // Otherwise the arrow keys would choose the next scene.
   });
 }
-page.load({ type: "run" }, "Loading…", (run) => (run.left_at === null ? (firstSign(run) ?? 1) : Infinity));
+page.load({ type: "run" }, "Loading…", (run) => firstSign(run) ?? (run.left_at === null ? 1 : Infinity));

@@ -22,8 +22,13 @@ export class MovePanel {
     this.send = button("", send, "Each write gets a letter of its own as its text");
     const wait = button("Let 100 ms pass", () => controls.move({ action: "wait" }));
     const heal = button("Heal all links", () => controls.move({ action: "heal" }));
+    const audit = button(
+      "Heal and check",
+      () => controls.move({ action: "audit" }),
+      "Heal all links, restart all servers that are down, and require progress",
+    );
     place.append(
-      make("div", { class: "buttons" }, wait, heal, verb, key, this.send),
+      make("div", { class: "buttons" }, wait, heal, audit, verb, key, this.send),
       part("Messages on their way", this.#inFlight),
       make("details", {}, make("summary", { class: "hint" }, "Earlier messages, the latest first"), this.#earlier),
       part("Requests, the latest first", this.#requests),

@@ -81,6 +81,7 @@ export function showServer(
       move("Cut off", "isolate"),
       ...timers.map(([timer, ms], number) => move(`Fire ${timer} (in ${ms} ms)`, "fire", number)),
     ),
+    isUp && !timers.length && make("p", { class: "error" }, `${name} has no timer, so only a message can wake it.`),
     isUp && !shows_log && hint(`To see the log, and to find mistakes closer to their cause, ${noLog}.`),
     part(
       isUp ? "Your variables" : "Your variables before it stopped",

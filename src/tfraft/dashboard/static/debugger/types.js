@@ -6,7 +6,9 @@
  * @typedef {{path: string, text: string, before: string | null}} ValueRow
  *
  * @typedef {object} Run
- * @property {{scene: string, run: number}} rerun  The request that plays it again.
+ * @property {{scene: string, run: number, moves: object[]}} rerun  The request that plays it again.
+ * @property {object | null} moves_file  The student's moves, as `--moves` reads them.
+ * @property {string} obstacle  Which move is no longer possible, if any.
  * @property {number} runs  The number of runs of its scene.
  * @property {number} untried  The number of those that still have to be checked.
  * @property {[string, string][]} scenes  Names and titles.
@@ -14,6 +16,7 @@
  * @property {string[]} verdict
  * @property {string} build_output
  * @property {[string, number][]} marks  The events that matter for the failure.
+ * @property {[number, number][]} folds  The first and last events of each series that only repeats earlier ones.
  * @property {number | null} left_at  The event after which the student's own moves begin.
  * @property {boolean} is_python
  * @property {number} kept  The number of events before `events`, which the page has already.

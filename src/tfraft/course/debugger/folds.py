@@ -1,0 +1,24 @@
+"""Finds the events that only repeat earlier ones, such as the heartbeats of an idle cluster."""
+
+from collections.abc import Hashable, Iterable
+from typing import Final
+
+_SHORTEST: Final = 10
+
+
+def folds_of(forms: Iterable[Hashable | None]) -> list[tuple[int, int]]:
+    """The first and last numbers of each long series of events whose forms have all occurred before.
+
+    An event without a form, such as a fault, is never folded, and what follows it is new."""
+    series: list[list[int]] = [[]]
+    seen: set[Hashable] = set()
+    for number, form in enumerate(forms, 1):
+        if form is not None and form in seen:
+            series[-1].append(number)
+            continue
+        series.append([])
+        if form is None:
+            seen.clear()
+        else:
+            seen.add(form)
+    return [(numbers[0], numbers[-1]) for numbers in series if len(numbers) >= _SHORTEST]

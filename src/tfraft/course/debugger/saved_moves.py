@@ -1,0 +1,119 @@
+"""Describes the student's moves so that they can be made again with changed code, and reads a file of them."""
+
+import json
+from pathlib import Path
+from typing import Annotated, Final, Literal
+
+import msgspec
+
+from tfraft.course.debugger.requests import OwnMove, SavedMove
+from tfraft.course.debugger.timeline import RunTimeline
+from tfraft.course.debugger.views import kind_of, timer_text, title_of
+from tfraft.course.final.network import Handled
+from tfraft.errors import SettingError
+from tfraft.record import inspected
+
+_FORMAT: Final = "tf-raft moves 1"
+_MAX_BYTES: Final = 2**20
+_ON_A_MESSAGE: Final = ("deliver", "drop", "duplicate")
+_ON_A_SERVER: Final = ("fire", "crash", "restart", "isolate", "request", "repeat")
+
+
+@inspected
+class MovesFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """The content of a file: a run of a scene, the settings that it depends on, and the moves."""
+
+    format: Literal["tf-raft moves 1"] = _FORMAT
+    scene: Annotated[str, msgspec.Meta(min_length=1)]
+    run: Annotated[int, msgspec.Meta(ge=1)]
+    snapshots: bool
+    first_seed: int
+    moves: Annotated[tuple[SavedMove, ...], msgspec.Meta(min_length=1)]
+
+
+def read_moves(path: Path) -> MovesFile:
+    """Raises SettingError unless the file is complete. An editor may have changed its encoding and its line ends."""
+    try:
+        with path.open("rb") as file:
+            data = file.read(_MAX_BYTES)
+    except OSError as error:
+        raise SettingError(f"{path} cannot be read: {error.strerror or error}") from None
+    text = data.decode(json.detect_encoding(data), errors="replace")
+    remedy = "(“Save moves” in tf-raft learn debug node writes one)"
+    if not text.strip():
+        raise SettingError(f"{path} is empty, and no file of moves   {remedy}")
+    if '"tf-raft moves' not in text:
+        raise SettingError(f"{path} is no file of moves: it lacks the format {_FORMAT!r}   {remedy}")
+    try:
+        return msgspec.json.decode(text, type=MovesFile)
+    except msgspec.DecodeError as error:
+        problem = "is cut off" if "truncated" in str(error) else f"is damaged, or from another release: {error}"
+        raise SettingError(f"{path} {problem}   (save the moves again)") from None
+
+
+def make_first(timeline: RunTimeline, move: OwnMove) -> SavedMove:
+    """Make a move, and return its description. Raises SettingError if it is impossible."""
+    is_at_the_end = bool(timeline.moves) and move.event == len(timeline.events)
+    timeline.move(move)
+    earlier = [one.event for _, one in timeline.moves[:-1]]
+    titles = [""] if is_at_the_end else _titles(timeline, earlier[-1] if earlier else 0, move.event)
+    subjects = _subjects(timeline, move)
+    subject = subjects.get(move.number, "")
+    return SavedMove(
+        action=move.action,
+        after=titles[-1],
+        occurrence=titles.count(titles[-1]),
+        server=move.server if move.action in _ON_A_SERVER else "",
+        subject=subject,
+        latest=1 + sum(text == subject and number > move.number for number, text in subjects.items()),
+        verb=move.verb,
+        key=move.key,
+    )
+
+
+def make_again(timeline: RunTimeline, saved: SavedMove) -> None:
+    """Make a move after the earlier ones. Raises SettingError with the reason if it is no longer possible."""
+    move = OwnMove(_event_before(timeline, saved), saved.action, saved.server or "s1", 0, saved.verb, saved.key)
+    event = timeline.event(move.event)
+    if move.server not in event.servers:
+        raise SettingError(f"there is no server {move.server!r:.20}")
+    if saved.action in (*_ON_A_MESSAGE, "fire", "repeat"):
+        numbers = [number for number, text in _subjects(timeline, move).items() if text == saved.subject]
+        if len(numbers) < saved.latest:
+            raise SettingError(f"there is no {saved.subject:.100} after event {move.event}")
+        move = msgspec.structs.replace(move, number=numbers[-saved.latest])
+    if saved.action in ("drop", "duplicate") and all(packet[4] != move.number for packet in event.in_flight):
+        raise SettingError(f"the {saved.subject} is not on its way after event {move.event}")
+    timeline.move(move)
+
+
+def _event_before(timeline: RunTimeline, saved: SavedMove) -> int:
+    if not saved.after:
+        return len(timeline.events)
+    previous = timeline.moves[-1][1].event if timeline.moves else 0
+    titles = _titles(timeline, previous, len(timeline.events))
+    numbers = [number for number, title in enumerate(titles, previous + 1) if title == saved.after]
+    if len(numbers) < saved.occurrence:
+        often = f"happens only {len(numbers)} of {saved.occurrence} times" if numbers else "does not happen"
+        raise SettingError(f"it follows the event “{saved.after:.100}”, which {often}")
+    return numbers[saved.occurrence - 1]
+
+
+def _titles(timeline: RunTimeline, after: int, last: int) -> list[str]:
+    return [title_of(event) for event in timeline.events[after:last]]
+
+
+def _subjects(timeline: RunTimeline, move: OwnMove) -> dict[int, str]:
+    """All that such a move could act on, by the number that it would have."""
+    event = timeline.event(move.event)
+    if move.action in _ON_A_MESSAGE:
+        calls = [one.what for one in timeline.events[: move.event] if isinstance(one.what, Handled)]
+        packets = [packet for call in calls for packet in call.sent]
+        return {one[4]: f"{kind_of(one[2])} from {one[0]} to {one[1]}" for one in packets}
+    if move.action == "fire":
+        timers = event.servers[move.server].timers
+        return {place: f"timer {timer_text(timer)} on {move.server}" for place, (timer, _) in enumerate(timers)}
+    if move.action == "repeat":
+        requests = [call for call in timeline.world.calls if call.sent_at[0] <= event.end]
+        return {call.place: f"request {call.command[0]} {call.command[1]}" for call in requests}
+    return {}
