@@ -111,6 +111,14 @@ def test_code_that_waits_for_ever_or_loops_in_c_is_stopped_and_its_line_reported
     assert line_of(tmp_path, "election", report) == code
 
 
+@pytest.mark.process
+def test_code_that_is_only_slow_is_not_asked_about_an_endless_loop(tmp_path):
+    (tmp_path / "election.py").write_text(changed("election", START, f"sum(range(10**6)); {START}"))
+    mistake = check_apart(STEPS["election"], tmp_path / "election.py", 10**6, time_limit_s=3).failure.mistake
+    assert mistake.facts == "its calls kept returning, but the time was used up (--time-limit 3)"
+    assert "endless" not in mistake.advice
+
+
 SUSPENDED = """
 import io, os, signal, threading
 from tfraft.course.time_limit import TimeLimit

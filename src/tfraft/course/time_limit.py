@@ -7,6 +7,9 @@ file once a second, and the parent process notices that with `is_stuck`.
 
 That second is CPU time where the system has such a timer. A timer in real time also expires after a pause of the
 process, and `faulthandler` can then crash, because it reads the stack while the main thread changes it.
+
+A call that never returns needs other advice than calls that are only slow. So the thread also notes for how long the
+same call of the student's code has been on the stack, and the exit code tells the two apart.
 """
 
 import faulthandler
@@ -16,10 +19,23 @@ import sys
 import threading
 import time
 from math import inf
+from pathlib import Path
+from types import FrameType
 from typing import IO, Final
 
-TIME_IS_UP: Final = 124
-"""The exit code, which is also that of the program `timeout`."""
+from tfraft.course.student import Rule
+
+HANGS: Final = 124
+"""The exit code if one call has not returned. It is also that of the program `timeout`."""
+TOO_SLOW: Final = 123
+"""The exit code if the time was used up while calls kept returning."""
+IS_FAST_ENOUGH: Final = Rule("The code is fast enough for all runs of the check.")
+WHAT_TAKES_TIME: Final = (
+    "The code or this machine is slow. Most time usually goes into printing, copying or sending the whole log."
+)
+_CALL_S: Final = 10.0
+"""The time after which a single call counts as endless, however much is left for its run."""
+_PACKAGE: Final = f"{Path(__file__).parents[1]}{os.sep}"
 _LOOK_S: Final = 0.1
 _STUCK_S: Final = 10
 _HAS_CPU_TIMER: Final = hasattr(signal, "setitimer") and hasattr(faulthandler, "register")
@@ -28,7 +44,7 @@ _HAS_CPU_TIMER: Final = hasattr(signal, "setitimer") and hasattr(faulthandler, "
 class TimeLimit:
     """Allows this process `run_s` seconds for each run, and `total_s` for all. Create it in the main thread.
 
-    When the time is up, it writes the stack to `stacks`, if that is given, and exits with TIME_IS_UP."""
+    When the time is up, it writes the stack to `stacks`, if that is given, and exits with HANGS or TOO_SLOW."""
 
     def __init__(self, run_s: float, total_s: float, stacks: IO[bytes] | None = None) -> None:
         self._run_s = run_s
@@ -59,7 +75,8 @@ class TimeLimit:
 
     def _watch(self, main_thread: int) -> None:
         last_place, last_cpu_s = None, 0.0
-        while self._used_s() <= min(self._run_ends_s, self._ends_s):
+        last_call, call_began_s, call_s = None, 0.0, 0.0
+        while self._used_s() <= min(self._run_ends_s, self._ends_s) and call_s < _CALL_S:
             time.sleep(_LOOK_S)
             self._postpone_stacks()
             frame, cpu_s = sys._current_frames()[main_thread], time.process_time()
@@ -67,9 +84,27 @@ class TimeLimit:
             if place == last_place:
                 self._waited_s += max(_LOOK_S - (cpu_s - last_cpu_s), 0.0)
             last_place, last_cpu_s = place, cpu_s
+            call = _call_of_student(frame)
+            if call is None or call is not last_call:
+                last_call, call_began_s = call, self._used_s()
+            call_s = self._used_s() - call_began_s
         if self._stacks is not None:
             faulthandler.dump_traceback(self._stacks)
-        os._exit(TIME_IS_UP)
+        os._exit(HANGS if call_s >= min(self._run_s / 2, _CALL_S) else TOO_SLOW)
+
+
+def _call_of_student(innermost: FrameType) -> FrameType | None:
+    """The outermost frame that tf-raft has called, and that is not its own."""
+    call, frame = None, innermost
+    while frame.f_back is not None:
+        if _is_own(frame.f_back) and not _is_own(frame):
+            call = frame
+        frame = frame.f_back
+    return call
+
+
+def _is_own(frame: FrameType) -> bool:
+    return frame.f_code.co_filename.startswith(_PACKAGE)
 
 
 def is_stuck(stacks: str) -> bool:

@@ -111,6 +111,14 @@ def test_process_that_does_not_answer_is_ended_with_the_process_that_it_has_star
     assert "flushed" in mistake.advice
 
 
+def test_process_that_is_only_slow_is_not_asked_about_an_endless_loop(monkeypatch):
+    monkeypatch.setattr(command, "_SLOW_S", 0.5)
+    slow = ANSWERS.format("pass").replace("    print(", "    time.sleep(0.4); print(")
+    mistake = first_failure([sys.executable, "-S", "-c", slow]).mistake
+    assert mistake.facts.startswith("it has kept answering")
+    assert "endless" not in mistake.advice
+
+
 def test_standard_error_is_shown_with_its_server():
     failure = first_failure([sys.executable, "-S", "-c", ANSWERS.format("print('hello', file=sys.stderr)")])
     assert failure.printed.endswith("s2: hello\n")

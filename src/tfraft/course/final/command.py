@@ -9,7 +9,6 @@ Reads from the pipe block. A thread ends a process that does not answer, which n
 
 import os
 import random
-import re
 import shlex
 import shutil
 import subprocess
@@ -28,11 +27,12 @@ from typing import Annotated, Any, Final, Literal, Self
 
 import msgspec
 
+from tfraft.course.final.error_output import build_excerpt, build_reason, crash_excerpt, crash_reason
 from tfraft.course.final.languages import language_of
 from tfraft.course.final.program import CLIENTS, MAX_NUMBER, NodeEffect, NodeTurn, ShownLog, shown_log
-from tfraft.course.final.story import MAX_PRINTED
 from tfraft.course.student import Broken, Mistake, Rule
 from tfraft.course.student_api import WrongUse
+from tfraft.course.time_limit import IS_FAST_ENOUGH, WHAT_TAKES_TIME
 from tfraft.errors import SettingError
 from tfraft.record import inspected
 from tfraft.system import IS_WINDOWS, kill_descendants
@@ -44,17 +44,14 @@ FIRST_ANSWER_S: Final = 25.0
 BUILD_S: Final = 300.0
 MAX_LINE_BYTES: Final = 2**22
 _MAX_ERROR_BYTES: Final = 2**28
+_KEPT_ERROR_BYTES: Final = 2**20
 _MAX_FAILURES: Final = 40
 """The number of failed processes after which no more are started."""
 _LOOK_S: Final = 0.1
 _SLOW_S: Final = 200.0
 _SLOW_EVENT_S: Final = 0.01
 """A program that has taken _SLOW_S in all is stopped if an event takes longer than this on average."""
-_IN_NODE_JS: Final = re.compile(r"^\s+at (.*\()?node:")
-_FIRST_ERROR: Final = re.compile(
-    r"^(.*\.(go:\d+:\d+|java:\d+: error):|panic:|fatal error:|Exception in thread) .*", re.M
-)
-"""Go and Java begin their reports with the cause."""
+_IF_SLOW: Final = f"{WHAT_TAKES_TIME} Let the compiler optimize, close other programs, or check one scene with --scene."
 
 STARTS: Final = Rule("The program can be built and started.")
 KEEPS_RUNNING: Final = Rule("The program runs until its input ends.")
@@ -159,12 +156,16 @@ class _NodeProcess:
         self._popen.stdin.close()
         return b"".join(deque(iter(partial(self._popen.stdout.read, 2**14), b""), 2)).decode(errors="replace")
 
-    def take_errors(self) -> str:
+    def take_errors(self, max_bytes: int = 2**14) -> str:
         """The end of what it has written to its standard error since the last call."""
-        text = self._errors.read(2**14)
-        if len(text) == 2**14:
+        text = self._errors.read(max_bytes)
+        if len(text) == max_bytes:
             self._errors.seek(-len(text), os.SEEK_END)
             text = self._errors.read(len(text))
+        # A line for each event of a long check would fill the small disk of a sandbox. Windows would leave a gap.
+        if text and self._errors.tell() > _KEPT_ERROR_BYTES and not IS_WINDOWS:
+            os.truncate(self._errors.name, 0)
+            self._errors.seek(0)
         return text.decode(errors="replace")
 
     @property
@@ -223,6 +224,8 @@ class CommandProgram:
         """The failure of all further calls."""
         self._awaited: _NodeProcess | None = None
         self._hang = ""
+        self._is_slow = False
+        """Whether `_hang` is about the time of all events together."""
         self._is_closed = threading.Event()
         self._watcher = threading.Thread(target=self._watch, daemon=True)
 
@@ -255,6 +258,7 @@ class CommandProgram:
         """Start processes again, although earlier ones have failed or hung."""
         if self._fatal is None or self._fatal.rule is not STARTS:
             self._fatal, self._failures, self._hang = None, 0, ""
+            self._is_slow = False
 
     def variables_of(self, server_id: str) -> bytes:
         """The `state` in the last answer of a server."""
@@ -311,13 +315,13 @@ class CommandProgram:
         process = self._awaited = self._start(self._build)
         try:
             output = process.last_output()
-            code, printed = process.exit_code(), output + process.take_errors()
+            code, printed = process.exit_code(), output + process.take_errors(MAX_LINE_BYTES)
         finally:
             self._awaited = None
             process.close()
         if code != 0:
-            sys.stdout.write(_both_ends(printed))
-            how = f"not ended in {BUILD_S:g} s" if self._hang else f"failed{_reason_in(printed)}"
+            sys.stdout.write(build_excerpt(printed))
+            how = f"not ended in {BUILD_S:g} s" if self._hang else f"failed{build_reason(printed)}"
             self._fatal = Mistake(STARTS, f"{shlex.join(self._build)} has {how}", is_fatal=True)
             raise Broken(self._fatal)
 
@@ -361,14 +365,18 @@ class CommandProgram:
         process, text = self._running.pop(server_id), line.decode(errors="replace").strip()
         code = None if line or self._hang else process.exit_code()
         printed = process.take_errors()
-        sys.stdout.write(printed if self.is_inspected else _both_ends(printed))
+        sys.stdout.write(printed if self.is_inspected else crash_excerpt(printed))
         process.close()
-        if self._hang:
+        if self._is_slow:
+            mistake = Mistake(IS_FAST_ENOUGH, f"it has {self._hang}", advice=_IF_SLOW)
+        elif self._hang:
             advice = "Is there an endless loop? Does the answer end with a newline, and is the output flushed after it?"
+            if not process.events:
+                advice = f"If the command also compiles the program, do that with --build instead. {advice}"
             mistake = Mistake(ANSWERS_EACH_EVENT, f"it has {self._hang} at {where}", advice=advice)
         elif not line:
             how = "closed its output" if code is None else f"ended with exit code {code}"
-            mistake = Mistake(KEEPS_RUNNING, f"it has {how} at {where}{_reason_in(printed)}")
+            mistake = Mistake(KEEPS_RUNNING, f"it has {how} at {where}{crash_reason(printed)}")
         elif len(line) == MAX_LINE_BYTES:
             mistake = Mistake(SPEAKS_PROTOCOL, f"its answer to {where} has more than {MAX_LINE_BYTES:,} bytes")
         elif isinstance(error, WrongUse | msgspec.ValidationError) and '"id"' in text:
@@ -402,7 +410,8 @@ class CommandProgram:
             if looks * _LOOK_S >= limit_s:
                 self._hang = f"not answered for {limit_s:g} s"
             elif waited_s > max(_SLOW_S, self._events * _SLOW_EVENT_S):
-                self._hang = f"needed {waited_s:.0f} s for {self._events:,} events, and was stopped"
+                self._is_slow = True
+                self._hang = f"kept answering, but has needed {waited_s:.0f} s for {self._events:,} events"
             elif process.is_flooding:
                 self._hang = "printed too much"
             if self._hang:
@@ -424,20 +433,3 @@ def _changed_log(process: _NodeProcess, output: _Output) -> ShownLog | None:
     process.shown = shown
     entries = msgspec.json.decode(output.log)
     return shown_log([] if entries is None else entries, output.commit_index, output.snapshot_index or 0)
-
-
-def _both_ends(printed: str) -> str:
-    """A crash report in the lines that an explanation shows. Python ends with the cause, most others begin with it."""
-    lines = [line for line in printed.splitlines() if line.strip() and not _IN_NODE_JS.search(line)]
-    if len(lines) > MAX_PRINTED:
-        lines[MAX_PRINTED // 2 : 1 - MAX_PRINTED // 2] = ["…"]
-    return "".join(f"{line}\n" for line in lines)
-
-
-def _reason_in(printed: str) -> str:
-    """The line of a crash report that probably names the cause."""
-    if first := _FIRST_ERROR.search(printed):
-        return f": {first[0].strip():.200}"
-    lines = [line.strip() for line in printed.splitlines()[-40:] if line.strip()]
-    causes = [line for line in lines if any(word in line for word in ("Error:", "error", "Exception", "panic"))]
-    return f": {(causes or lines)[-1]:.200}" if lines else ""
