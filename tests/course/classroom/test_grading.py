@@ -95,7 +95,7 @@ def test_unsafe_solution_scores_less_than_an_incomplete_one(results):
 
 
 def test_limits_are_named_as_the_cause(results):
-    assert "the time was up" in results.rows["loops"]["details"]
+    assert "one call was still running" in results.rows["loops"]["details"]
     assert "MemoryError" in results.rows["greedy"]["details"]
 
 
@@ -118,7 +118,8 @@ def test_sandbox_has_no_other_files_no_solutions_no_network_and_no_new_processes
             "forks.py": "import os\nos.fork()",
             "connects.py": f"import socket\nsocket.create_connection({server.getsockname()})",
         }
-        results = graded(tmp_path, attempts)
+        results = graded(tmp_path, attempts | {"ann.py": answer("election")})
+    del results.rows["ann"]
     raised = {name: row["details"].split()[4] for name, row in results.rows.items()}
     assert results.value["sandbox"]
     assert raised == {

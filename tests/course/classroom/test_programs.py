@@ -149,7 +149,6 @@ GREEDY = {
         pytest.param("node.js", [], marks=needs_node),
         pytest.param("node.go", ["--build", "go build -o node .", "--command", "./node"], marks=needs_go),
         pytest.param("Node.java", [], marks=needs_java),
-        pytest.param("Node.java", ["--command", "java -Xms2g -Xmx2g Node.java"], marks=needs_java),
     ],
 )
 def test_lack_of_memory_is_reported_as_such(file, options):

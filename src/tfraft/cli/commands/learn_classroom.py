@@ -1,9 +1,12 @@
 """The actions of `learn` for teachers: `grade` and `package`."""
 
 import os
+import shutil
+import sys
 from collections.abc import Sequence
 from itertools import count
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from zipfile import BadZipFile
 
 from tfraft.cli.exit_codes import ExitCode
@@ -12,11 +15,15 @@ from tfraft.course.classroom.exports import StudentUpload, entries_of
 from tfraft.course.classroom.feedback import as_archive
 from tfraft.course.classroom.grading import Graded, grade_all
 from tfraft.course.classroom.overview import as_csv, as_html, row_of, summary
+from tfraft.course.classroom.probes import USUAL_TOOLS
 from tfraft.course.classroom.programs import language_in
-from tfraft.course.classroom.sandbox import best_confinement
+from tfraft.course.classroom.sandbox import Confinement, best_confinement
+from tfraft.course.classroom.self_test import SelfTest, doubt_about, note_on_slow, solution_at
 from tfraft.course.classroom.starter import write_wheel
+from tfraft.course.classroom.toolchains import Toolchain, toolchain_of
 from tfraft.course.classroom.worker import GradingSettings
 from tfraft.course.final.command import require_program
+from tfraft.course.final.languages import Language
 from tfraft.course.syllabus import NODE
 from tfraft.errors import SettingError
 from tfraft.terminal.escapes import safe
@@ -34,11 +41,44 @@ def package(folder: Path, *, as_json: bool) -> int:
     return ExitCode.OK
 
 
-def grade(folder: Path, settings: GradingSettings, secret: str, output: str, *, as_json: bool) -> int:
+def grade(
+    folder: Path, settings: GradingSettings, secret: str, output: str, solution: Path | None = None, *, as_json: bool
+) -> int:
     """Grade a folder or an archive, and write `output` with the endings .csv, .html and -feedback.zip."""
     stem = output.removesuffix(".csv").removesuffix(".html")
     table, page, feedback = written = Path(f"{stem}.csv"), Path(f"{stem}.html"), Path(f"{stem}-feedback.zip")
     own = [path.name for path in written if path.parent.resolve() == folder.resolve()]
+    entries, others = _entries_in(folder, settings, own)
+    for path in written:
+        _require_writable(path)  # Better to fail now than after minutes.
+    known_good = None if solution is None else solution_at(solution, settings.step)
+    languages = _languages_of([*entries, known_good] if known_good else entries, settings)
+    how = best_confinement(_tools_for(languages, settings))
+    notes = [_warn_without_sandbox(how) if how.lack else "Each submission has run in a sandbox (bubblewrap)."]
+    if others:
+        notes.append(f"Not graded, because they are no submissions for this step: {', '.join(others)}")
+    with TemporaryDirectory(prefix="tf-raft-grade-", ignore_cleanup_errors=True) as private:
+        cache = Path(private, "go-cache")
+        cache.mkdir()
+        cache.chmod(0o777)  # The sandbox of root runs as another user.
+        self_test = SelfTest(settings, how.with_go_cache(cache, is_writable=True))
+        are_commands_tried = _run_self_test(self_test, settings, languages, known_good)
+        grades = _grade_with_progress(entries, settings, how.with_go_cache(cache, is_writable=False))
+    doubt = doubt_about(grades, are_commands_tried=are_commands_tried)
+    warnings = [text for text in (doubt, note_on_slow(grades, settings.cpu_s)) if text]
+    notes += warnings
+    _write(table, as_csv(grades))
+    _write(page, as_html(settings.step, grades, notes))
+    _write(feedback, as_archive(settings.step, grades))
+    lines = [summary(grades), *notes, f"Grades: {table}   Overview: {page}   Feedback: {feedback}"]
+    lines.append(f"The same seeds again: --secret {secret}")
+    value = {"step": settings.step, "grades": list(map(row_of, grades)), "sandbox": not how.lack, "secret": secret}
+    value |= {"csv": str(table), "html": str(page), "feedback": str(feedback), "warnings": warnings}
+    print_result(value, lines, as_json=as_json, ok=not doubt)
+    return ExitCode.COMMAND_FAILED if doubt else ExitCode.OK
+
+
+def _entries_in(folder: Path, settings: GradingSettings, own: Sequence[str]) -> tuple[list[StudentUpload], list[str]]:
     try:
         entries, others = entries_of(folder, settings.step, own, in_any_language=bool(settings.command))
     except OSError as error:
@@ -47,54 +87,82 @@ def grade(folder: Path, settings: GradingSettings, secret: str, output: str, *, 
         raise SettingError(f"{folder} is neither a folder nor a complete zip archive") from None
     if not entries:
         raise SettingError(f"{folder} has no submissions: expected a Python file, a folder or a zip for each student")
-    for path in written:
-        _write(path, b"", "ab")  # Better to fail now than after minutes.
-    how = best_confinement(_programs_for(entries, settings))
-    notes = ["Each submission has run in a sandbox (bubblewrap)."]
-    if how.lack:
-        notes = [f"NO SANDBOX: {how.lack}. Submissions can read and change your files, and use the network."]
-        print_to_stderr(safe(notes[0]))
-    if others:
-        notes.append(f"Not graded, because they are no submissions for this step: {', '.join(others)}")
-    done = count(1)
-
-    def show_progress(graded: Graded) -> None:
-        print_to_stderr(
-            f"{next(done):4}/{len(entries)}  {graded.report.grade:3}  {graded.result:11}{safe(graded.name)}"
-        )
-
-    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    grades = grade_all(entries, settings, how, cores, show_progress)
-    _write(table, as_csv(grades))
-    _write(page, as_html(settings.step, grades, notes))
-    _write(feedback, as_archive(settings.step, grades))
-    lines = [summary(grades), *notes, f"Grades: {table}   Overview: {page}   Feedback: {feedback}"]
-    lines.append(f"The same seeds again: --secret {secret}")
-    value = {"step": settings.step, "grades": list(map(row_of, grades)), "sandbox": not how.lack, "secret": secret}
-    print_result(value | {"csv": str(table), "html": str(page), "feedback": str(feedback)}, lines, as_json=as_json)
-    return ExitCode.OK
+    return entries, others
 
 
-def _programs_for(entries: Sequence[StudentUpload], settings: GradingSettings) -> list[str] | None:
-    """The paths of the tools that the class needs, or None if that is only Python. Raises SettingError."""
+def _languages_of(entries: Sequence[StudentUpload], settings: GradingSettings) -> list[Language | None]:
+    """The languages whose commands the grader chooses, with None for Python. Raises SettingError without tools."""
     if settings.command:
-        # A program with a path, such as ./node, is a file of each submission.
-        return [
-            require_program(words) for words in (settings.build, settings.command) if words and not _is_own(words[0])
-        ]
-    programs = set()
-    for entry in entries if settings.step == NODE.name else ():
-        if language := language_in(entry):
-            try:
+        return []
+    languages = []
+    for entry in entries:
+        language = language_in(entry) if settings.step == NODE.name else None
+        try:
+            if language is not None:
                 language.require_tools()
-            except SettingError as error:
-                raise SettingError(f"{safe(entry.name)} cannot be graded, because {error}") from None
-            programs |= {require_program([program]) for program in language.programs}
-    return sorted(programs) or None
+        except SettingError as error:
+            raise SettingError(f"{safe(entry.name)} cannot be graded, because {error}") from None
+        languages.append(language)
+    return list(dict.fromkeys(languages))
+
+
+def _tools_for(languages: Sequence[Language | None], settings: GradingSettings) -> list[Toolchain] | None:
+    """The tools that the class needs, or None if that is only Python. Raises SettingError if one is missing."""
+    if not settings.command:
+        programs = [program for language in languages if language for program in language.programs]
+        return [toolchain_of(require_program([program])) for program in programs] or None
+    # A program with a path, such as ./node, is a file of each submission.
+    named = [require_program(words) for words in (settings.build, settings.command) if words and not _is_own(words[0])]
+    usual = [path for path in map(shutil.which, USUAL_TOOLS) if path]
+    return [toolchain_of(path) for path in dict.fromkeys((*named, *usual))]
 
 
 def _is_own(program: str) -> bool:
     return "/" in program and not os.path.isabs(program)
+
+
+def _warn_without_sandbox(how: Confinement) -> str:
+    """Returns the warning. A teacher at a terminal gets the time to act on it."""
+    warning = f"NO SANDBOX: {how.lack}. Submissions can read and change your files, and use the network."
+    print_to_stderr(safe(warning))
+    print_to_stderr(how.remedy)
+    if os.isatty(0) and os.isatty(2):
+        print_to_stderr("Grade without a sandbox? [y/N]")
+        if sys.stdin.readline().strip().lower() not in ("y", "yes"):
+            raise SettingError("nothing was graded, because there is no sandbox")
+    return warning
+
+
+def _run_self_test(
+    self_test: SelfTest, settings: GradingSettings, languages: Sequence[Language | None], solution: StudentUpload | None
+) -> bool:
+    """Returns whether known good code has run with the commands of the class."""
+    print_to_stderr("Trying the tools with known good code …")
+    self_test.try_languages(languages)
+    are_commands_tried = not settings.command or self_test.try_commands(has_solution=solution is not None)
+    if solution is not None:
+        self_test.try_solution(solution)
+        return True
+    if not are_commands_tried:
+        print_to_stderr("No built-in node fits your commands. To have them tried first, pass your own as --solution.")
+    return are_commands_tried
+
+
+def _grade_with_progress(entries: Sequence[StudentUpload], settings: GradingSettings, how: Confinement) -> list[Graded]:
+    done = count(1)
+
+    def show_progress(graded: Graded) -> None:
+        print_to_stderr(f"{next(done):4}/{len(entries)}  {graded.grade:3}  {graded.result:11}{safe(graded.name)}")
+
+    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    return grade_all(entries, settings, how, cores, show_progress)
+
+
+def _require_writable(path: Path) -> None:
+    is_new = not os.path.lexists(path)
+    _write(path, b"", "ab")
+    if is_new:
+        path.unlink()
 
 
 def _write(path: Path, data: bytes, mode: str = "wb") -> None:

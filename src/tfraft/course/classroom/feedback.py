@@ -14,6 +14,7 @@ _MEANINGS = {
     "passed": "All scenes and all random clusters pass.",
     "incomplete": "Your code stalls or raises somewhere, but no run violates safety.",
     "unsafe": "A run can lead to two leaders, or to lost or wrong data. That gives 0, however many scenes pass.",
+    "not shown": "This class requires a node to show its log and its vote. Without them it gets 0, whatever passes.",
     "broken": "The file is missing, cannot run, or exceeds a limit.",
 }
 
@@ -36,7 +37,7 @@ def as_archive(step: str, grades: Iterable[Graded]) -> bytes:
 def feedback(step: str, graded: Graded) -> str:
     """The grade, the mistake that decided it, and the result of each scene."""
     report, failure = graded.report, graded.report.failure
-    lines = [f"{graded.name}: {report.grade} of 100 for the step {step}", ""]
+    lines = [f"{graded.name}: {graded.grade} of 100 for the step {step}", ""]
     lines += wrapped("Result:    ", f"{graded.result}. {_MEANINGS[graded.result]}")
     lines += wrapped("File:      ", graded.file)
     if failure is not None:
@@ -49,7 +50,7 @@ def feedback(step: str, graded: Graded) -> str:
     if graded.result != "broken":
         lines += ["", *(f"ok      {title}" for title in report.passed)]
         lines += [f"FAILED  {title}" for title in report.failed]
-    if failure is not None and graded.result != "broken":
+    if graded.result in ("unsafe", "incomplete"):
         option = " --snapshots" * (SNAPSHOT_SCENES[0].title in (*report.passed, *report.failed))
         lines += [
             "",

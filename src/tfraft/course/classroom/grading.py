@@ -9,28 +9,36 @@ from typing import Final
 import msgspec
 
 from tfraft.course.check import FailedRun, Report
+from tfraft.course.check_process import NEVER_RETURNS, too_slow
 from tfraft.course.classroom.exports import StudentUpload
 from tfraft.course.classroom.programs import language_in, read_program
 from tfraft.course.classroom.sandbox import ConfinedProcesses, Confinement
-from tfraft.course.classroom.submissions import Submission, read_submission
+from tfraft.course.classroom.submissions import read_submission
 from tfraft.course.classroom.transcript import PLAYS_FAIR
 from tfraft.course.classroom.worker import WAITING, Assignment, GradingSettings
 from tfraft.course.final.command import ANSWERS_EACH_EVENT
 from tfraft.course.student import ENDS, Mistake, Rule
 from tfraft.course.syllabus import NODE, step_named
-from tfraft.course.time_limit import TIME_IS_UP
+from tfraft.course.time_limit import HANGS, TOO_SLOW
 from tfraft.record import record
 
 HAS_FILE: Final = Rule("A submission has one readable file for the step.")
-_WORKER: Final = "tfraft.course.classroom.worker"
-_TIME_SIGNALS: Final = [one for one in signal.Signals if one.name in ("SIGPROF", "SIGXCPU", "SIGKILL")]
-_TIME_IS_UP: Final = {
-    None,
-    TIME_IS_UP,
-    *(-number for number in _TIME_SIGNALS),
-    *(128 + number for number in _TIME_SIGNALS),
+SHOWS_STATE: Final = Rule("In this class, a node shows its log and its vote, so that the check can judge each step.")
+_HOW_TO_SHOW: Final = {
+    "log": "Put `log` and `commit_index` into each answer; in Python, return them from on_inspect.",
+    "vote": "Put `voted_for` into each answer; in Python, keep the vote in me.voted_for.",
 }
-"""The exit codes after a time limit, without bubblewrap and with it."""
+_WORKER: Final = "tfraft.course.classroom.worker"
+
+
+def _exit_codes(*names: str) -> set[int]:
+    """The exit codes after these signals, without bubblewrap and with it."""
+    numbers = [one.value for one in signal.Signals if one.name in names]
+    return {code for number in numbers for code in (-number, 128 + number)}
+
+
+_HANGS: Final = {None, HANGS, *_exit_codes("SIGPROF")}
+_TOO_SLOW: Final = {TOO_SLOW, *_exit_codes("SIGXCPU", "SIGKILL")}
 
 
 @record
@@ -47,9 +55,16 @@ class Graded:
         return self.entry.name
 
     @property
+    def grade(self) -> int:
+        """From 0 to 100. A node that hides its state may be unsafe, so it must not outscore one that is seen to be."""
+        return 0 if SHOWS_STATE in self.report.broken_rules else self.report.grade
+
+    @property
     def result(self) -> str:
-        """`passed`, `unsafe`, `incomplete`, or `broken` if nothing passes because the code cannot run."""
+        """`passed`, `unsafe`, `incomplete`, `not shown`, or `broken` if nothing passes because the code cannot run."""
         report = self.report
+        if SHOWS_STATE in report.broken_rules:
+            return "not shown"
         if report.failure is None:
             return "passed"
         if report.is_unsafe:
@@ -66,18 +81,9 @@ def grade_all(
 ) -> list[Graded]:
     """The grades for the entries of a folder, in their order. `on_done` is called as each becomes known."""
     processes = ConfinedProcesses()
-
-    def grade(entry: StudentUpload) -> Graded:
-        if settings.command or (settings.step == NODE.name and language_in(entry)):
-            submission = read_program(entry, settings.command, settings.build)
-        else:
-            submission = read_submission(entry, settings.step)
-        own = replace(settings, command=submission.command, build=submission.build)
-        return Graded(entry, submission.file, _report(submission, own, how, processes))
-
     pool = ThreadPoolExecutor(jobs)
     try:
-        futures = [pool.submit(grade, entry) for entry in entries]
+        futures = [pool.submit(grade_one, entry, settings, how, processes) for entry in entries]
         for future in as_completed(futures):
             on_done(future.result())
         return [future.result() for future in futures]
@@ -86,29 +92,63 @@ def grade_all(
         pool.shutdown(cancel_futures=True)
 
 
-def _report(
-    submission: Submission, settings: GradingSettings, how: Confinement, processes: ConfinedProcesses
-) -> Report:
-    def failed(rule: Rule, facts: str) -> Report:
-        titles = [scene.title for scene in step_named(settings.step, settings.snapshots).scenes]
-        return Report([], titles, 0, settings.seeds, FailedRun("", [], Mistake(rule, facts)), (rule,))
-
-    def run(assignment: Assignment, how: Confinement) -> tuple[int | None, bytes]:
-        return processes.run(how, _WORKER, msgspec.msgpack.encode(assignment), WAITING * settings.cpu_s)
-
+def grade_one(
+    entry: StudentUpload,
+    settings: GradingSettings,
+    how: Confinement,
+    processes: ConfinedProcesses,
+    *,
+    is_trusted: bool = False,
+) -> Graded:
+    """The grade for one entry. Only one that is trusted fills Go's build cache."""
+    if settings.command or (settings.step == NODE.name and language_in(entry)):
+        submission = read_program(entry, settings.command, settings.build)
+    else:
+        submission = read_submission(entry, settings.step)
     if submission.problem:
-        return failed(HAS_FILE, submission.problem)
-    files = submission.modules | ({} if settings.command else {f"{settings.step}.py": submission.code})
-    code, transcript = run(Assignment(settings, files), how)
-    if code in _TIME_IS_UP:
-        return failed(ENDS, "it was still running when the time was up")
+        return Graded(entry, submission.file, _failed(settings, Mistake(HAS_FILE, submission.problem)))
+    own = replace(settings, command=submission.command, build=submission.build)
+    files = submission.modules | ({} if own.command else {f"{own.step}.py": submission.code})
+    report = _report(Assignment(own, files, is_trusted=is_trusted), how, processes)
+    graded = Graded(entry, submission.file, report)
+    if settings.requires_shown and report.not_shown and graded.result in ("passed", "incomplete"):
+        return replace(graded, report=_with_hidden_state(report))
+    return graded
+
+
+def _report(assignment: Assignment, how: Confinement, processes: ConfinedProcesses) -> Report:
+    settings = assignment.settings
+
+    def run(given: Assignment, how: Confinement) -> tuple[int | None, bytes]:
+        return processes.run(how, _WORKER, msgspec.msgpack.encode(given), WAITING * settings.cpu_s)
+
+    code, transcript = run(assignment, how)
+    if code in _HANGS:
+        return _failed(settings, Mistake(ENDS, NEVER_RETURNS))
+    if code in _TOO_SLOW:
+        return _failed(settings, too_slow(settings.cpu_s))
     if code != 0 or not transcript:
-        return failed(ENDS, f"it has ended the process with exit code {code}, or used up its memory")
+        facts = f"it has ended the process with exit code {code}, or used up its memory"
+        return _failed(settings, Mistake(ENDS, facts))
     code, report = run(Assignment(settings, {}, transcript), Confinement())
+    if code in _TOO_SLOW:
+        return _failed(settings, too_slow(settings.cpu_s))
     if code != 0:
-        return failed(PLAYS_FAIR, "what it has done cannot be repeated")
+        return _failed(settings, Mistake(PLAYS_FAIR, "what it has done cannot be repeated"))
     result = msgspec.json.decode(report, type=Report)
     # The check has ended at that point, so the rest may be unsafe.
     if ANSWERS_EACH_EVENT in result.broken_rules and not result.is_unsafe:
-        return failed(ANSWERS_EACH_EVENT, "it has not answered an event when the time was up")
+        return _failed(settings, Mistake(ANSWERS_EACH_EVENT, "it has not answered an event when the time was up"))
     return result
+
+
+def _failed(settings: GradingSettings, mistake: Mistake) -> Report:
+    titles = [scene.title for scene in step_named(settings.step, settings.snapshots).scenes]
+    return Report([], titles, 0, settings.seeds, FailedRun("", [], mistake), (mistake.rule,))
+
+
+def _with_hidden_state(report: Report) -> Report:
+    facts = f"it never shows its {' or its '.join(report.not_shown)}"
+    advice = " ".join(_HOW_TO_SHOW[what] for what in report.not_shown)
+    failure = FailedRun("", [], Mistake(SHOWS_STATE, facts, advice=advice))
+    return replace(report, failure=failure, broken_rules=(SHOWS_STATE, *report.broken_rules))

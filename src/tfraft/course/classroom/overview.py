@@ -36,7 +36,7 @@ def row_of(graded: Graded) -> dict[str, str | int]:
     why = (failure.title, failure.mistake.rule.text, failure.mistake.facts[:500]) if failure else ("", "", "")
     counts = (len(report.passed), len(report.passed) + len(report.failed))
     late = "late" if graded.entry.is_late else ""
-    values = (graded.name, report.grade, graded.result, *counts, *why, graded.file, graded.entry.id, late)
+    values = (graded.name, graded.grade, graded.result, *counts, *why, graded.file, graded.entry.id, late)
     return dict(zip(COLUMNS, values, strict=True))
 
 
@@ -72,7 +72,8 @@ def as_html(step: str, grades: Sequence[Graded], notes: Iterable[str]) -> bytes:
         (len(who), f"{rule.text} {rule.section}", rule.guarantee or "", ", ".join(who))
         for rule, who in sorted(names.items(), key=lambda item: -len(item[1]))
     ]
-    scenes = Counter(one.report.failure.title for one in grades if one.report.failure and one.result != "broken")
+    failures = [one.report.failure for one in grades if one.result in ("unsafe", "incomplete")]
+    scenes = Counter(failure.title for failure in failures if failure)
     rows = list(map(row_of, grades))
     optional = [column for column in ("id", "late") if any(row[column] for row in rows)]
     shown = ("name", *optional, "grade", "result", "failed_in", "details")

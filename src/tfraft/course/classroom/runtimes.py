@@ -5,6 +5,7 @@ settings, a correct node would reach that limit before it collects its garbage, 
 """
 
 import io
+import os
 import re
 from collections.abc import Sequence
 from contextlib import redirect_stdout
@@ -14,12 +15,15 @@ from typing import Any, Final
 from tfraft.course.final.command import KEEPS_RUNNING, STARTS
 from tfraft.course.final.program import NodeProgram, NodeTurn
 from tfraft.course.student import Broken
+from tfraft.course.time_limit import IS_FAST_ENOUGH, TOO_SLOW
 
 _NO_MEMORY: Final = re.compile(
     r"out of memory|MemoryError|insufficient memory|cannot allocate memory|commit_memory|could not reserve enough"
     r"|Last few GCs|Fatal \w+ OOM|bad_alloc|allocation (of \d+ bytes )?failed",
     re.IGNORECASE,
 )
+_KILLED: Final = "it has ended with exit code -9 "
+"""The system sends SIGKILL to a process that has used up its CPU time."""
 _RUNS_NODE_JS: Final = re.compile(r"(/.*/)?(node|nodejs|npm|npx|tsc|tsx|ts-node)")
 
 
@@ -45,7 +49,9 @@ def environment_for(memory_bytes: int) -> dict[str, str]:
 
 
 class LimitedProgram:
-    """A node whose failures say so if the cause is the memory limit. What it prints is discarded."""
+    """A node whose failures say so if the cause is the memory limit. What it prints is discarded.
+
+    If the node has used up its time while it kept answering, this process ends as it does for a node in Python."""
 
     def __init__(self, program: NodeProgram, memory_bytes: int) -> None:
         self._program = program
@@ -66,6 +72,8 @@ class LimitedProgram:
                 return self._program.call(server_id, now_ms, function, *arguments)
             except Broken as broken:
                 mistake = broken.mistake
+        if mistake.rule == IS_FAST_ENOUGH or mistake.facts.startswith(_KILLED):
+            os._exit(TOO_SLOW)
         if _NO_MEMORY.search(mistake.facts + printed.getvalue()):
             rule, subject = (STARTS, "its build") if mistake.rule == STARTS else (KEEPS_RUNNING, "it")
             facts = f"{subject} has run out of memory: each process may use {self._memory_mb} MB (--memory-limit)"

@@ -1,16 +1,19 @@
 """Runs a module of tf-raft in a process of its own, inside bubblewrap if that works on this machine.
 
 In the sandbox there are only Python, its libraries and tf-raft without the solutions, all read-only, and a small
-temporary folder. For nodes in other languages, it also has /usr. It has no network, and sees no other process.
+temporary folder. For nodes in other languages, it also has /usr and their toolchains. It has no network, and sees no
+other process.
 """
 
 import os
+import re
 import shutil
 import signal
 import subprocess
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 from importlib import import_module
 from itertools import product
 from pathlib import Path
@@ -19,6 +22,7 @@ from typing import Final
 
 import msgspec
 
+from tfraft.course.classroom.toolchains import Toolchain, search_path
 from tfraft.record import record
 
 _PACKAGES: Final = (Path(__file__).parents[2], Path(msgspec.__file__).parent)
@@ -30,14 +34,38 @@ _AS_ROOT: Final = (
     *("--unshare-ipc", "--unshare-pid", "--unshare-net", "--unshare-uts", "--setenv", _LEAVES_ROOT, "1"),
     *("--cap-drop", "ALL", "--cap-add", "CAP_SETUID", "--cap-add", "CAP_SETGID"),
 )
+GO_CACHE: Final = "TFRAFT_SANDBOX_GO_CACHE"
+"""The variable that has the folder with the Go packages that are compiled already."""
+_INSTALL: Final = "Grade on Linux, and install it: sudo apt install bubblewrap"
+_OF_APPARMOR: Final = re.compile(r"setting up uid map|RTM_NEWADDR")
+_ALLOW_IN_APPARMOR: Final = (
+    "AppArmor forbids it, as on Ubuntu 24.04. Allow it until the next boot: "
+    "sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0"
+)
+_ALLOW_NAMESPACES: Final = (
+    "It needs user namespaces. Grade outside of a container, or allow them: sudo sysctl user.max_user_namespaces=10000"
+)
 
 
 @record
 class Confinement:
-    """How a process is started: the command before Python's arguments. `lack` is the reason if there is no sandbox."""
+    """How a process is started: the command before Python's arguments, and its PATH.
+
+    If there is no sandbox, `lack` is the reason and `remedy` says how to get one."""
 
     command: Sequence[str] = (sys.executable,)
     lack: str = ""
+    remedy: str = ""
+    path: str = os.defpath
+    go_cache: str = ""
+
+    def with_go_cache(self, folder: Path, *, is_writable: bool) -> "Confinement":
+        """The same, with access to a folder for Go's build cache."""
+        if self.lack:
+            return replace(self, go_cache=str(folder))
+        bwrap, *options = self.command
+        mount = "--bind" if is_writable else "--ro-bind"
+        return replace(self, command=(bwrap, mount, str(folder), "/go-cache", *options), go_cache="/go-cache")
 
 
 class ConfinedProcesses:
@@ -51,7 +79,8 @@ class ConfinedProcesses:
         """Run a module with this input. Returns its exit code, or None after the timeout, and its output."""
         # With a fixed hash seed, sets of names have the same order in each process.
         environ = {"PYTHONHASHSEED": "0", "PYTHONUTF8": "1", "PYTHONPATH": os.environ.get("PYTHONPATH", "")}
-        environ["PATH"] = os.environ.get("PATH", os.defpath)
+        environ["PATH"] = how.path
+        environ[GO_CACHE] = how.go_cache
         environ["MALLOC_ARENA_MAX"] = "1"  # Or each thread reserves 64 MB of the memory limit.
         with TemporaryFile() as stdin, TemporaryFile() as stdout, TemporaryDirectory(ignore_cleanup_errors=True) as cwd:
             stdin.write(given)
@@ -89,18 +118,19 @@ def _kill_group(process_id: int) -> None:
         os.killpg(process_id, signal.SIGKILL)
 
 
-def best_confinement(programs: Sequence[str] | None = None) -> Confinement:
-    """Bubblewrap, if tf-raft can run in it. With `programs`, it also has these files and all of /usr."""
+def best_confinement(tools: Sequence[Toolchain] | None = None) -> Confinement:
+    """Bubblewrap, if tf-raft can run in it. With `tools`, it also has these and all of /usr."""
+    path = search_path(tools or ())
     bwrap = shutil.which("bwrap")
     if bwrap is None:
-        return Confinement(lack="bubblewrap (bwrap) is not installed")
+        return Confinement(lack="bubblewrap (bwrap) is not installed", remedy=_INSTALL, path=path)
     reason = ""
     users = (_AS_ROOT, _AS_USER) if os.geteuid() == 0 else (_AS_USER,)
-    sizes = ("--size", str(2**24 if programs is None else 2**29)), ()  # Bubblewrap before 0.7 has no --size.
+    sizes = ("--size", str(2**24 if tools is None else 2**29)), ()  # Bubblewrap before 0.7 has no --size.
     # Java and Go find their own files through /proc, which many containers do not allow to mount.
-    extras = [[]] if programs is None else [[*_tools(programs), "--proc", "/proc"], _tools(programs)]
+    extras = [[]] if tools is None else [[*_mounts(tools), "--proc", "/proc"], _mounts(tools)]
     for user, size, extra in product(users, sizes, extras):
-        how = Confinement((bwrap, *user, *_options(size, extra)))
+        how = Confinement((bwrap, *user, *_options(size, extra)), path=path)
         try:
             code, output = ConfinedProcesses().run(how, "tfraft.course.classroom.sandbox", b"", _PROBE_S)
         except OSError as error:
@@ -108,7 +138,8 @@ def best_confinement(programs: Sequence[str] | None = None) -> Confinement:
         if code == 0:
             return how
         reason = output.decode(errors="replace").strip().rpartition("\n")[2]
-    return Confinement(lack=f"bubblewrap does not work here ({reason})")
+    remedy = _ALLOW_IN_APPARMOR if _OF_APPARMOR.search(reason) else _ALLOW_NAMESPACES
+    return Confinement(lack=f"bubblewrap does not work here ({reason})", remedy=remedy, path=path)
 
 
 def leave_root() -> None:
@@ -120,19 +151,17 @@ def leave_root() -> None:
         os.setuid(_NOBODY)
 
 
-def _tools(programs: Sequence[str]) -> list[str]:
+def _mounts(tools: Sequence[Toolchain]) -> list[str]:
     """The options that show the compilers and interpreters of this machine."""
-    paths, links = ["/usr", "/bin", "/etc/alternatives", *map(str, Path("/etc").glob("java*"))], []
-    for program in dict.fromkeys(programs):
-        real, is_shown = Path(program).resolve(), program.startswith(("/usr/", "/bin/"))
-        home = real.parent.parent
-        if (home / "lib/modules").is_file() or (home / "pkg/tool").is_dir():  # A JDK or Go, which needs its folder.
-            paths += [] if home.is_relative_to("/usr") else [str(home)]
-            if not is_shown and not Path(program).is_relative_to(home):
-                links += ["--dir", os.path.dirname(program), "--symlink", str(real), program]
-        elif not is_shown:
-            paths.append(program)
-    return [word for path in paths for word in ("--dir", os.path.dirname(path), "--ro-bind-try", path, path)] + links
+    paths = ["/usr", "/bin", "/etc/alternatives", *map(str, Path("/etc").glob("java*"))]
+    parts = {part for tool in tools for part in tool.parts}
+    paths += sorted(str(part) for part in parts if parts.isdisjoint(part.parents))
+    options = [word for path in paths for word in ("--dir", os.path.dirname(path), "--ro-bind-try", path, path)]
+    links = {name: tool.program.resolve() for tool in tools for name in (tool.found, tool.program)}
+    for name, target in links.items():
+        if not any(name.is_relative_to(path) for path in paths):
+            options += ["--dir", str(name.parent), "--symlink", str(target), str(name)]
+    return options
 
 
 def _options(size: Sequence[str], extra: Sequence[str]) -> list[str]:

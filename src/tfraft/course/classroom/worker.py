@@ -4,6 +4,7 @@ With the student's files, the process runs them and writes a transcript. With a 
 """
 
 import os
+import shutil
 import signal
 import sys
 import threading
@@ -16,8 +17,9 @@ from typing import IO, Final
 import msgspec
 
 from tfraft.course.check import FailedRun, Report
+from tfraft.course.check_process import RUN_SHARE
 from tfraft.course.classroom.runtimes import LimitedProgram, environment_for, reserved_bytes
-from tfraft.course.classroom.sandbox import leave_root
+from tfraft.course.classroom.sandbox import GO_CACHE, leave_root
 from tfraft.course.classroom.transcript import (
     RecordedProgram,
     RecordedStudent,
@@ -37,8 +39,8 @@ from tfraft.record import inspected, record
 
 MAX_FILE_BYTES: Final = 64 * 2**20
 """Maximum size of a file that a process writes, including the transcript, which needs a few megabytes."""
-RUN_SHARE: Final = 0.1
-"""The share of the time limit that one run may use, so that an endless loop does not use all of it."""
+_GRACE_S: Final = 2
+"""How much later than `TimeLimit` the system ends a process. Only `TimeLimit` can tell slow code from a hang."""
 WAITING: Final = 60
 """How much longer than its CPU time a process may take. Only code that defeats its `TimeLimit` gets that far."""
 
@@ -47,7 +49,8 @@ WAITING: Final = 60
 class GradingSettings:
     """What is the same for all submissions. `cpu_s` and `memory_bytes` are the limits of each.
 
-    If there is a `command`, it starts a submission's node, after `build`. The limits are then those of each process."""
+    If there is a `command`, it starts a submission's node, after `build`. The limits are then those of each process.
+    With `requires_shown`, a node gets no points unless it shows its log and its vote."""
 
     step: str
     seeds: int
@@ -57,16 +60,20 @@ class GradingSettings:
     command: tuple[str, ...] = ()
     build: tuple[str, ...] = ()
     snapshots: bool = False
+    requires_shown: bool = False
 
 
 @inspected
 @record
 class Assignment:
-    """The input of a process. `files` has the content of each file by its name; that of the step is `STEP.py`."""
+    """The input of a process. `files` has the content of each file by its name; that of the step is `STEP.py`.
+
+    Files that are trusted come from tf-raft or from the teacher, and fill Go's build cache for the class."""
 
     settings: GradingSettings
     files: dict[str, bytes]
     transcript: bytes = b""
+    is_trusted: bool = False
 
 
 def verdict(step: CourseStep, student: Student, settings: GradingSettings) -> Report:
@@ -127,7 +134,7 @@ def _limit(settings: GradingSettings, *, runs_command: bool = False) -> None:
     import resource  # Not at the top: Windows lacks it, and needs the settings for `tf-raft learn`.
 
     limits = {
-        resource.RLIMIT_CPU: settings.cpu_s,
+        resource.RLIMIT_CPU: settings.cpu_s + _GRACE_S,
         resource.RLIMIT_AS: settings.memory_bytes,
         resource.RLIMIT_FSIZE: MAX_FILE_BYTES,
         resource.RLIMIT_NOFILE: 32,
@@ -147,6 +154,8 @@ def _run_command(assignment: Assignment, output: IO[bytes]) -> None:
     # Compilers keep caches in the home folder, and the check has temporary files.
     os.environ["HOME"] = os.environ["TMPDIR"] = os.getcwd()
     os.environ.update(environment_for(assignment.settings.memory_bytes))
+    if shared := os.environ[GO_CACHE]:
+        os.environ["GOCACHE"] = _go_cache_from(shared, assignment)
     os.mkdir("submission")
     os.chdir("submission")
     for name, content in assignment.files.items():
@@ -155,6 +164,13 @@ def _run_command(assignment: Assignment, output: IO[bytes]) -> None:
         Path(name).chmod(0o755)
     _limit(assignment.settings, runs_command=True)
     record_transcript(Path(), assignment.settings, lambda line: output.write(line.encode()))
+
+
+def _go_cache_from(shared: str, assignment: Assignment) -> str:
+    """Go trusts its cache. So a submission gets a copy, and cannot change what others are built from."""
+    if assignment.is_trusted:
+        return shared
+    return shutil.copytree(shared, os.path.abspath("go-cache"), copy_function=shutil.copy)
 
 
 def _run_files(assignment: Assignment, output: IO[bytes]) -> None:
@@ -171,7 +187,7 @@ def _run_files(assignment: Assignment, output: IO[bytes]) -> None:
     def limit_run() -> None:
         limit.begin_run()
         # Without a handler, this signal ends the process, even inside a call that never returns to Python.
-        signal.setitimer(signal.ITIMER_PROF, RUN_SHARE * settings.cpu_s)
+        signal.setitimer(signal.ITIMER_PROF, RUN_SHARE * settings.cpu_s + _GRACE_S)
 
     record_transcript(path, settings, lambda line: output.write(line.encode()), limit_run)
 
