@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from itertools import count
 from zipfile import ZIP_DEFLATED, ZipFile
 
-from tfraft.course.check import wrapped
+from tfraft.course.check import advice_lines, wrapped
 from tfraft.course.classroom.grading import Graded
 from tfraft.course.final.snapshot_scenes import SNAPSHOT_SCENES
 from tfraft.terminal.escapes import safe
@@ -45,7 +45,7 @@ def feedback(step: str, graded: Graded) -> str:
         lines += ["", *wrapped("Failed in: ", failure.title), *(f"  {line}" for line in failure.story)]
         lines += wrapped("Found:     ", mistake.facts)
         lines += wrapped("Rule:      ", f"{mistake.rule.text} {mistake.rule.section}")
-        lines += wrapped("Look at:   ", mistake.advice)
+        lines += advice_lines(mistake.advice)
         lines += wrapped("Line:      ", str(mistake.line or ""))
     if graded.result != "broken":
         lines += ["", *(f"ok      {title}" for title in report.passed)]
