@@ -83,7 +83,7 @@ def seeds_of(step: AnyStep) -> int:
 
 def time_factor_of(step: AnyStep) -> int:
     """How much longer than usual the default time limits are. A whole node saves hundreds of entries for a write."""
-    return 20 if step is NODE_WITH_SNAPSHOTS else 2 if step is NODE else 1
+    return 70 if step is NODE_WITH_SNAPSHOTS else 5 if step is NODE else 1
 
 
 def first_seed_of(secret: str | None) -> int:

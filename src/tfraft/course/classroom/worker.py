@@ -37,8 +37,8 @@ from tfraft.course.syllabus import FinalStep, program_of, step_named
 from tfraft.course.time_limit import TimeLimit
 from tfraft.record import inspected, record
 
-MAX_FILE_BYTES: Final = 64 * 2**20
-"""Maximum size of a file that a process writes, including the transcript, which needs a few megabytes."""
+MAX_FILE_BYTES: Final = 256 * 2**20
+"""Maximum size of a file that a process writes, including the transcript, which needs about 16 MB with snapshots."""
 _GRACE_S: Final = 2
 """How much later than `TimeLimit` the system ends a process. Only `TimeLimit` can tell slow code from a hang."""
 WAITING: Final = 60
@@ -202,7 +202,9 @@ def main() -> None:
         if assignment.files:
             (_run_command if assignment.settings.command else _run_files)(assignment, output)
         else:
-            _limit(assignment.settings)
+            # The memory limit is for the student's code. This process holds a few copies of the transcript.
+            memory_bytes = assignment.settings.memory_bytes + 4 * len(assignment.transcript)
+            _limit(replace(assignment.settings, memory_bytes=memory_bytes))
             output.write(msgspec.json.encode(judge_transcript(assignment)))
     os._exit(0)  # The student's code may have left threads and exit handlers.
 
