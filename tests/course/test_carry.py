@@ -6,6 +6,7 @@ import pytest
 
 from tests.course.solutions import answer, checked
 from tfraft.course.persistence import SAVES_TERM
+from tfraft.course.steps import STEPS
 from tfraft.course.syllabus import NODE, SYLLABUS
 
 PERSISTENCE = SYLLABUS["persistence"]
@@ -17,7 +18,7 @@ def names_after(code):
     return names
 
 
-@pytest.mark.parametrize("step", SYLLABUS)
+@pytest.mark.parametrize("step", STEPS)
 def test_starter_has_no_function_of_more_than_one_statement(step):
     functions = [node for node in ast.parse(SYLLABUS[step].start).body if isinstance(node, ast.FunctionDef)]
     assert max(len(function.body) - bool(ast.get_docstring(function)) for function in functions) <= 1
@@ -46,6 +47,5 @@ def test_code_with_a_syntax_error_is_carried_as_it_is():
     assert "def on_election_timeout(me:\n" in PERSISTENCE.start_with({"election": "def on_election_timeout(me:\n"})
 
 
-@pytest.mark.parametrize(("written", "carried"), [(("election", "log", "persistence"), 1), (("election", "log"), 2)])
-def test_final_step_continues_the_latest_code(written, carried):
-    assert NODE.start_with({step: answer(step) for step in written}).count("# --- From ") == carried
+def test_final_step_carries_no_code_that_cannot_run_there():
+    assert NODE.start_with({step: answer(step) for step in STEPS}) == NODE.new_part

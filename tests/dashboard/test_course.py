@@ -8,11 +8,12 @@ import pytest
 from playwright.async_api import expect
 
 from tests.course.classroom.leaks import leaks_in
+from tests.course.final.stages import after_milestone
 from tests.course.solutions import changed
 from tests.dashboard.chromium import browsing, run, take_picture
 from tfraft.course.classroom.starter import copy_package
 from tfraft.course.steps import STEPS
-from tfraft.course.syllabus import NODE
+from tfraft.course.syllabus import NODE, milestones_of
 from website.course import build as course
 
 pytestmark = [pytest.mark.slow, pytest.mark.process, pytest.mark.timeout(1200)]
@@ -137,8 +138,35 @@ def test_third_step_begins_with_the_code_of_the_reader(site):
         async with browsing(f"{site}/learn/#step=persistence", "course-carry", site=site) as page:
             await with_finished(page, STEPS["election"], STEPS["log"])
             await page.get_by_role("button", name="Check", exact=True).click()
-            await expect(page.locator("#explanation")).to_contain_text("saves its", timeout=CHECK_MS)
+            await expect(page.locator("#next")).to_contain_text("save these three", timeout=CHECK_MS)
             await expect(page.get_by_role("textbox", name="Your code")).to_contain_text("# my election")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_whole_node_is_written_one_milestone_at_a_time(site):
+    async def story():
+        async with browsing(f"{site}/learn/#step=node", "course-milestones", (1440, 900), site=site) as page:
+            await with_finished(page, STEPS["election"], STEPS["log"], STEPS["persistence"])
+            await page.get_by_role("button", name="Check", exact=True).click()
+            await expect(page.locator("#next")).to_contain_text("To write now: milestone 1", timeout=CHECK_MS)
+            await expect(page.locator("#explanation")).to_be_hidden()
+
+            await write(page, after_milestone(1).replace('me.set_timer("heartbeat", 50)', ""))
+            await page.keyboard.press("Control+Enter")
+            await expect(page.locator("#explanation")).to_be_visible(timeout=CHECK_MS)
+            await expect(page.locator("#scenes li")).to_have_count(len(milestones_of(NODE)["elections"]))
+            await take_picture(page, "course-milestone-begun")
+
+            await write(page, after_milestone(1))
+            await page.keyboard.press("Control+Enter")
+            await expect(page.locator("#next")).to_contain_text("elections, is reached", timeout=CHECK_MS)
+            await page.get_by_role("button", name="Hint").click()
+            await expect(page.locator("#hints")).to_contain_text("Follow one SET")
+            for width in (390, 1440):
+                await page.set_viewport_size({"width": width, "height": 900})
+                assert await page.locator("html").evaluate("page => page.scrollWidth") <= width
+                await take_picture(page, f"course-milestone-reached-{width}")
 
     run(story(), limit_s=LIMIT_S)
 

@@ -15,6 +15,8 @@ from tempfile import TemporaryDirectory
 from typing import Any, Final
 
 from tfraft.course.carry import continued_by
+from tfraft.course.final.symptoms import Milestone
+from tfraft.course.guidance import hints_for
 from tfraft.course.syllabus import SYLLABUS, AnyStep, milestones_of, seeds_of
 from website.course.task import task_and_code
 from website.frame import framed, replaced
@@ -69,13 +71,20 @@ def _step(step: AnyStep, with_answers: bool) -> dict[str, Any]:
         "task": task,
         "start": start,
         "newPart": task_and_code(step.new_part)[1],
-        "continues": bool(continued_by(step.name, SYLLABUS)),
+        "continues": bool(continued_by(step.name)),
         "answer": step.answer if with_answers else "",
-        "hints": step.hints if with_answers else (),
+        "hints": _hints(step) if with_answers else {},
         "scenes": scenes,
         "milestones": {titles[0]: name for name, titles in milestones_of(step).items()},
         "seeds": seeds_of(step),
     }
+
+
+def _hints(step: AnyStep) -> dict[str, list[str]]:
+    """The hints by milestone. A step without milestones has them under its own name."""
+    if not milestones_of(step):
+        return {step.name: list(step.hints)}
+    return {name: hints_for(step, Milestone[name.upper()]) for name in milestones_of(step)}
 
 
 def _sandbox() -> str:

@@ -12,6 +12,7 @@ import msgspec
 
 from tfraft.course.carry import carried
 from tfraft.course.check import explanation
+from tfraft.course.guidance import guidance_for
 from tfraft.course.syllabus import check_step, seeds_of, step_named
 
 Send = Callable[..., None]
@@ -24,8 +25,8 @@ _MAX_LINES = 200_000
 """Maximum number of lines that are sent. The page waits as long as they arrive, which would be for ever in a loop."""
 
 
-def check(name: str, code: str, traced_run: int, send: Send) -> None:
-    """Check the code of a step, and send `run`, `result` and at last `report`.
+def check(name: str, code: str, traced_run: int, starter: str, send: Send) -> None:
+    """Check the code of a step, and send `run`, `result` and at last `report`. It has begun as `starter`.
 
     In the run with the number `traced_run`, every line of the code is sent before it runs, as `line`."""
     path = Path("/course") / f"{name}.py"
@@ -45,7 +46,11 @@ def check(name: str, code: str, traced_run: int, send: Send) -> None:
     step = step_named(name)
     report = check_step(step, path, seeds_of(step), before_run, lambda *result: send("result", *result))
     told: dict[str, Any] = {"passed": report.failure is None}
-    if report.failure is not None:
+    guidance = guidance_for(step, report, code, starter, _NO_WRAPPING)
+    if guidance is not None:
+        told["task"] = guidance.lines
+        told["milestone"] = guidance.milestone.name.lower() if guidance.milestone else None
+    if report.failure is not None and (guidance is None or guidance.is_begun):
         told["title"] = report.failure.title
         told["line"] = report.failure.mistake.line
         told["explanation"] = explanation(report.failure, path, _NO_WRAPPING)

@@ -16,6 +16,8 @@ debugger/   steps through a run of such a node
 syllabus    all six steps, and the check for each
 classroom/  the course without answers, and grades for a folder of submissions
 carry       begins the file of a step with the student's code from earlier ones
+starters    recognises a starter in which nothing is written yet
+guidance    says what to write next
 printed     collects what the student's code prints
 time_limit  ends a process whose student's code takes too long
 observers   record a run as sentences and as a trace

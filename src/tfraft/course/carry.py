@@ -2,17 +2,14 @@
 
 import ast
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from typing import Final
 
-_NOTES: Final = {"node": "# Adapt it: me no longer has the log, term_at(), request_votes() and the like.\n"}
 _FUTURE: Final = re.compile(r"^from __future__ import [\w, ]+(?:#.*)?\n", re.MULTILINE)
 
 
-def continued_by(step: str, written: Collection[str]) -> list[str]:
-    """The earlier steps whose code a step begins with, if the student has written these."""
-    if step == "node":
-        return ["persistence"] if "persistence" in written else [one for one in ("election", "log") if one in written]
+def continued_by(step: str) -> list[str]:
+    """The earlier steps whose code a step begins with."""
     return ["election", "log"] if step == "persistence" else []
 
 
@@ -23,7 +20,7 @@ def carried(step: str, start: str, codes: Mapping[str, str], starts: Mapping[str
     taken = _definitions(_parsed(start))
     parts = [start]
     futures: dict[str, None] = {}
-    for name in continued_by(step, codes):
+    for name in continued_by(step):
         code = codes[name] if name in codes else starts[name]
         definitions = _definitions(_parsed(code))
         different = {one for one, text in definitions.items() if taken.get(one, text) != text}
@@ -34,7 +31,7 @@ def carried(step: str, start: str, codes: Mapping[str, str], starts: Mapping[str
         code = _without_docstring(_renamed(code, different, f"_{name}"))
         taken = definitions | taken
         futures |= dict.fromkeys(_FUTURE.findall(code))
-        parts.append(f"# --- From {name}.py ---\n{_NOTES.get(step, '')}\n\n{_FUTURE.sub('', code).strip()}\n")
+        parts.append(f"# --- From {name}.py ---\n\n\n{_FUTURE.sub('', code).strip()}\n")
     if futures:  # Python accepts them only at the beginning.
         parts[0] = start.replace('"""\n\n', f'"""\n\n{"".join(futures)}\n', 1)
     return "\n\n".join(parts)

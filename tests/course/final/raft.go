@@ -53,7 +53,7 @@ func (r *Raft) OnStart(saved *Saved) {
 }
 
 func (r *Raft) Inspect() *LogView {
-	return &LogView{Log: r.log, CommitIndex: r.commitIndex}
+	return &LogView{Log: r.log, CommitIndex: r.commitIndex, VotedFor: &r.votedFor}
 }
 
 func (r *Raft) persist() {

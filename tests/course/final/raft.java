@@ -37,7 +37,7 @@ class Raft extends Server {
     }
 
     LogView inspect() {
-        return new LogView(log, commitIndex);
+        return new LogView(log, commitIndex).withVote(votedFor);
     }
 
     void persist() {

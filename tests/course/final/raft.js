@@ -11,7 +11,7 @@ class Raft extends Server {
   }
 
   inspect() {
-    return { log: this.log, commit_index: this.commitIndex };
+    return { log: this.log, commit_index: this.commitIndex, voted_for: this.votedFor };
   }
 
   persist() {

@@ -97,7 +97,7 @@ def test_go_program_has_the_ending_exe_on_windows(monkeypatch):
 def test_starter_builds_and_is_told_to_start_an_election(capsys, file, text):
     assert run(["learn", "new", "node", f"my-{file}"]) == 0
     assert run(["learn", "check", "node", f"my-{file}"]) == ExitCode.VIOLATION
-    assert "No election starts." in capsys.readouterr().out
+    assert "To write now: milestone 1, elections." in capsys.readouterr().out
 
 
 @pytest.mark.process
@@ -136,45 +136,49 @@ def test_java_package_is_built_without_copies_and_other_programs():
 
 
 ODD_VALUES = {
-    "node.js": (
-        "onStart(saved) {}",
-        """onStart() { this.votes = new Set(["s1"]); this.next = new Map([["s2", 3]]); this.huge = Array(1e9);
+    "node.js": """class Raft extends Server {
+        onStart() { this.votes = new Set(["s1"]); this.next = new Map([["s2", 3]]); this.huge = Array(1e9);
         this.odd = [NaN, 1n, Symbol(), () => 1, this, { get a() { throw 1; } }, "\\ud800"];
-        this.odd.push(this.odd); }""",
-        "inspect() {}",
-        "inspect() { return { log: [{ term: 1 }], commit_index: 5, snapshot_index: 4 }; }",
-    ),
-    "node.go": (
-        "\tServer\n",
-        "Server; votes []string; next map[string]int; huge []int; odd []any\n",
-        "(saved *Saved) {",
-        """(saved *Saved) { r.votes, r.next, r.huge = []string{"s1"}, map[string]int{"s2": 3}, make([]int, 1e7)
+        this.odd.push(this.odd); }
+        inspect() { return { log: [{ term: 1 }], commit_index: 5, snapshot_index: 4 }; } }""",
+    "node.go": """type Entry struct { Term int `json:"term"` }; type Message struct {}; type Saved struct {}
+        type Raft struct { Server; votes []string; next map[string]int; huge []int; odd []any }
+        func (r *Raft) OnStart(*Saved) {
+        r.votes, r.next, r.huge = []string{"s1"}, map[string]int{"s2": 3}, make([]int, 1e7)
         r.odd = []any{0, 0, 0, math.NaN(), main, r, 1i, nil, map[any]any{r: r}}; fmt.Println("a print")
-        r.odd[0], r.odd[1], r.odd[2] = r.odd, r.odd, &r.odd""",
-        "*LogView {\n\treturn nil",
-        "*LogView { return &LogView{[]Entry{{1}}, 5, 4}",
-    ),
-    "Node.java": (
-        "void onStart(Saved saved) {}",
-        """void onStart(Saved saved) { odd.add(odd); odd.add(Optional.of(odd)); System.out.println("a print"); }
+        r.odd[0], r.odd[1], r.odd[2] = r.odd, r.odd, &r.odd }
+        func (r *Raft) OnTimer(string) {}; func (r *Raft) OnMessage(string, Message) {}
+        func (r *Raft) OnRequest(string, int, []string) {}
+        func (r *Raft) Inspect() *LogView { return &LogView{Log: []Entry{{1}}, CommitIndex: 5, SnapshotIndex: 4} }""",
+    "Node.java": """class Raft extends Server { record Entry(int term) {} record Saved() {} interface Message {}
+        void onStart(Saved saved) { odd.add(odd); odd.add(Optional.of(odd)); System.out.println("a print"); }
         private Set<String> votes = Set.of("s1"); Map<String, Integer> next = Map.of("s2", 3);
         int[] huge = new int[9999999];
-        List<Object> odd = new ArrayList<>(List.of(Double.NaN, this, (Runnable) () -> {}, Role.LEADER, 'c'));""",
-        "inspect() {\n        return null;",
-        "inspect() { return new LogView(List.of(new Entry(1)), 5, 4);",
-    ),
+        List<Object> odd = new ArrayList<>(List.of(Double.NaN, this, (Runnable) () -> {}, Role.LEADER, 'c'));
+        void onTimer(String name) {} void onMessage(String sender, Message message) {}
+        void onRequest(String client, int number, List<String> command) {}
+        LogView inspect() { return new LogView(List.of(new Entry(1)), 5, 4); } }""",
 }
+STARTERS = [
+    pytest.param(file, marks=mark) for file, mark in zip(ODD_VALUES, (needs_node, needs_go, needs_java), strict=True)
+]
 
 
 @pytest.mark.process
-@pytest.mark.parametrize(
-    "file",
-    [pytest.param(file, marks=mark) for file, mark in zip(ODD_VALUES, (needs_node, needs_go, needs_java), strict=True)],
-)
+@pytest.mark.parametrize("file", STARTERS)
+def test_starter_sets_a_timer_and_shows_its_log_and_vote(file):
+    answer = answer_of(built({file: code_for(file).starter}))
+    assert [action["type"] for action in answer["actions"]] == ["set_timer"]
+    assert (answer["log"], answer["commit_index"], answer["voted_for"] or None) == ([], 0, None)
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("file", STARTERS)
 def test_starter_shows_a_compacted_log_and_on_request_any_variables(file):
-    code = built({file: edited(code_for(file).starter, *ODD_VALUES[file])})
+    code = built({file: code_for(file).starter.partition(YOUR_PART)[0] + ODD_VALUES[file]})
     plain, state = answer_of(code), answer_of(code, inspect=True)["state"]
     assert [plain.get(key) for key in ("log", "commit_index", "snapshot_index", "state")] == [[{"term": 1}], 5, 4, None]
+    assert "voted_for" not in plain
     assert (state["votes"], state["next"], sorted(state)) == (["s1"], {"s2": 3}, ["huge", "next", "odd", "votes"])
     assert len(json.dumps(state, allow_nan=False, ensure_ascii=False).encode()) < 500_000
 
@@ -195,13 +199,12 @@ def test_java_records_are_read_back_as_they_were_saved():
         "record Saved() {}",
         """record Saved(Map<Long, Set<Role>> a, Object b, List<Message> c, long d, double e, String f) {}
         record Typed(int term, String type) implements Message {}""",
-        "void onStart(Saved saved) {}",
-        r"""void onStart(Saved saved) {
-            var messages = List.<Message>of(new RequestVote(1), new Typed(2, "x"));
-            var value = new Saved(Map.of(1L, Set.of(Role.LEADER)), new Entry(1), messages, 1, 1e30, " ,\"\\\né😀");
+        "        others.addAll(servers);",
+        r"""
+            var messages = List.<Message>of(new RequestVote(1, 0, 0), new Typed(2, "x"));
+            var value = new Saved(Map.of(1L, Set.of(Role.LEADER)), messages.get(0), messages, 1, 1e30, " ,\"\\\né😀");
             save(value);
-            term = value.equals(saved) ? 1 : 0;
-        }""",
+            term = value.equals(saved) ? 1 : 0;""",
     )
     code = built({"Node.java": text})
     assert answer_of(code, saved=answer_of(code)["actions"][0]["value"])["term"] == 1

@@ -8,6 +8,8 @@ const RUN_TIMEOUT_MS = 5000;
 /**
  * @typedef {object} Report
  * @property {boolean} passed
+ * @property {string[]} [task]  What to write next. If the reader has not begun it, there is no explanation.
+ * @property {string | null} [milestone]  The first one that is unfinished.
  * @property {number | null} [line]
  * @property {string[]} [explanation]
  * @property {string} [printed]
@@ -20,12 +22,13 @@ const RUN_TIMEOUT_MS = 5000;
  * @param {Python} python
  * @param {string} step
  * @param {string} code
+ * @param {string} starter  The code with which the step has begun.
  * @param {(title: string, passed: boolean) => void} onResult
  * @returns {Promise<Report | null>}
  */
-export async function check(python, step, code, onResult) {
+export async function check(python, step, code, starter, onResult) {
   let [run, results] = [0, 0];
-  const first = await watched(python, [step, code, 0], RUN_TIMEOUT_MS, ([kind, ...values]) => {
+  const first = await watched(python, [step, code, 0, starter], RUN_TIMEOUT_MS, ([kind, ...values]) => {
     if (kind === "run") run = values[0];
     else if (kind === "result") {
       results += 1;
@@ -35,7 +38,7 @@ export async function check(python, step, code, onResult) {
   if (first.report || first.isStopped) return first.report ?? null;
   // The worker did not say where it was. The same run happens again, and now sends each line before it begins.
   let line = 0;
-  const second = await watched(python, [step, code, run], RUN_TIMEOUT_MS, ([kind, value, passed]) => {
+  const second = await watched(python, [step, code, run, starter], RUN_TIMEOUT_MS, ([kind, value, passed]) => {
     if (kind === "line") line = value;
     else if (kind === "result" && results-- <= 0) onResult(value, passed);
   });

@@ -16,7 +16,7 @@ import { recall, remember } from "./store.js";
  * @property {string} newPart  The same without the functions of earlier steps.
  * @property {boolean} continues  Whether it begins with the reader's code of earlier steps.
  * @property {string} answer  Empty on a site for a class, as are the hints.
- * @property {string[]} hints
+ * @property {Record<string, string[]>} hints  By milestone, or else under the name of the step.
  * @property {string[]} scenes
  * @property {Record<string, string>} milestones  The name of each, by its first scene.
  * @property {number} seeds  How many random clusters follow the scenes.
@@ -65,7 +65,7 @@ class Course {
       if (start !== null && this.#opening === opened) this.editor.open(start);
     });
     this.#opening = opened;
-    byId("hint").hidden = !step.hints.length;
+    byId("hint").hidden = !Object.keys(step.hints).length;
     byId("answer").hidden = !step.answer;
     byId("summary").textContent = `${step.name}: ${step.summary}`;
     byId("task-text").innerHTML = step.task; // Only our own text.
@@ -73,7 +73,7 @@ class Course {
     byId("shared").hidden = !this.#isShared;
     byId("tools").hidden = this.#isShared;
     this.results.clear();
-    this.results.showHints(step.hints.slice(0, recall(step.name).hints ?? 0));
+    this.#showHints();
     this.#showProgress();
     if (!this.#isShared) history.replaceState(null, "", `#step=${step.name}`);
   }
@@ -115,9 +115,15 @@ class Course {
     );
     if (task !== this.#task) return;
     if (!hasPython) return this.#setChecking(false);
-    const report = await check(this.python, step.name, editor.text, (title, passed) => results.add(title, passed));
+    const starter = await this.#startOf(step);
+    if (task !== this.#task) return;
+    const report = await check(this.python, step.name, editor.text, starter, results.add.bind(results));
     if (!report) return;
     this.#setChecking(false);
+    if (report.milestone && !isShared) {
+      remember(step.name, { milestone: report.milestone });
+      this.#showHints();
+    }
     const next = this.steps[this.steps.indexOf(step) + 1];
     results.end(report, next ? `Next: ${next.name}.` : "This was the last step: run your Raft.");
     editor.mark(report.line ?? null, report.explanation?.find((line) => line.startsWith("Your code")) ?? "");
@@ -199,11 +205,24 @@ class Course {
     });
   }
 
+  /** The hints of the step or of its current milestone, and the name under which their use is remembered. */
+  #currentHints() {
+    const { name, hints } = this.step;
+    const part = recall(name).milestone ?? Object.keys(hints)[0];
+    return { hints: hints[part] ?? [], key: part === name ? name : `${name}, ${part}` };
+  }
+
+  #showHints() {
+    const { hints, key } = this.#currentHints();
+    this.results.showHints(hints.slice(0, recall(key).hints ?? 0));
+  }
+
   #hint() {
-    const shown = Math.min((recall(this.step.name).hints ?? 0) + 1, this.step.hints.length);
-    remember(this.step.name, { hints: shown });
-    this.results.showHints(this.step.hints.slice(0, shown));
-    if (shown === this.step.hints.length) this.results.say("These are all hints.");
+    const { hints, key } = this.#currentHints();
+    const shown = Math.min((recall(key).hints ?? 0) + 1, hints.length);
+    remember(key, { hints: shown });
+    this.results.showHints(hints.slice(0, shown));
+    if (shown === hints.length) this.results.say("These are all hints for now.");
   }
 
   async #answer() {

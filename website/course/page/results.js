@@ -48,6 +48,7 @@ export class Results {
   clear() {
     if (!this.#isLoading) this.say("");
     this.#scenes.replaceChildren();
+    byId("next").hidden = true;
     byId("explanation").hidden = true;
     byId("solution").hidden = true;
     this.#replay.hidden = true;
@@ -60,12 +61,16 @@ export class Results {
     this.#passedSeeds = 0;
     this.#seeds = seeds;
     let number = 0;
+    let milestone = "";
     for (const title of [...scenes, "random clusters"]) {
       if (milestones[title]) {
+        milestone = milestones[title];
         this.#scenes.append(line("li", `Milestone ${++number}: ${milestones[title]}`));
         this.#scenes.lastElementChild?.classList.add("milestone");
       }
-      this.#scenes.append(line("li", title));
+      const row = line("li", title);
+      row.dataset.milestone = scenes.includes(title) ? milestone : "";
+      this.#scenes.append(row);
     }
     this.say(this.#isLoading ? "The check begins when Python has started." : CHECKING);
   }
@@ -82,15 +87,22 @@ export class Results {
   }
 
   /** Show a report. `next` says what to do when everything has passed. @param {Report} report @param {string} next */
-  end({ passed, explanation, printed, trace }, next) {
+  end({ passed, task, milestone, explanation, printed, trace }, next) {
     if (passed) return this.say(`Everything passed. ${next}`);
+    if (task) this.#showTask(task);
+    if (!explanation) {
+      this.#scenes.replaceChildren();
+      this.say("Write the functions below, then check again.");
+      return byId("next").scrollIntoView({ block: "nearest" });
+    }
+    if (milestone) this.#keepScenesOf(milestone);
     // Code that never ends has no result in the scene that was played.
     if (!this.#scenes.querySelector("[data-passed=false]")) {
       this.#scenes.querySelector(":not([data-passed], .milestone)")?.setAttribute("data-passed", "false");
     }
     const failed = this.#scenes.querySelectorAll("[data-passed=false]").length;
     this.say(failed === 1 ? "One check failed." : `${failed} checks failed. The first one is explained below.`);
-    const lines = (explanation ?? []).map((text) => {
+    const lines = explanation.map((text) => {
       const shown = line("p", text);
       if (text.startsWith("  ")) shown.className = "story";
       return shown;
@@ -99,6 +111,25 @@ export class Results {
     byId("explanation").hidden = false;
     if (trace) this.#play(trace);
     byId("explanation").scrollIntoView();
+  }
+
+  /** Show what to write next. Lines that begin with a dash are rules. @param {string[]} lines */
+  #showTask(lines) {
+    const part = byId("next");
+    part.replaceChildren();
+    for (const text of lines) {
+      if (!text.startsWith("  - ")) part.append(line("p", text));
+      else {
+        if (part.lastElementChild?.tagName !== "UL") part.append(document.createElement("ul"));
+        part.lastElementChild?.append(line("li", text.slice(4)));
+      }
+    }
+    part.hidden = false;
+  }
+
+  /** Remove the scenes and headings of all other milestones. @param {string} milestone */
+  #keepScenesOf(milestone) {
+    this.#scenes.replaceChildren(...this.#scenes.querySelectorAll(`[data-milestone="${milestone}"]`));
   }
 
   /** @param {string[]} hints */

@@ -1,8 +1,8 @@
-/** What this browser remembers of the course: the code, the hints shown so far, and the finished steps. */
+/** What this browser remembers of the course: the code, the hints shown so far, the milestone, and the finished steps. */
 
 const KEY = "tf-raft learn";
 
-/** @typedef {{code?: string, hints?: number, finished?: boolean}} Known */
+/** @typedef {{code?: string, hints?: number, milestone?: string, finished?: boolean}} Known */
 
 /** @returns {Record<string, Known>} */
 function read() {

@@ -25,8 +25,9 @@ from tfraft.clusters.cluster import Cluster
 from tfraft.course.carry import continued_by
 from tfraft.course.check import wrapped
 from tfraft.course.classroom.worker import GradingSettings
+from tfraft.course.final.symptoms import Milestone
+from tfraft.course.guidance import hints_for, title_of
 from tfraft.course.own_modules import allow_imports_beside
-from tfraft.course.source import source_of
 from tfraft.course.syllabus import (
     NODE,
     SYLLABUS,
@@ -242,12 +243,11 @@ def show_all(*, as_json: bool) -> int:
 def create(step: AnyStep, code: StudentCode, *, as_json: bool) -> int:
     """Create the student's file, with their code of the steps that it continues. Raises SettingError if it exists."""
     path = code.path
-    own = own_files(Path()) | own_files(path.parent)
-    earlier = [] if code.command else continued_by(step.name, own)
+    own = code.earlier_files()
     try:
-        start = step.start_with({name: source_of(own[name]) for name in earlier if name in own})
+        start = code.start_of(step)
         with path.open("x", encoding="utf-8") as file:
-            file.write(code.starter or start)
+            file.write(start)
     except FileExistsError:
         raise SettingError(f"{path} exists already   (tf-raft learn new {step.name} OTHER{path.suffix})") from None
     except OSError as error:
@@ -256,25 +256,43 @@ def create(step: AnyStep, code: StudentCode, *, as_json: bool) -> int:
         f"Your code of {own[name]} is copied into it."
         if name in own
         else f"There is no {name}.py here, so it has empty functions for that step."
-        for name in earlier
+        for name in continued_by(step.name)
     ]
-    lines[:0] = [f"{path} explains the step. Fill in its functions, then: {code.line_for('check', step)}"]
+    if step.name == NODE.name:
+        lines = _first_words_on_node(code, own)
+    else:
+        lines.insert(0, f"{path} explains the step. Fill in its functions, then: {code.line_for('check', step)}")
     print_result({"step": step.name, "file": str(path)}, lines, as_json=as_json)
     return ExitCode.OK
 
 
+def _first_words_on_node(code: StudentCode, own: Mapping[str, Path]) -> list[str]:
+    lines = [f"{code.path} runs already, and has empty functions for four milestones. Read its beginning."]
+    earlier = [str(own[name]) for name in ("election", "log", "persistence") if name in own]
+    if earlier:
+        lines.append(f"Keep {', '.join(earlier)} at hand: you will adapt those functions, one at a time.")
+    lines.append(f"The check says what to write first: {code.line_for('check', NODE)}")
+    return lines
+
+
 def hint(step: AnyStep, *, as_json: bool) -> int:
-    """Show the hints so far, and one more."""
+    """Show the hints so far, and one more. Those of the final step are for the milestone of the last check."""
     if not step.hints:
         raise SettingError("this package was made for a class, and has no hints")
-    shown = min(progress().get(step.name, {}).get("hints", 0) + 1, len(step.hints))
-    remember(step, "hints", shown)
-    lines = [line for number, text in enumerate(step.hints[:shown], 1) for line in wrapped(f"{number}. ", text)]
-    are_all = shown == len(step.hints)
-    lines.append(f"That was the last hint. A solution: tf-raft learn answer {step.name}" if are_all else "")
-    print_result(
-        {"hints": step.hints[:shown], "total": len(step.hints)}, [line for line in lines if line], as_json=as_json
-    )
+    known = progress().get(step.name, {})
+    milestone = Milestone.__members__.get(str(known.get("milestone")), Milestone.ELECTIONS)
+    hints = hints_for(step, milestone)
+    is_node = step.name == NODE.name
+    counter = f"hints for {milestone.name}" if is_node else "hints"
+    shown = min(known.get(counter, 0) + 1, len(hints))
+    remember(step, counter, shown)
+    lines = [f"{title_of(milestone)}:"] if is_node else []
+    for number, text in enumerate(hints[:shown], 1):
+        lines += wrapped(f"{number}. ", text)
+    if shown == len(hints):
+        scope = " for this milestone" if is_node else ""
+        lines.append(f"That was the last hint{scope}. A solution: tf-raft learn answer {step.name}")
+    print_result({"hints": hints[:shown], "total": len(hints)}, lines, as_json=as_json)
     return ExitCode.OK
 
 

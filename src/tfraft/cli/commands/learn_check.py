@@ -16,6 +16,7 @@ from tfraft.course.debugger.requests import CheckScene, SceneResult
 from tfraft.course.debugger.targets import DebugTarget
 from tfraft.course.final.command import CommandProgram
 from tfraft.course.final.verdict import check_node
+from tfraft.course.guidance import Guidance, guidance_for
 from tfraft.course.syllabus import (
     NODE,
     SYLLABUS,
@@ -41,6 +42,11 @@ class CheckOptions:
     server: str | None
     snapshots: bool
     as_json: bool
+
+    @property
+    def asks_for_the_run(self) -> bool:
+        """Whether an option shows or saves the run that has failed."""
+        return self.verbose or self.replay or self.trace is not None or self.save_input is not None
 
     def require_valid(self, what: str, step: str | None) -> None:
         """Raises SettingError for an option that this action would ignore."""
@@ -89,7 +95,13 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
         remember(step, "finished", True)
         if not code.command:
             remember(step, "file", str(code.path.absolute()))
-    show_result(step, code, result, options)
+    guidance = None if scene else _guidance(step, code, result.report)
+    if guidance is not None and guidance.milestone is not None:
+        remember(step, "milestone", guidance.milestone.name)
+    if guidance is None or guidance.is_begun or options.asks_for_the_run:
+        show_result(step, code, result, options, guidance)
+    else:
+        show_task(step, code, result.report, guidance, options)
     if options.replay and failure is not None and failure.trace:
         show_replay(failure.trace)
     return ExitCode.OK if failure is None else ExitCode.VIOLATION
@@ -103,10 +115,29 @@ def check(step: AnyStep, code: StudentCode, seeds: int, first_seed: int) -> Repo
     return check_apart(step, code.path, seeds, first_seed=first_seed)
 
 
-def show_result(step: AnyStep, code: StudentCode, result: SceneResult, options: CheckOptions) -> None:
+def _guidance(step: AnyStep, code: StudentCode, report: Report) -> Guidance | None:
+    try:
+        starter = code.start_of(step)
+    except OSError:  # The file of an earlier step cannot be read.
+        starter = step.start
+    return guidance_for(step, report, code.text, starter)
+
+
+def show_task(step: AnyStep, code: StudentCode, report: Report, guidance: Guidance, options: CheckOptions) -> None:
+    """Say what to write, in place of the failures of code that does not exist yet."""
+    again = code.line_for("check", step) + (" --snapshots" if options.snapshots else "")
+    lines = [*guidance.lines, "", f"Then check again: {again}"]
+    if step.hints:
+        lines.append(f"If you are stuck: tf-raft learn hint {step.name}")
+    print_result(result_value(step, report), lines, as_json=options.as_json, ok=False)
+
+
+def show_result(
+    step: AnyStep, code: StudentCode, result: SceneResult, options: CheckOptions, guidance: Guidance | None
+) -> None:
     """Show the result of a check, and explain the first mistake."""
     report, failure, is_whole = result.report, result.report.failure, not options.scene
-    parts = [result.events, scene_lines(step, report, is_whole=is_whole)]
+    parts = [result.events, guidance.lines if guidance else [], scene_lines(step, report, is_whole=is_whole)]
     parts += [failure_lines(failure, report, code.path) if failure else [_praise(step, code)] * is_whole, result.notes]
     if failure is not None and failure.trace and options.trace is not None:
         _write(Path(options.trace), failure.trace)

@@ -9,7 +9,9 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from tfraft.cli.commands.learn_progress import own_files
 from tfraft.cli.state_files import state_dir
+from tfraft.course.carry import continued_by
 from tfraft.course.final.builds import OUTPUT_FOLDER, commands_for, in_utf8
 from tfraft.course.final.command import require_program, words_of
 from tfraft.course.final.languages import GO, JAVASCRIPT, LANGUAGES, Language, language_of_file
@@ -36,6 +38,24 @@ class StudentCode:
         """The text of a new file, unless that is in Python."""
         language = language_of_file(self.path.name)
         return None if language is None else language.starter_for(self.path)
+
+    @property
+    def text(self) -> str:
+        """The text of the file; empty if only a command is known, or the file cannot be read."""
+        try:
+            return "" if "--command" in self.arguments else source_of(self.path)
+        except OSError:
+            return ""
+
+    def earlier_files(self) -> dict[str, Path]:
+        """The student's file for each step, beside this one or else in the current folder."""
+        return own_files(Path()) | own_files(self.path.parent)
+
+    def start_of(self, step: AnyStep) -> str:
+        """The text of a new file, with the student's code of the steps that it continues. Raises OSError."""
+        own = self.earlier_files()
+        codes = {name: source_of(own[name]) for name in continued_by(step.name) if name in own}
+        return self.starter or step.start_with(codes)
 
     def line_for(self, what: str, step: AnyStep) -> str:
         """The command line that does something with this code."""

@@ -18,6 +18,7 @@ from tfraft.course.classroom.stored_files import Files
 from tfraft.course.classroom.submissions import MAX_FILE_BYTES, Submission, files_of
 from tfraft.course.final.builds import OUTPUT_FOLDER, commands_for, declarations_in, in_utf8, package_root
 from tfraft.course.final.languages import GO, JAVA, JAVASCRIPT, Language, language_of, language_of_file
+from tfraft.course.starters import is_untouched
 from tfraft.course.syllabus import NODE
 
 MAX_FILES: Final = 2000
@@ -140,7 +141,8 @@ def _evidence(path: str, files: Files) -> tuple[int, ...]:
     else:
         can_start = b"stdin" in data if language is JAVASCRIPT else bool(declarations_in(language, data).main)
     # Students try `learn new node` before they choose another language.
-    is_changed = data.split() != (language.starter_for(Path(path)) if language else NODE.start).encode().split()
+    starter = language.starter_for(Path(path)) if language else NODE.start
+    is_changed = not is_untouched(data.decode(errors="replace"), starter)
     if _is_node(path):
         return 3 if is_changed else 1, -path.count("/"), language is None
     return (2 if is_changed else 1) * can_start, language is None, b'"set_timer"' in data

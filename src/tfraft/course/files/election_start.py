@@ -24,17 +24,30 @@ Messages can be late, arrive twice, or never. Heartbeats, timers and the disk ar
 
 
 def on_election_timeout(me):
-    """No leader was heard of for an election timeout: start an election."""
+    """No leader was heard of for an election timeout: start an election.
+
+    - It begins the next term, and becomes a candidate.
+    - It votes for itself. That vote is the only one that it has so far.
+    - It asks the others for their votes."""
 
 
 def on_request_vote(me, request):
     """A candidate asks for a vote. Return True to vote for it, and False to refuse.
 
-    The request has: term, candidate_id, last_log_index, last_log_term (the end of the candidate's log)."""
+    The request has: term, candidate_id, last_log_index, last_log_term (the end of the candidate's log).
+
+    - A server that sees a higher term adopts it, becomes a follower, and has not voted in it yet.
+    - It refuses a request of an older term.
+    - It votes for only one candidate in a term, so it remembers its vote.
+    - It refuses if its own last entry has a later term than the candidate's, or the same term and a higher index."""
     return False
 
 
 def on_request_vote_reply(me, reply):
     """The answer to a request of yours has arrived.
 
-    The reply has: term, server_id (who answers), vote_granted (True or False)."""
+    The reply has: term, server_id (who answers), vote_granted (True or False).
+
+    - A higher term has the same effect as in a request.
+    - Only a candidate counts votes, and only those that were granted in its current term.
+    - With the votes of more than half of all servers, it becomes the leader."""

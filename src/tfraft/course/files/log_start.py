@@ -28,7 +28,13 @@ def on_append_entries(me, request):
     """The leader sends entries, or none as a heartbeat. Return True to accept them, and False to refuse.
 
     The request has: leader_id, prev_log_index and prev_log_term (the entry before the new ones), entries (each has a
-    term and a command), leader_commit (the leader's commit_index)."""
+    term and a command), leader_commit (the leader's commit_index).
+
+    - A follower refuses unless its log has the entry before the new ones, with the same term.
+    - It adds the entries that it lacks. If one of its own has another term than the new entry for that index, it
+      first deletes that one and all that follow. It deletes nothing else.
+    - It commits what the leader has committed, but not beyond the last entry of this request, and never less than
+      before."""
     return False
 
 
@@ -36,8 +42,15 @@ def on_append_entries_reply(me, reply):
     """A follower has answered you, the leader. Update me.next_index and me.match_index.
 
     The reply has: server_id (the follower), success (True or False), match_index (after a success: up to here its log
-    equals yours)."""
+    equals yours).
+
+    - After a success, the leader notes how far the follower's log matches, and goes on with the entry after that. A
+      late reply does not lower what it has noted.
+    - After a refusal, it goes back to an earlier entry, but not below index 1."""
 
 
 def advance_commit_index(me):
-    """You are the leader and have just handled a reply. Set me.commit_index if more entries are committed now."""
+    """You are the leader and have just handled a reply. Set me.commit_index if more entries are committed now.
+
+    - The leader commits the last entry that more than half of all servers have, itself included.
+    - That entry must be of its current term. Entries of earlier terms are committed only along with it."""

@@ -23,24 +23,35 @@ Your functions answer questions, and change nothing. `me` is the server on which
 
 
 def configuration(me):
-    """Return the configuration that this server uses now, a set."""
+    """Return the configuration that this server uses now, a set.
+
+    - A server uses the latest configuration in its log, committed or not."""
 
 
 def may_change(me, servers):
-    """You are the leader. An operator wants the configuration to be `servers`, a set. Return True to begin."""
+    """You are the leader. An operator wants the configuration to be `servers`, a set. Return True to begin.
+
+    - A change adds or removes exactly one server.
+    - The previous change must be committed, and so must an entry of the leader's current term."""
     return False
 
 
 def has_won(me):
-    """You are a candidate, and have got a vote. Return True if you are the leader now."""
+    """You are a candidate, and have got a vote. Return True if you are the leader now.
+
+    - It needs the votes of more than half of its configuration. Other votes do not count."""
     return False
 
 
 def is_committed(me, index):
-    """You are the leader. Return True if the entry at `index`, which is of your own term, is committed now."""
+    """You are the leader. Return True if the entry at `index`, which is of your own term, is committed now.
+
+    - More than half of the configuration must have the entry. The leader counts only if it is a member."""
     return False
 
 
 def steps_down(me):
-    """You are the leader. Return True if you must give up because you were removed."""
+    """You are the leader. Return True if you must give up because you were removed.
+
+    - A leader that is not in its configuration leads until that configuration is committed."""
     return False

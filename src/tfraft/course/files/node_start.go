@@ -1,8 +1,13 @@
 // Step 6, the whole node, in Go (Figure 3.1 and §6.3 of Ongaro's dissertation; Figure 2 and §8 of the paper).
 //
-// Write a key-value store on Raft, with elections, the log and persistence, but without membership changes. You design
-// the messages yourself. Fill in the types and methods at the end, and keep all state in the fields of Raft: a server
-// that restarts is a new Raft. Use no goroutines, and neither the real clock nor math/rand, so that runs repeat.
+// Write a key-value store on Raft, with elections, the log and persistence, but without membership changes. Keep all
+// state in the fields of Raft: a server that restarts is a new Raft. Use no goroutines, and neither the real clock nor
+// math/rand, so that runs repeat.
+//
+// This file runs already. Your part is at the end, and has a section of empty methods for each of four milestones:
+// elections, log, crashes and clients. Check it now: the check says what to write for the first milestone, and for the
+// next when that is reached. The methods are named after your functions of steps 1 to 3, and follow the same rules, but
+// send their replies themselves. You may change the skeleton and the messages, too.
 //
 //     r.ID                             its name, such as "s1"
 //     r.Servers                        the names of all servers, with its own
@@ -33,7 +38,7 @@
 //     tf-raft learn check node node.go    build and test this file; it shows what you print
 //     tf-raft learn debug node node.go    step through a run, with your prints and the fields of Raft
 //     tf-raft learn run node node.go      a cluster of these nodes, with a picture
-//     tf-raft learn hint node             a hint, and one more each time
+//     tf-raft learn hint node             a hint for your milestone, and one more each time
 
 package main
 
@@ -71,6 +76,7 @@ type LogView struct {
 	Log           []Entry `json:"log"`                      // without a placeholder for index 0
 	CommitIndex   int     `json:"commit_index"`             // includes the discarded entries
 	SnapshotIndex int     `json:"snapshot_index,omitempty"` // the number of entries discarded before Log[0]
+	VotedFor      *string `json:"voted_for,omitempty"`      // points to "" if there is no vote in this term
 }
 
 type jsonObject = map[string]any
@@ -247,43 +253,181 @@ func describeValue(v reflect.Value, depth int, room *int) any {
 
 // --- Your Raft ---
 
-// Entry is an entry of the log. Add fields here and below; those that are sent or saved begin with a capital letter.
+// --- The skeleton: state, timers and messages ---
+
+// Entry is an entry of the log. Here and below, fields that are sent or saved begin with a capital letter.
 type Entry struct {
-	Term int `json:"term"`
+	Term    int      `json:"term"`
+	Client  string   `json:"client"`
+	Number  int      `json:"number"`
+	Command []string `json:"command"`
 }
 
-// Message has the fields of all your messages. The tag `json:",omitempty"` leaves a field out where it is not used.
+// Message has the fields of all messages. Send one as in r.Send("s2", Message{Type: "RequestVote", Term: r.Term}).
 type Message struct {
-	Type string `json:"type"` // its label in the picture, such as "RequestVote"
+	Type string `json:"type"`
 	Term int    `json:"term"`
-}
 
-// Saved is what survives a crash.
-type Saved struct {
+	// RequestVote, from milestone 2 on
+	LastLogIndex int `json:",omitempty"`
+	LastLogTerm  int `json:",omitempty"`
+
+	// RequestVoteReply
+	VoteGranted bool `json:",omitempty"`
+
+	// AppendEntries, from milestone 2 on
+	PrevLogIndex int     `json:",omitempty"`
+	PrevLogTerm  int     `json:",omitempty"`
+	Entries      []Entry `json:",omitempty"`
+	LeaderCommit int     `json:",omitempty"`
+
+	// AppendEntriesReply
+	Success    bool `json:",omitempty"`
+	MatchIndex int  `json:",omitempty"`
 }
 
 // Raft is the memory of a server. The debugger shows all fields that you add.
 type Raft struct {
 	Server
+	others       []string
+	votedFor     string // "" if it has not voted in this term
+	votesGranted map[string]bool
+	log          []Entry // entries are numbered from 1, so entry 1 is log[0]
+	commitIndex  int
+	lastApplied  int // the index of the last entry that it has executed
+	nextIndex    map[string]int
+	matchIndex   map[string]int
+	values       map[string]string // the store: the value of each key
 }
 
 // OnStart is called when the server starts, with an empty memory and no timers. saved is what you saved last, or nil.
 func (r *Raft) OnStart(saved *Saved) {
+	for _, server := range r.Servers {
+		if server != r.ID {
+			r.others = append(r.others, server)
+		}
+	}
+	r.votesGranted = map[string]bool{}
+	r.log = []Entry{}
+	r.nextIndex = map[string]int{}
+	r.matchIndex = map[string]int{}
+	r.values = map[string]string{}
+	if saved != nil {
+		r.onRestart(*saved)
+	}
+	r.restartElectionTimer()
 }
 
-// OnTimer is called when the timer of this name has elapsed.
+// OnTimer is called when the timer of this name has elapsed. It fires again only if you set it again.
 func (r *Raft) OnTimer(name string) {
+	if name == "election" && r.Role != Leader {
+		r.onElectionTimeout()
+	} else if name == "heartbeat" && r.Role == Leader {
+		r.sendHeartbeats()
+	}
 }
 
 // OnMessage is called when a message of the server sender has arrived.
 func (r *Raft) OnMessage(sender string, message Message) {
+	r.seeTerm(message.Term)
+	switch message.Type {
+	case "RequestVote":
+		r.onRequestVote(sender, message)
+	case "RequestVoteReply":
+		r.onRequestVoteReply(sender, message)
+	case "AppendEntries":
+		r.onAppendEntries(sender, message)
+	case "AppendEntriesReply":
+		r.onAppendEntriesReply(sender, message)
+	}
 }
 
-// OnRequest is called when a client sends a command. Answer now or later with r.Reply.
+// Inspect shows your log and vote to the check.
+func (r *Raft) Inspect() *LogView {
+	return &LogView{Log: r.log, CommitIndex: r.commitIndex, VotedFor: &r.votedFor}
+}
+
+func (r *Raft) restartElectionTimer() {
+	r.SetTimer("election", 150+int(150*r.Random))
+}
+
+// termAt returns the term of an entry: 0 for index 0, -1 if there is no such entry.
+func (r *Raft) termAt(index int) int {
+	if index == 0 {
+		return 0
+	}
+	if index < 0 || index > len(r.log) {
+		return -1
+	}
+	return r.log[index-1].Term
+}
+
+// --- Milestone 1: elections ---
+
+// seeTerm is called with the term of each message, before the method for the message.
+func (r *Raft) seeTerm(term int) {
+}
+
+// onElectionTimeout is called when no leader was heard of for an election timeout.
+func (r *Raft) onElectionTimeout() {
+}
+
+// onRequestVote is called when a candidate asks for a vote.
+func (r *Raft) onRequestVote(sender string, request Message) {
+}
+
+// onRequestVoteReply is called when a server has answered your RequestVote.
+func (r *Raft) onRequestVoteReply(sender string, reply Message) {
+}
+
+// sendHeartbeats is called at the leader when it is time to send an AppendEntries to each follower.
+func (r *Raft) sendHeartbeats() {
+}
+
+// onAppendEntries is called when a leader sends a heartbeat. From milestone 2 on, it has entries.
+func (r *Raft) onAppendEntries(sender string, request Message) {
+}
+
+// --- Milestone 2: log ---
+
+// OnRequest is called when a client sends a command. It can arrive at any server.
 func (r *Raft) OnRequest(client string, number int, command []string) {
 }
 
-// Inspect is optional. For the picture and the checks of Figure 3.2, return &LogView{Log: ..., CommitIndex: ...}.
-func (r *Raft) Inspect() *LogView {
+// onAppendEntriesReply is called when a follower has answered.
+func (r *Raft) onAppendEntriesReply(sender string, reply Message) {
+}
+
+// advanceCommitIndex is for you to call when a match index has risen.
+func (r *Raft) advanceCommitIndex() {
+}
+
+// applyCommitted executes the entries after r.lastApplied that are committed. Answer a client with r.Reply.
+func (r *Raft) applyCommitted() {
+}
+
+// execute executes a command such as ["SET", "x", "1"] on r.values, and returns its result.
+func (r *Raft) execute(command []string) any {
+	return nil
+}
+
+// --- Milestone 3: crashes ---
+
+// Saved is what survives a crash.
+type Saved struct {
+}
+
+// persist saves what must survive a crash, with r.Save.
+func (r *Raft) persist() {
+}
+
+// onRestart is called when the server starts again. saved is what you saved last.
+func (r *Raft) onRestart(saved Saved) {
+}
+
+// --- Milestone 4: clients ---
+
+// executeOnce executes the request in a committed entry unless it was executed before, and returns its result.
+func (r *Raft) executeOnce(entry Entry) any {
 	return nil
 }

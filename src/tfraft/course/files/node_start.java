@@ -1,9 +1,14 @@
 // Step 6, the whole node, in Java 17 or newer (Figure 3.1 and section 6.3 of Ongaro's dissertation; Figure 2 and
 // section 8 of the paper).
 //
-// Write a key-value store on Raft, with elections, the log and persistence, but without membership changes. You design
-// the messages yourself. Fill in the class Raft at the end, and keep all state in fields that are not static: a server
-// that restarts is a new object. Use no threads, and neither the real clock nor Math.random(), so that runs repeat.
+// Write a key-value store on Raft, with elections, the log and persistence, but without membership changes. Keep all
+// state in fields of Raft that are not static: a server that restarts is a new object. Use no threads, and neither the
+// real clock nor Math.random(), so that runs repeat.
+//
+// This file runs already. Your part is at the end, and has a section of empty methods for each of four milestones:
+// elections, log, crashes and clients. Check it now: the check says what to write for the first milestone, and for the
+// next when that is reached. The methods are named after your functions of steps 1 to 3, and follow the same rules, but
+// send their replies themselves. You may change the skeleton and the messages, too.
 //
 //     id                             its name, such as "s1"
 //     servers                        the names of all servers, with its own
@@ -34,7 +39,7 @@
 //     tf-raft learn check node Node.java    build and test this file; it shows what you print
 //     tf-raft learn debug node Node.java    step through a run, with your prints and the fields of Raft
 //     tf-raft learn run node Node.java      a cluster of these nodes, with a picture
-//     tf-raft learn hint node               a hint, and one more each time
+//     tf-raft learn hint node               a hint for your milestone, and one more each time
 
 import java.io.*;
 import java.lang.reflect.*;
@@ -65,9 +70,18 @@ class Node {
 enum Role { FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER }
 
 /** The log has no placeholder for index 0. snapshotIndex entries were discarded before it; commitIndex counts them. */
-record LogView(List<Raft.Entry> log, long commitIndex, long snapshotIndex) {
+record LogView(List<Raft.Entry> log, long commitIndex, long snapshotIndex, String votedFor) {
     LogView(List<Raft.Entry> log, long commitIndex) {
         this(log, commitIndex, 0);
+    }
+
+    LogView(List<Raft.Entry> log, long commitIndex, long snapshotIndex) {
+        this(log, commitIndex, snapshotIndex, null);
+    }
+
+    /** Also shows the vote of the current term: a server, or null if there is none. */
+    LogView withVote(String server) {
+        return new LogView(log, commitIndex, snapshotIndex, server == null ? "" : server);
     }
 }
 
@@ -128,6 +142,7 @@ abstract class Server {
             answer.put("log", Records.pack(view.log(), Raft.Entry[].class));
             answer.put("commit_index", view.commitIndex());
             if (view.snapshotIndex() != 0) answer.put("snapshot_index", view.snapshotIndex());
+            if (view.votedFor() != null) answer.put("voted_for", view.votedFor());
         }
         if (Boolean.TRUE.equals(event.inspect())) answer.put("state", new Variables().describe(this, 0));
         return answer;
@@ -397,40 +412,132 @@ final class Variables {
 // --- Your Raft ---
 
 class Raft extends Server {
-    // Add to these records: numbers, booleans, strings, enums, arrays, lists, sets, maps and other records.
+    // --- The skeleton: state, timers and messages ---
+
+    // Records can have numbers, booleans, strings, enums, arrays, lists, sets, maps and other records.
 
     /** An entry of the log. */
-    record Entry(int term) {}
+    record Entry(int term, String client, int number, List<String> command) {}
 
-    /** What survives a crash. */
-    record Saved() {}
-
-    /** Write a record for each kind of message. Its name is its label in the picture. */
+    /** Each kind of message is a record. Send one as in send("s2", new RequestVoteReply(term, true)). */
     interface Message {
         int term();
     }
 
-    record RequestVote(int term) implements Message {}
+    // The fields about the log matter from milestone 2 on. Until then, send 0 and List.of().
+    record RequestVote(int term, int lastLogIndex, int lastLogTerm) implements Message {}
+    record RequestVoteReply(int term, boolean voteGranted) implements Message {}
+    record AppendEntries(int term, int prevLogIndex, int prevLogTerm, List<Entry> entries, int leaderCommit)
+            implements Message {}
+    record AppendEntriesReply(int term, boolean success, int matchIndex) implements Message {}
+
+    List<String> others = new ArrayList<>();
+    String votedFor; // null if it has not voted in this term
+    Set<String> votesGranted = new HashSet<>();
+    List<Entry> log = new ArrayList<>(); // Entries are numbered from 1, so entry 1 is log.get(0).
+    int commitIndex;
+    int lastApplied; // The index of the last entry that it has executed.
+    Map<String, Integer> nextIndex = new HashMap<>();
+    Map<String, Integer> matchIndex = new HashMap<>();
+    Map<String, String> values = new HashMap<>(); // The store: the value of each key.
 
     /** The server starts, with an empty memory and no timers. saved is what you saved last, or null. */
     @Override
-    void onStart(Saved saved) {}
+    void onStart(Saved saved) {
+        others.addAll(servers);
+        others.remove(id);
+        if (saved != null) onRestart(saved);
+        restartElectionTimer();
+    }
 
-    /** The timer of this name has elapsed. */
+    /** The timer of this name has elapsed. It fires again only if you set it again. */
     @Override
-    void onTimer(String name) {}
+    void onTimer(String name) {
+        if (name.equals("election") && role != Role.LEADER) onElectionTimeout();
+        else if (name.equals("heartbeat") && role == Role.LEADER) sendHeartbeats();
+    }
 
-    /** A message of the server sender has arrived. Find its kind with: if (message instanceof RequestVote request). */
+    /** A message of the server sender has arrived. */
     @Override
-    void onMessage(String sender, Message message) {}
+    void onMessage(String sender, Message message) {
+        seeTerm(message.term());
+        if (message instanceof RequestVote request) onRequestVote(sender, request);
+        else if (message instanceof RequestVoteReply reply) onRequestVoteReply(sender, reply);
+        else if (message instanceof AppendEntries request) onAppendEntries(sender, request);
+        else if (message instanceof AppendEntriesReply reply) onAppendEntriesReply(sender, reply);
+    }
 
-    /** A client sends a command. Answer now or later with reply(). */
+    /** Shows your log and vote to the check. */
+    @Override
+    LogView inspect() {
+        return new LogView(log, commitIndex).withVote(votedFor);
+    }
+
+    void restartElectionTimer() {
+        setTimer("election", 150 + 150 * random);
+    }
+
+    /** The term of an entry: 0 for index 0, -1 if there is no such entry. */
+    int termAt(int index) {
+        if (index == 0) return 0;
+        return index < 0 || index > log.size() ? -1 : log.get(index - 1).term();
+    }
+
+    // --- Milestone 1: elections ---
+
+    /** A message with this term has arrived. This runs before the method for the message. */
+    void seeTerm(int messageTerm) {}
+
+    /** No leader was heard of for an election timeout. */
+    void onElectionTimeout() {}
+
+    /** A candidate asks for a vote. */
+    void onRequestVote(String sender, RequestVote request) {}
+
+    /** A server has answered your RequestVote. */
+    void onRequestVoteReply(String sender, RequestVoteReply reply) {}
+
+    /** You are the leader, and it is time to send an AppendEntries to each follower. */
+    void sendHeartbeats() {}
+
+    /** A leader sends a heartbeat. From milestone 2 on, it has entries. */
+    void onAppendEntries(String sender, AppendEntries request) {}
+
+    // --- Milestone 2: log ---
+
+    /** A client sends a command. It can arrive at any server. */
     @Override
     void onRequest(String client, int number, List<String> command) {}
 
-    /** Optional, for the picture and the checks of Figure 3.2: return new LogView(log, commitIndex). */
-    @Override
-    LogView inspect() {
+    /** A follower has answered. */
+    void onAppendEntriesReply(String sender, AppendEntriesReply reply) {}
+
+    /** Call it when a match index has risen. */
+    void advanceCommitIndex() {}
+
+    /** Execute the entries after lastApplied that are committed. Answer a client with reply(). */
+    void applyCommitted() {}
+
+    /** Execute a command such as ["SET", "x", "1"] on values, and return its result. */
+    Object execute(List<String> command) {
+        return null;
+    }
+
+    // --- Milestone 3: crashes ---
+
+    /** What survives a crash. */
+    record Saved() {}
+
+    /** Save what must survive a crash, with save(). */
+    void persist() {}
+
+    /** The server starts again. saved is what you saved last. */
+    void onRestart(Saved saved) {}
+
+    // --- Milestone 4: clients ---
+
+    /** Execute the request in a committed entry unless it was executed before, and return its result. */
+    Object executeOnce(Entry entry) {
         return null;
     }
 }

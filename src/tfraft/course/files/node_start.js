@@ -1,8 +1,13 @@
 // Step 6, the whole node, in JavaScript (Figure 3.1 and §6.3 of Ongaro's dissertation; Figure 2 and §8 of the paper).
 //
-// Write a key-value store on Raft, with elections, the log and persistence, but without membership changes. You design
-// the messages yourself. Fill in the methods of Raft at the end, and keep all state in its
-// fields: a server that restarts is a new object. Use neither the real clock nor Math.random(), so that runs repeat.
+// Write a key-value store on Raft, with elections, the log and persistence, but without membership changes. Keep all
+// state in the fields of Raft: a server that restarts is a new object. Use neither the real clock nor Math.random(), so
+// that runs repeat.
+//
+// This file runs already. Your part is at the end, and has a section of empty methods for each of four milestones:
+// elections, log, crashes and clients. Check it now: the check says what to write for the first milestone, and for the
+// next when that is reached. The methods are named after your functions of steps 1 to 3, and follow the same rules, but
+// send their replies themselves. You may change the skeleton and the messages, too.
 //
 //     this.id                             its name, such as "s1"
 //     this.servers                        the names of all servers, with its own
@@ -33,7 +38,7 @@
 //     tf-raft learn check node node.js    test this file; it shows what you print with console.error()
 //     tf-raft learn debug node node.js    step through a run, with your prints and fields, except #private ones
 //     tf-raft learn run node node.js      a cluster of these nodes, with a picture
-//     tf-raft learn hint node             a hint, and one more each time
+//     tf-raft learn hint node             a hint for your milestone, and one more each time
 
 // --- The protocol (docs/node-protocol.md). Your part is the class Raft below. ---
 
@@ -131,21 +136,104 @@ process.stdin.setEncoding("utf8").on("data", (text) => {
 // --- Your Raft ---
 
 class Raft extends Server {
+  // --- The skeleton: state, timers and messages ---
+
+  votedFor = null;
+  votesGranted = new Set();
+  log = []; // Each entry is { term, client, number, command }. Entries are numbered from 1, so entry 1 is log[0].
+  commitIndex = 0;
+  lastApplied = 0; // The index of the last entry that it has executed.
+  nextIndex = new Map();
+  matchIndex = new Map();
+  values = new Map(); // The store: the value of each key.
+  sessions = new Map(); // For milestone 4: what it remembers of each client.
+
   /** The server starts, with an empty memory and no timers. `saved` is what you saved last, or null. */
-  onStart(saved) {}
+  onStart(saved) {
+    this.others = this.servers.filter((server) => server !== this.id);
+    if (saved !== null) this.onRestart(saved);
+    this.restartElectionTimer();
+  }
 
-  /** The timer of this name has elapsed. */
-  onTimer(name) {}
+  /** The timer of this name has elapsed. It fires again only if you set it again. */
+  onTimer(name) {
+    if (name === "election" && this.role !== "leader") this.onElectionTimeout();
+    else if (name === "heartbeat" && this.role === "leader") this.sendHeartbeats();
+  }
 
-  /** A message of the server `sender` has arrived. */
-  onMessage(sender, message) {}
-
-  /** A client sends a command. Answer now or later with this.reply(). */
-  onRequest(client, number, command) {}
+  /** A message has arrived. Send one as in this.send("s2", { type: "RequestVoteReply", term: this.term, ... }). */
+  onMessage(sender, message) {
+    this.seeTerm(message.term);
+    if (message.type === "RequestVote") this.onRequestVote(sender, message);
+    else if (message.type === "RequestVoteReply") this.onRequestVoteReply(sender, message);
+    else if (message.type === "AppendEntries") this.onAppendEntries(sender, message);
+    else if (message.type === "AppendEntriesReply") this.onAppendEntriesReply(sender, message);
+  }
 
   /**
-   * Optional, for the picture and the checks of Figure 3.2: return { log, commit_index }. Each entry has a `term`.
+   * Shows your log and vote to the check. Each entry has a `term`.
    * With snapshots, add snapshot_index: the number of entries discarded before log[0]. commit_index includes them.
    */
-  inspect() {}
+  inspect() {
+    return { log: this.log, commit_index: this.commitIndex, voted_for: this.votedFor };
+  }
+
+  restartElectionTimer() {
+    this.setTimer("election", 150 + 150 * this.random);
+  }
+
+  /** The term of an entry: 0 for index 0, null if there is no such entry. */
+  termAt(index) {
+    return index === 0 ? 0 : (this.log[index - 1]?.term ?? null);
+  }
+
+  // --- Milestone 1: elections ---
+
+  /** A message with this term has arrived. This runs before the method for the message. */
+  seeTerm(term) {}
+
+  /** No leader was heard of for an election timeout. */
+  onElectionTimeout() {}
+
+  /** A candidate asks for a vote. From milestone 2 on, a RequestVote needs lastLogIndex and lastLogTerm. */
+  onRequestVote(sender, request) {}
+
+  /** A server has answered your RequestVote. A RequestVoteReply needs voteGranted. */
+  onRequestVoteReply(sender, reply) {}
+
+  /** You are the leader, and it is time to send an AppendEntries to each follower. */
+  sendHeartbeats() {}
+
+  /** A leader sends a heartbeat. From milestone 2 on, it needs prevLogIndex, prevLogTerm, entries and leaderCommit. */
+  onAppendEntries(sender, request) {}
+
+  // --- Milestone 2: log ---
+
+  /** A client sends a command. It can arrive at any server. */
+  onRequest(client, number, command) {}
+
+  /** A follower has answered. An AppendEntriesReply needs success and matchIndex. */
+  onAppendEntriesReply(sender, reply) {}
+
+  /** Call it when a match index has risen. */
+  advanceCommitIndex() {}
+
+  /** Execute the entries after this.lastApplied that are committed. Answer a client with this.reply(). */
+  applyCommitted() {}
+
+  /** Execute a command such as ["SET", "x", "1"] on this.values, and return its result. */
+  execute(command) {}
+
+  // --- Milestone 3: crashes ---
+
+  /** Save what must survive a crash, with this.save(). */
+  persist() {}
+
+  /** The server starts again. `saved` is what you saved last. */
+  onRestart(saved) {}
+
+  // --- Milestone 4: clients ---
+
+  /** Execute the request in a committed entry unless it was executed before, and return its result. */
+  executeOnce(entry) {}
 }

@@ -21,9 +21,15 @@ and all that `me` had in the first two steps.
 def on_restart(me, saved):
     """The server starts again. `saved` is what you saved last. If you never saved anything, this is not called.
 
-    At first me.current_term is 0, me.voted_for is None, and the log is empty."""
+    At first me.current_term is 0, me.voted_for is None, and the log is empty.
+
+    - A server starts again with the term, the vote and the log that it had.
+    - So your functions of the first two steps save these three whenever one changes, and before others can rely on
+      it: before they ask for votes, grant a vote, or accept entries."""
 
 
 def on_client_request(me, command):
-    """You are the leader, and a client has sent a command."""
+    """You are the leader, and a client has sent a command.
+
+    - The leader appends the command, and saves its log: it counts itself among the servers that have the entry."""
     me.append_command(command)

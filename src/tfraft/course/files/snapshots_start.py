@@ -26,15 +26,24 @@ Messages can be late, arrive twice, or never. Elections and AppendEntries are no
 
 
 def take_snapshot(me):
-    """The log has become long: save a snapshot, and discard the entries that it makes superfluous."""
+    """The log has become long: save a snapshot, and discard the entries that it makes superfluous.
+
+    - A snapshot has the state, with the index and term of the last entry that the state includes.
+    - Only entries that a saved snapshot includes may be discarded."""
 
 
 def needs_snapshot(me, server):
-    """You are the leader, and about to send entries to this server. Return True to send your snapshot instead."""
+    """You are the leader, and about to send entries to this server. Return True to send your snapshot instead.
+
+    - A follower needs the snapshot if the next entry for it is discarded."""
     return False
 
 
 def on_install_snapshot(me, request):
     """The leader has sent its snapshot.
 
-    The request has: leader_id, last_index and last_term (of the last entry in the snapshot), state."""
+    The request has: leader_id, last_index and last_term (of the last entry in the snapshot), state.
+
+    - A snapshot that goes no further than the follower's commit index changes nothing.
+    - The follower keeps the entries after the snapshot only if it has the snapshot's last entry, with the same term.
+    - It saves the snapshot, discards the entries that it includes, and takes its state. Those entries are committed."""

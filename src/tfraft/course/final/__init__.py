@@ -10,7 +10,8 @@ witnesses   whether enough servers had a part in an answer
 network     servers, clocks, disks and clients in simulated time
 moves       what scenes are made of, the audit at the end of each run, and its continuations after crashes
 plays       the runs of the scenes, with `past_plays`, `repair_plays` and `client_plays`
-scenes      the scenes by milestone, random runs, and the hints
+scenes      the scenes by milestone, and random runs
+milestones  what students write for each milestone, and its hints
 long_logs   moves that write until a node takes a snapshot, for `snapshot_scenes`
 cost        messages and bytes per write, and the scenes about waste
 order       whether the answers of the clients are linearizable

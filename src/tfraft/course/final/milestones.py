@@ -31,16 +31,17 @@ _ELECTIONS: Final = MilestoneTask(
     },
 )
 _LOG: Final = MilestoneTask(
-    "The servers keep the same log, and answer GET, SET and APPEND. Three of your election functions grow, too.",
+    "The servers keep the same log, and answer GET, SET and APPEND. Your election functions grow, too.",
     {
-        "on_request": "The leader appends an entry with its term and the request, also for a GET, and sends it.",
+        "on_request": "The leader appends an entry with its term and the request, also for a GET. It then "
+        "sends heartbeats at once, which carry the entry.",
         "on_request_vote_reply": "A new leader sets the next index of each follower to the index after its last entry, "
         "and the match index to 0.",
         "send_heartbeats": "Each AppendEntries has the entries from the follower's next index on, the index and term "
         "of the entry before them, and the commit index.",
         "on_append_entries": "A follower refuses unless it has that previous entry. It adds the entries that it lacks; "
         "only one with a different term deletes its own from there on. It commits what the leader has committed, but "
-        "not beyond the last entry of this request, and never less than before. Its reply has the index of that entry.",
+        "not beyond the last entry of this request, and never less than before. It replies with that last index.",
         "on_append_entries_reply": "Only the leader handles replies, and only those of its current term. A success "
         "raises the match index and the next index. After a refusal, it tries again with an earlier next index.",
         "advance_commit_index": "The leader commits the last entry of its own term that more than half of all servers "

@@ -1,0 +1,86 @@
+"""What a student writes next: the functions of a step that is not begun, or those of the first unfinished milestone."""
+
+import ast
+import re
+
+from tfraft.course.check import Report, wrapped
+from tfraft.course.final.milestones import HINTS, TASKS
+from tfraft.course.final.symptoms import Milestone
+from tfraft.course.starters import has_untouched_milestone, is_untouched
+from tfraft.course.syllabus import AnyStep, FinalStep
+from tfraft.record import record
+
+
+@record
+class Guidance:
+    """The task in words. Unless the student has begun it, a failure only says that it is missing, and is not shown."""
+
+    lines: list[str]
+    is_begun: bool
+    milestone: Milestone | None = None
+
+
+def guidance_for(step: AnyStep, report: Report, text: str, starter: str, width: int = 100) -> Guidance | None:
+    """The task after a check of all scenes, or None if the result needs none.
+
+    `text` is the student's file, which began as `starter`. It is empty if only a command is known."""
+    if report.failure is None or report.failure.mistake.is_fatal:
+        return None
+    if not isinstance(step, FinalStep):
+        return Guidance(_step_task(step, width), is_begun=False) if is_untouched(text, starter) else None
+    unfinished = [scene.milestone for scene in step.scenes if scene.title in report.failed]
+    # A failure without a symptom is an error in the code, such as an exception, and has to be corrected first.
+    if not unfinished or not report.failure.mistake.symptom:
+        return None
+    milestone = min(unfinished)
+    # Students may write a milestone elsewhere, and leave its section empty. Then its first scene passes.
+    first_scene = next(scene for scene in step.scenes if scene.milestone is milestone)
+    is_empty = is_untouched(text, starter) or has_untouched_milestone(text, starter, milestone.value)
+    is_begun = not is_empty or first_scene.title in report.passed
+    return Guidance(_milestone_task(milestone, text, width), is_begun, milestone)
+
+
+def hints_for(step: AnyStep, milestone: Milestone) -> list[str]:
+    """The hints of a step. The final step has different ones for each milestone."""
+    if not isinstance(step, FinalStep):
+        return list(step.hints)
+    return [hint for one, hint in HINTS if one is milestone]
+
+
+def title_of(milestone: Milestone) -> str:
+    """Such as "Milestone 2, log"."""
+    return f"Milestone {milestone.value}, {milestone.name.lower()}"
+
+
+def _step_task(step: AnyStep, width: int) -> list[str]:
+    """The rules are in the docstrings of the starter's functions, after the first paragraph."""
+    lines = ["You have not written any code for this step yet. These are its functions, and their rules:"]
+    for function in ast.parse(step.new_part).body:
+        if isinstance(function, ast.FunctionDef):
+            summary, *rules = re.split(r"\n+- ", ast.get_docstring(function) or "")
+            lines += wrapped("", f"{function.name}(): {_in_one_line(summary)}", width)
+            for rule in rules:
+                lines += wrapped("  - ", _in_one_line(rule), width)
+    return lines
+
+
+def _in_one_line(text: str) -> str:
+    """The first paragraph of a text."""
+    return " ".join(text.partition("\n\n")[0].split())
+
+
+def _milestone_task(milestone: Milestone, text: str, width: int) -> list[str]:
+    task = TASKS[milestone]
+    lines = []
+    if milestone is not Milestone.ELECTIONS:
+        lines.append(f"{title_of(Milestone(milestone - 1))}, is reached.")
+    lines += wrapped("", f"To write now: {title_of(milestone).lower()}. {task.goal}", width)
+    for function, rule in task.rules.items():
+        lines += wrapped("  - ", _label(function, text) + rule, width)
+    return lines
+
+
+def _label(function: str, text: str) -> str:
+    """The function's name as the student's file spells it, such as onRequest; empty if it has no such function."""
+    found = re.search(rf"\b({function.replace('_', '_?')})\(", text, re.IGNORECASE)
+    return f"{found[1]}(): " if found else ""

@@ -1,0 +1,37 @@
+"""Recognises a starter, or a part of it, in which a student has not written any code yet."""
+
+import hashlib
+import re
+from typing import Final
+
+_COMMENT: Final = re.compile(r'""".*?"""|^[ \t]*(?:#|//|/\*\*|\* |\*/)[^\n]*', re.DOTALL | re.MULTILINE)
+_EARLIER_NODE_STARTERS: Final = frozenset(
+    (
+        "e581141a54f2eb37",  # .py
+        "0536f00104d6d391",  # .py
+        "f72f85caef4fc5c2",  # .js
+        "a936f046d574f7c9",  # .js
+        "67aa3f667a7eeeda",  # .go
+        "03094d9debfc22c5",  # .java
+    )
+)
+"""The fingerprints of the starters of the final step that students may still have, in all languages."""
+
+
+def fingerprint(text: str) -> str:
+    """Identifies the code in a text, whatever its spacing, line endings, docstrings and lines of comments are."""
+    words = _COMMENT.sub("", text.removeprefix("\ufeff")).split()
+    return hashlib.sha256(" ".join(words).encode(errors="replace")).hexdigest()[:16]
+
+
+def is_untouched(text: str, starter: str) -> bool:
+    """Whether a file has only the code of this starter, or of the final step's starter in an earlier release."""
+    return fingerprint(text) in {fingerprint(starter), *_EARLIER_NODE_STARTERS}
+
+
+def has_untouched_milestone(text: str, starter: str, number: int) -> bool:
+    """Whether a file has the starter's section for a milestone, with no other code in it."""
+    section = re.compile(rf"--- Milestone {number}:[^\n]*(.*?)(?=(?:#|//) --- |\Z)", re.DOTALL)
+    own = section.search(text)
+    original = section.search(starter)
+    return own is not None and original is not None and fingerprint(own[1]) == fingerprint(original[1])

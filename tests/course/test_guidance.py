@@ -1,0 +1,136 @@
+"""The check says what to write: for a step that is not begun, and for one milestone of the final step at a time."""
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from tests.course.final.stages import after_milestone
+from tests.course.solutions import answer
+from tfraft.cli.app import run
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.course.check import FailedRun, Report
+from tfraft.course.final.languages import LANGUAGES
+from tfraft.course.final.milestones import TASKS
+from tfraft.course.final.symptoms import Milestone
+from tfraft.course.guidance import guidance_for, hints_for
+from tfraft.course.starters import has_untouched_milestone, is_untouched
+from tfraft.course.steps import STEPS
+from tfraft.course.student import Mistake, Rule
+from tfraft.course.syllabus import NODE
+
+STARTERS = {"node.py": NODE.start} | {one.file: one.starter_for(Path(one.file)) for one in LANGUAGES}
+IN_STARTERS = [milestone for milestone in Milestone if milestone <= Milestone.CLIENTS]
+EARLIER_STARTER = """def on_start(me, saved):\ndef on_timer(me, name):\ndef on_message(me, sender, message):
+def on_request(me, client, number, command):\ndef on_inspect(me):\n"""
+
+
+@pytest.fixture(autouse=True)
+def _folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def failing_from(milestone, symptom="no leader"):
+    """The report of a node that fails all scenes from this milestone on."""
+    passed = [scene.title for scene in NODE.scenes if scene.milestone < milestone]
+    failed = [scene.title for scene in NODE.scenes if scene.milestone >= milestone]
+    return Report(passed, failed, 0, 1, FailedRun(failed[0], [], Mistake(Rule("A rule."), "facts", symptom=symptom)))
+
+
+@pytest.mark.parametrize("file", STARTERS)
+def test_starter_is_untouched_with_other_line_endings_and_comments(file):
+    comment = "# mine\n" if file.endswith(".py") else "// mine\n"
+    assert is_untouched("\ufeff" + (STARTERS[file] + comment).replace("\n", "\r\n"), STARTERS[file])
+
+
+@pytest.mark.parametrize("file", STARTERS)
+def test_code_at_the_end_touches_the_starter_and_only_its_last_milestone(file):
+    text = STARTERS[file] + "x = 1\n"
+    assert not is_untouched(text, STARTERS[file])
+    assert [has_untouched_milestone(text, STARTERS[file], one) for one in IN_STARTERS] == [True, True, True, False]
+
+
+def test_starter_of_an_earlier_release_is_untouched():
+    assert is_untouched(EARLIER_STARTER, NODE.start)
+
+
+@pytest.mark.parametrize("file", STARTERS)
+@pytest.mark.parametrize("milestone", IN_STARTERS)
+def test_each_rule_names_a_function_of_the_starter(file, milestone):
+    guidance = guidance_for(NODE, failing_from(milestone), STARTERS[file], STARTERS[file])
+    assert sum(bool(re.match(r"  - \w+\(\): ", line)) for line in guidance.lines) == len(TASKS[milestone].rules)
+
+
+def test_node_of_another_design_gets_the_rules_without_names_and_keeps_its_failure():
+    guidance = guidance_for(NODE, failing_from(Milestone.CRASHES), "", NODE.start)
+    assert guidance.is_begun
+    assert guidance.lines[0] == "Milestone 2, log, is reached."
+    assert "()" not in "".join(guidance.lines)
+
+
+def test_error_in_the_code_is_never_replaced_by_a_task():
+    assert guidance_for(NODE, failing_from(Milestone.LOG, symptom=""), after_milestone(1), NODE.start) is None
+
+
+@pytest.mark.parametrize("milestone", Milestone)
+def test_each_milestone_has_a_task_and_a_hint(milestone):
+    assert TASKS[milestone].rules
+    assert hints_for(NODE, milestone)
+
+
+@pytest.mark.parametrize("step", STEPS.values(), ids=STEPS)
+def test_each_function_of_a_starter_has_a_rule(step):
+    lines = guidance_for(step, failing_from(Milestone.ELECTIONS), step.start, step.start, width=1000).lines
+    kinds = "".join("-" if line.startswith("  - ") else "f" for line in lines[1:])
+    assert re.fullmatch("(f-+)+", kinds)
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_untouched_first_step_fails_with_its_rules_instead_of_a_story(capsys, encoding):
+    Path("election.py").write_text(STEPS["election"].start, encoding=encoding, newline="\r\n")
+    assert run(["learn", "check", "election"]) == ExitCode.VIOLATION
+    output = capsys.readouterr().out
+    assert "  - It refuses a request of an older term.\n" in output
+    assert "FAILED" not in output
+
+
+@pytest.mark.slow
+@pytest.mark.process
+def test_third_step_is_untouched_with_the_code_that_it_carries(capsys):
+    for step in ("election", "log"):
+        Path(f"{step}.py").write_text(answer(step), encoding="utf-8")
+    run(["learn", "new", "persistence"])
+    run(["learn", "check", "persistence"])
+    assert "You have not written any code" in capsys.readouterr().out
+
+
+@pytest.mark.slow
+@pytest.mark.process
+@pytest.mark.parametrize("written", range(4))
+def test_rules_of_a_milestone_lead_to_the_next_one_and_to_its_hints(capsys, written):
+    Path("node.py").write_text(after_milestone(written), encoding="utf-8")
+    assert run(["learn", "check", "node"]) == ExitCode.VIOLATION
+    output = capsys.readouterr().out
+    assert re.findall(r"To write now: milestone (\d)", output) == [str(written + 1)]
+    assert "FAILED" not in output
+    run(["learn", "hint", "node", "--json"])
+    assert json.loads(capsys.readouterr().out)["value"]["hints"] == hints_for(NODE, Milestone(written + 1))[:1]
+
+
+@pytest.mark.slow
+@pytest.mark.process
+def test_rules_of_all_milestones_lead_to_a_finished_step():
+    Path("node.py").write_text(after_milestone(4), encoding="utf-8")
+    assert run(["learn", "check", "node", "--seeds", "2"]) == ExitCode.OK
+
+
+@pytest.mark.slow
+@pytest.mark.process
+def test_milestone_that_is_begun_shows_its_rules_and_its_failure(capsys):
+    Path("node.py").write_text(after_milestone(1).replace('me.set_timer("heartbeat", 50)', ""), encoding="utf-8")
+    run(["learn", "check", "node"])
+    output = capsys.readouterr().out
+    assert "To write now: milestone 1" in output
+    assert "Symptom:" in output
