@@ -16,6 +16,7 @@ from tfraft.course.classroom.programs import MAX_FILES, language_in, read_progra
 from tfraft.course.syllabus import NODE
 
 ELF, CLASS = b"\x7fELF\0", b"\xca\xfe\xba\xbe\0"
+HIDDEN = NODE.answer.replace("voted_for", "choice").replace("def on_inspect", "def unused")
 CLUTTER = {
     "node": ELF + bytes(2_000_000),
     "node.exe": b"MZ\x90\0",
@@ -161,3 +162,18 @@ def test_lack_of_memory_is_reported_as_such(file, options):
 @pytest.mark.parametrize(("changes", "grade"), [((), 100), (MISTAKES["sessions are not installed"], 0)])
 def test_snapshots_are_graded_from_the_sizes_in_the_transcript(changes, grade):
     assert graded({"node.py": edited(WITH_SNAPSHOTS, *changes) + "SHOWS_LOG = True"}, "--snapshots")[0] == grade
+
+
+@pytest.mark.slow
+@pytest.mark.process
+@pytest.mark.parametrize(
+    ("code", "options", "result"),
+    [
+        (NODE.answer, ["--require-log-and-vote"], (100, "")),
+        (HIDDEN, ["--require-log-and-vote"], (0, "it never shows its log or its vote")),
+        (HIDDEN, [], (100, "")),
+    ],
+    ids=["shown", "hidden", "not required"],
+)
+def test_teacher_can_require_that_nodes_show_their_log_and_their_vote(code, options, result):
+    assert graded({"node.py": code}, *options) == result

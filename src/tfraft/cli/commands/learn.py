@@ -72,11 +72,11 @@ For teachers:
 
 \b
 check runs your file in a separate process with a time limit. This is not a sandbox: check only files that you trust.
-grade uses bubblewrap as a sandbox, and says so if it cannot.
+grade uses bubblewrap as a sandbox, and says so if it cannot. It first tries the tools with known good code.
 
 \b
 Exit codes:
-  0 all checks passed    2 wrong arguments    6 a check failed
+  0 all checks passed    2 wrong arguments or tools    4 grade: no submission can run    6 a check failed
 """
 
 
@@ -124,10 +124,16 @@ TimeLimit = Annotated[
     _option(
         "--time-limit",
         "S",
-        "For grade: CPU seconds for each submission.  [default: 30; 60 for node, 600 with --snapshots]",
+        "CPU seconds for a Python file or a submission.  [default for grade: 30; 150 for node, 2100 with --snapshots]",
     ),
 ]
 MemoryLimit = Annotated[int, _option("--memory-limit", "MB", "For grade: memory for each submission.")]
+Solution = Annotated[
+    str | None, _option("--solution", "PATH", "For grade: a correct submission, which must get 100 before the class.")
+]
+RequireShown = Annotated[
+    bool, _option("--require-log-and-vote", None, "For grade node: give 0 to a node that does not show both.")
+]
 
 _CPU_S = 30
 _MIN_MEMORY_MB = 128
@@ -151,12 +157,15 @@ def command(
     save_input: SaveInput = None,
     server: ServerName = None,
     snapshots: Snapshots = False,
+    solution: Solution = None,
+    requires_shown: RequireShown = False,
     as_json: AsJson = False,
 ) -> int:
     """Each step is a file with a few functions. A simulated cluster runs them, finds mistakes and explains them."""
-    options = CheckOptions(secret, trace, replay, scene, verbose, save_input, server, snapshots, as_json)
+    options = CheckOptions(secret, trace, replay, scene, verbose, save_input, server, snapshots, as_json, time_limit)
     _require_valid(what, step, seeds)
     options.require_valid(what, step)
+    _require_grading(what, step, solution, requires_shown=requires_shown)
     if what == "list" and step is None:
         return show_all(as_json=as_json)
     if what == "run":
@@ -178,7 +187,7 @@ def command(
         case "grade" if file is None:
             raise SettingError(f"grade needs the folder of submissions   (tf-raft learn grade {step} FOLDER)")
         case "grade":
-            return grade(chosen, code, seeds, options, output, time_limit, memory_limit)
+            return grade(chosen, code, seeds, options, output, memory_limit, solution, requires_shown=requires_shown)
         case _:
             return check_or_debug(what, chosen, code, seeds, options)
 
@@ -197,27 +206,37 @@ def _require_valid(what: str, step: str | None, seeds: int | None) -> None:
         raise SettingError(f"{what} needs the name of a step   (`tf-raft learn` lists them)")
 
 
+def _require_grading(what: str, step: str | None, solution: str | None, *, requires_shown: bool) -> None:
+    if solution is not None and what != "grade":
+        raise SettingError("--solution is for grade")
+    if requires_shown and (what != "grade" or step_named(step or "") is not NODE):
+        raise SettingError("--require-log-and-vote is for grade node")
+
+
 def grade(
     step: AnyStep,
     code: StudentCode,
     seeds: int,
     options: CheckOptions,
     output: str | None,
-    cpu_s: int | None,
     memory_mb: int,
+    solution: str | None,
+    *,
+    requires_shown: bool,
 ) -> int:
     """Grade the submissions in the folder or archive that `code` names."""
-    cpu_s = _CPU_S * time_factor_of(step) if cpu_s is None else cpu_s
+    cpu_s = _CPU_S * time_factor_of(step) if options.time_limit_s is None else options.time_limit_s
     if not (1 <= cpu_s <= 3600 and _MIN_MEMORY_MB <= memory_mb <= 2**20):
         raise SettingError(f"--time-limit takes 1 to 3600 s, and --memory-limit {_MIN_MEMORY_MB} MB to 1 TB")
     secret = options.secret or secrets.token_hex(8)
     limits = cpu_s, memory_mb * 2**20
     settings = GradingSettings(
-        step.name, seeds, first_seed_of(secret), *limits, code.command, code.build, options.snapshots
+        step.name, seeds, first_seed_of(secret), *limits, code.command, code.build, options.snapshots, requires_shown
     )
+    known_good = None if solution is None else Path(solution)
     with handling_signals(exit_once):
         return learn_classroom.grade(
-            code.path, settings, secret, output or f"grades-{step.name}", as_json=options.as_json
+            code.path, settings, secret, output or f"grades-{step.name}", known_good, as_json=options.as_json
         )
 
 

@@ -42,6 +42,7 @@ class CheckOptions:
     server: str | None
     snapshots: bool
     as_json: bool
+    time_limit_s: int | None = None
 
     @property
     def asks_for_the_run(self) -> bool:
@@ -56,6 +57,8 @@ class CheckOptions:
             raise SettingError("--replay is only for check, without --json   (tf-raft learn check STEP --replay)")
         if self.replay:
             require_unix("--replay")
+        if self.time_limit_s is not None and self.time_limit_s < 1:
+            raise SettingError("--time-limit takes at least 1 s")
         is_node = (step or "").lower() == NODE.name
         if what == "debug" and (not is_node or self.as_json):
             raise SettingError("debug is for the step node, without --json   (tf-raft learn check STEP --replay)")
@@ -89,7 +92,7 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
             server = None if options.save_input is None else (options.server or "").lower()
             result = check_scene(find_target(), CheckScene(scene, options.verbose, server), options.save_input)
         else:
-            result = SceneResult(check(step, code, seeds, first_seed), [], [])
+            result = SceneResult(check(step, code, seeds, first_seed, options.time_limit_s), [], [])
     failure = result.report.failure
     if failure is None and not scene:
         remember(step, "finished", True)
@@ -107,12 +110,12 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
     return ExitCode.OK if failure is None else ExitCode.VIOLATION
 
 
-def check(step: AnyStep, code: StudentCode, seeds: int, first_seed: int) -> Report:
+def check(step: AnyStep, code: StudentCode, seeds: int, first_seed: int, time_limit_s: int | None = None) -> Report:
     """Play all scenes of the step, and its random clusters."""
     if code.command and isinstance(step, FinalStep):
         with CommandProgram(code.command, build=code.build) as program:
             return check_node(program, seeds, first_seed=first_seed, scenes=step.scenes)
-    return check_apart(step, code.path, seeds, first_seed=first_seed)
+    return check_apart(step, code.path, seeds, first_seed=first_seed, time_limit_s=time_limit_s)
 
 
 def _guidance(step: AnyStep, code: StudentCode, report: Report) -> Guidance | None:
