@@ -22,6 +22,7 @@ entries that are committed before T and so has removed none of them. Therefore t
 import ast
 import gc
 import signal
+import sys
 from collections import Counter
 from contextlib import contextmanager, suppress
 from traceback import walk_stack
@@ -29,6 +30,7 @@ from traceback import walk_stack
 from tests.course.final.nodes import ANSWER, ONE_BY_ONE, READ_INDEX, TEXTBOOK, WITH_NO_OP, edited
 from tests.course.final.screening import Recorder, Screen, by_function
 from tfraft.course.edits import CodeEdit, edits_of
+from tfraft.course.final import promises
 from tfraft.course.final.failures import NodeRun, failures_of
 from tfraft.course.final.guarantees import NodeGuarantees
 from tfraft.course.final.program import FUNCTIONS, FileProgram, NodeTurn, ShownLog
@@ -111,6 +113,8 @@ class Opened(FileProgram):
         self._committed = (0, 0)
 
     def call(self, server_id, now_ms, function, *arguments):
+        if sys._getframe(1).f_globals is vars(promises):  # A start on trial changes nothing in the cluster.
+            return super().call(server_id, now_ms, function, *arguments)
         if function == "on_start":
             with suppress(TypeError, ValueError):
                 self._disks[server_id] = self._promised[server_id] = state_on(arguments[0])

@@ -4,6 +4,7 @@ import re
 from typing import Final
 
 from tfraft.course.final.scenes import NODE_SEEDS, NodeScene, random_play
+from tfraft.course.final.search.plan import FailureSearch
 from tfraft.course.syllabus import NODE, NODE_WITH_SNAPSHOTS
 from tfraft.errors import SettingError
 from tfraft.record import inspected, record
@@ -39,6 +40,8 @@ class DebugTarget:
         if match := _RANDOM.fullmatch(name):
             seed = self.first_seed + int(match[1]) - 1
             return random_play(int(match[1]), seed), seed
+        if run := FailureSearch.scene_named(name):
+            return run, 0
         found = [scene for scene in NODE_WITH_SNAPSHOTS.scenes if name and name in name_of(scene.title)]
         found = [scene for scene in found if name == name_of(scene.title)] or found
         found = [scene for scene in found if scene in self.scenes] or found

@@ -1,11 +1,12 @@
 """Plays one run of a scene, and finds its failures."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 
 from tfraft.course.final.answers import wrong_answer
 from tfraft.course.final.moves import PATIENCE_MS, DirectedNetwork
-from tfraft.course.final.network import Handled
+from tfraft.course.final.network import Observer
 from tfraft.course.final.program import NodeProgram
 from tfraft.course.final.scenes import NodeScene, Play
 from tfraft.course.final.symptoms import (
@@ -18,7 +19,6 @@ from tfraft.course.final.symptoms import (
     Stalled,
 )
 from tfraft.record import record
-from tfraft.trace.step import Step
 
 
 @record
@@ -32,20 +32,48 @@ class NodeRun:
     has_flooded: bool = False
 
     def played(
-        self, program: NodeProgram, observer: Callable[[DirectedNetwork, Step | Handled], None] | None = None
+        self,
+        program: NodeProgram,
+        observer: Observer | None = None,
+        prepared: dict[Play, DirectedNetwork] | None = None,
     ) -> DirectedNetwork:
-        """The cluster after the run and its audit."""
-        world = DirectedNetwork(program, self.scene.size, self.seed, self.patience_ms)
-        world.has_flooded, world.observer = self.has_flooded, observer
-        try:
+        """The cluster after the run and its audit.
+
+        `prepared` keeps the cluster after each preparation for later runs. The observer sees no preparation."""
+        if self.scene.preparation is None:
+            world = DirectedNetwork(program, self.scene.size, self.seed)
+            world.observer = observer
             world.start()
+        else:
+            world = self._prepared(program, self.scene.preparation, {} if prepared is None else prepared).restarted(
+                observer
+            )
+        world.patience_ms = self.patience_ms
+        world.has_flooded = self.has_flooded
+        with _noting_stalls(world):
             self.play(world)
-            world.audit(self.scene.milestone)
-        except Stalled as stalled:
-            world.checkpoint()
-            if None not in world.findings:  # Otherwise it may only lack the servers that have raised.
-                world.findings[stalled.finding.symptom] = stalled.finding
+            if self.scene.needs_audit:
+                world.audit(self.scene.milestone)
         return world
+
+    def _prepared(self, program: NodeProgram, preparation: Play, known: dict[Play, DirectedNetwork]) -> DirectedNetwork:
+        if preparation not in known:
+            world = known[preparation] = DirectedNetwork(program, self.scene.size, self.seed)
+            world.start()
+            with _noting_stalls(world):
+                preparation(world)
+                world.checkpoint()
+        return known[preparation]
+
+
+@contextmanager
+def _noting_stalls(world: DirectedNetwork) -> Iterator[None]:
+    try:
+        yield
+    except Stalled as stalled:
+        world.checkpoint()
+        if None not in world.findings:  # Otherwise it may only lack the servers that have raised.
+            world.findings[stalled.finding.symptom] = stalled.finding
 
 
 @record
@@ -86,7 +114,10 @@ def failures_of(scene: NodeScene, world: DirectedNetwork) -> Iterator[Failure]:
     """The failures of a run, and of its continuations after crashes. Those with harm come first."""
     harmed, harm = world, wrong_answer(world.calls)
     if harm is None and scene.milestone is not Milestone.ELECTIONS:
-        harmed, harm = next(_after_crashes(world), (world, None))
+        found = _after_crashes(world)
+        if None in world.findings and scene.milestone >= Milestone.CRASHES:  # Its own error has the shorter story.
+            found = (one for one in found if one[1].error is None)
+        harmed, harm = next(found, (world, None))
     return _failures(scene, world, harmed, harm)
 
 
@@ -106,10 +137,22 @@ def _failures(
         # An answer that came too early explains a lost write, but not a wrong result.
         cause = next((one for one in signs if kind is harm.symptom or not one.calls), None)
         if two_leaders := next((one for one in earlier if one.symptom is TWO_LEADERS), None):
-            yield Failure(scene, harmed, two_leaders, harm=harm)
+            yield Failure(scene, harmed, two_leaders, _lost_vote(found, two_leaders), harm)
         else:
             yield Failure(scene, harmed, harm, cause if harm.symptom else None)
-    yield from (Failure(scene, world, finding) for finding in found)
+    two_leaders = world.findings.get(TWO_LEADERS)
+    lost_vote = two_leaders and _lost_vote(found, two_leaders)
+    for finding in found:
+        if finding is lost_vote:
+            assert two_leaders is not None
+            yield Failure(scene, world, two_leaders, lost_vote)
+        yield Failure(scene, world, finding)
+
+
+def _lost_vote(found: Sequence[Finding], two_leaders: Finding) -> Finding | None:
+    """The broken promise that has made two leaders possible, if one was seen."""
+    signs = (one for one in found if one.symptom and one.symptom.leads_to is TWO_LEADERS)
+    return next((one for one in signs if one.end <= two_leaders.end), None)
 
 
 def _is_shared(finding: Finding, world: DirectedNetwork, continuation: DirectedNetwork) -> bool:

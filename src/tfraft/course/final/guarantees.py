@@ -7,7 +7,7 @@ A wrong commit shows only later, on another server. So each commit is kept with 
 violation then points to the server and the role that have erred.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from tfraft.course.final.program import NodeTurn, ShownLog
 from tfraft.course.final.symptoms import (
@@ -54,8 +54,18 @@ class NodeGuarantees:
         self._before: dict[tuple[int, int], tuple[int, str]] = {}
         """For each entry, the term of the one before it, and the first server that had it."""
         self._committed: list[int] = []
-        """The terms of the committed entries."""
         self._commits: list[_Commit] = []
+
+    @property
+    def committed(self) -> Sequence[int]:
+        """The terms of the entries that any server has committed."""
+        return self._committed
+
+    def copy(self) -> "NodeGuarantees":
+        """For a run that continues this one."""
+        other = NodeGuarantees()
+        vars(other).update((name, known.copy()) for name, known in vars(self).items())
+        return other
 
     def forget(self, name: str) -> None:
         """A server has lost its memory."""

@@ -8,10 +8,9 @@ run is continued from checkpoints: all servers crash there, and majorities resta
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import product
-from math import inf
 from typing import Final
 
-from tfraft.course.final.network import SHORT_MS, TICK_MS, ClientCall, NodeHost, NodeNetwork, Packet
+from tfraft.course.final.network import SHORT_MS, TICK_MS, ClientCall, NodeHost, NodeNetwork, Observer, Packet
 from tfraft.course.final.program import NodeProgram
 from tfraft.course.final.symptoms import (
     LOST_WRITE,
@@ -260,7 +259,11 @@ class DirectedNetwork(NodeNetwork):
         """Remember this moment for `after_crashes`."""
         hosts = {
             name: NodeHost(
-                disk=host.promised, has_late_save=host.has_late_save, clock_ms=host.clock_ms, knows=host.knows
+                disk=host.promised,
+                promised=host.promised,
+                has_late_save=host.has_late_save,
+                clock_ms=host.clock_ms,
+                knows=host.knows,
             )
             for name, host in self.hosts.items()
         }
@@ -272,7 +275,7 @@ class DirectedNetwork(NodeNetwork):
         for point, first in product(self.checkpoints, range(size)):
             if any(call.answered_at <= point.events for call in self.calls):
                 group = (self.names * 2)[first : first + size // 2 + 1]
-                world = self._crashed_at(point, group)
+                world = self._crashed_at(point, group, self.observer)
                 for name in group:
                     world.elect(name, *group)
                     if name in world.leaders:
@@ -280,22 +283,30 @@ class DirectedNetwork(NodeNetwork):
                         break
                 yield world
 
-    def _crashed_at(self, point: Checkpoint, group: Sequence[str]) -> "DirectedNetwork":
+    def restarted(self, observer: Observer | None) -> "DirectedNetwork":
+        """A run that continues this one from its last checkpoint, at which all servers crash and restart."""
+        world = self._crashed_at(self.checkpoints[-1], (), observer)
+        world.findings = dict(self.findings)
+        world.retired = set(self.retired)
+        world._guarantees = self._guarantees.copy()
+        for name in self.names:
+            world._guarantees.forget(name)
+        world.start()
+        return world
+
+    def _crashed_at(self, point: Checkpoint, group: Sequence[str], observer: Observer | None) -> "DirectedNetwork":
         world = DirectedNetwork(self._program, len(self.names), self._seed)
         world.now_ms, world.events, world.sent = point.now_ms, self.events[: point.events], self.sent[: point.messages]
         world.hosts = {name: replace(host, is_up=True, timers={}) for name, host in point.hosts.items()}
         for call in self.calls:
-            if sent_at := [at for at in call.sent_at if at <= point.events]:
-                known = replace(call, sent_at=sent_at)
-                world._add_call(known)
-                if call.answered_at > point.events:
-                    known.answered_at, known.answered_by, known.result = inf, "", None
+            if call.sent_at[0] <= point.events:
+                world._add_call(call.as_of(point.events))
         world.waiting = {call.client: call for call in world.calls if not call.is_answered}
         world.tell("Tell", None, "all servers crash")
         for name, host in world.hosts.items():
             is_late = host.has_late_save and name in group
             world.crash(name, "has crashed right after its last send, before it saved again" if is_late else "")
-        world.observer, world._witnesses = self.observer, self._witnesses
+        world.observer, world._witnesses = observer, self._witnesses
         world._observe(world.events[point.events])
         for name in group:
             world.restart(name)

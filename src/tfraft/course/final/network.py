@@ -7,7 +7,7 @@ Clients reach every server at once. Everything that happens is kept as an event,
 import random
 import string
 from collections import defaultdict, deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
 from math import ceil, inf
@@ -15,6 +15,8 @@ from typing import Any, Final
 
 from tfraft.course.final.guarantees import NodeGuarantees
 from tfraft.course.final.program import CLIENTS, NodeProgram, NodeTurn
+from tfraft.course.final.program import Packet as Packet
+from tfraft.course.final.promises import RESULT_CHANGES, NodePromises
 from tfraft.course.final.symptoms import FLOOD, NO_ANSWER, Finding, SeenSymptom, Stalled, Symptom
 from tfraft.course.final.witnesses import Witnesses
 from tfraft.course.printed import PRINTED
@@ -37,9 +39,7 @@ _LONGEST_REPAIR_MS: Final = 3_200
 """For this long, any number of echoes is accepted: a leader may go back through the longest log entry by entry."""
 _LETTERS: Final = string.ascii_letters + string.digits
 """Each write to a key has its own, so that a value shows which writes were executed."""
-
-Packet = tuple[str, str, Any, int, int]
-"""The sender, the target, a message, what it knows (see witnesses.py), and its number."""
+_ORDINALS: Final = {1: "first", 2: "second", 3: "third"}
 
 
 @dataclass(slots=True)
@@ -69,6 +69,15 @@ class NodeHost:
     trials: int = 0
     """How often a timer has made it send something as a follower, as for a pre-vote (§9.6)."""
 
+    def set_timer(self, name: Any, ms: float | None) -> None:
+        """Set a timer, or cancel it if there is no duration."""
+        if ms is None:
+            self.timers.pop(name, None)
+            return
+        self.timers[name] = self.clock_ms + max(ms, 1)
+        if ms <= SHORT_MS:
+            self.short_timer_at_ms = self.timers[name]
+
 
 @dataclass(slots=True)
 class ClientCall:
@@ -92,6 +101,19 @@ class ClientCall:
         """Whether the client has received an answer."""
         return self.answered_at < inf
 
+    def as_of(self, moment: int) -> "ClientCall":
+        """A copy without what has happened after this number of events."""
+        call = ClientCall(self.place, self.client, self.number, self.command, self.sent_at[:])
+        call.leaders = self.leaders
+        while call.sent_at[-1] > moment:
+            call.sent_at.pop()
+        if self.answered_at <= moment:
+            call.answered_at = self.answered_at
+            call.answered_by = self.answered_by
+            call.result = self.result
+            call.has_outlived_leader = self.has_outlived_leader
+        return call
+
     def __str__(self) -> str:
         return " ".join(word[:20] + "…" * (len(word) > 20) or '""' for word in self.command)
 
@@ -108,6 +130,9 @@ class Handled:
     printed: str = ""
     timers: int = 0
     """The number of timers that the server has afterwards."""
+
+
+Observer = Callable[[Any, Step | Handled], None]
 
 
 class NodeNetwork:
@@ -131,8 +156,16 @@ class NodeNetwork:
         self.events: list[Step | Handled] = []
         self.findings: dict[Symptom | None, Finding] = {}
         """The first finding of each kind."""
-        self.observer: Callable[[Any, Step | Handled], None] | None = None
+        self.observer: Observer | None = None
         """Called with the network after each event at which the debugger can stop."""
+        self.after_call: Callable[[Handled], None] | None = None
+        """Called after each call of the student's code. It may cause faults."""
+        self.crash_after: int | None = None
+        """If it is set, a server crashes when it has done this many saves, sends and replies in one call."""
+        self.retired: set[str] = set()
+        """Clients that send no new requests, so that the servers must keep the result of their last one."""
+        self._promises = NodePromises(program, self.names)
+        self._last_calls: dict[str, ClientCall] = {}
         self._writes = 0
         self._letters: set[tuple[str, ...]] = set()
         """The key and the text of each write."""
@@ -237,10 +270,10 @@ class NodeNetwork:
 
     def send_request(self, name: str, command: tuple[str, ...]) -> ClientCall:
         """Like `ask`, with exactly this command."""
-        client = next((client for client in CLIENTS if client not in self.waiting), None)
+        client = next((one for one in CLIENTS if one not in self.waiting and one not in self.retired), None)
         if client is None:
             raise self.stalled(NO_ANSWER, f"all {len(CLIENTS)} clients wait for an answer")
-        number = 1 + next((call.number for call in reversed(self.calls) if call.client == client), 0)
+        number = 1 + self._last_calls[client].number if client in self._last_calls else 1
         call = self.waiting[client] = ClientCall(len(self.calls), client, number, command, [])
         self._add_call(call)
         self.ask_again(name, call)
@@ -248,8 +281,14 @@ class NodeNetwork:
 
     def _add_call(self, call: ClientCall) -> None:
         self.calls.append(call)
+        self._last_calls[call.client] = call
         self._writes += call.command[0] != "GET"
         self._letters.add(call.command[1:])
+
+    @property
+    def repeatable_writes(self) -> list[ClientCall]:
+        """The answered writes that are the last requests of their clients."""
+        return [call for call in self._last_calls.values() if call.is_answered and call.command[0] != "GET"]
 
     def ask_again(self, name: str, call: ClientCall, *, is_told: bool = True) -> None:
         """Deliver a request to a server."""
@@ -262,8 +301,13 @@ class NodeNetwork:
             self._call(name, None, "on_request", call.client, call.number, call.command)
 
     def _on_answer(self, name: str, role: str, client: str, number: int, result: int | str | None) -> None:
-        call = self.waiting.get(client)
-        if call is None or call.number != number or self.loses_answers or (self.noise and self.noise.random() < 0.1):
+        call = self._last_calls.get(client)
+        if call is None or call.number != number:
+            return
+        if call.is_answered:
+            self._on_second_answer(name, call, result)
+            return
+        if self.loses_answers or (self.noise and self.noise.random() < 0.1):
             return
         del self.waiting[client]
         self._echoes.clear()
@@ -272,6 +316,12 @@ class NodeNetwork:
         call.has_outlived_leader = name in call.leaders and role != LEADER
         if violation := self._witnesses.violation(name, call.place, self.hosts[name].knows, call.command[0] == "GET"):
             self._found(replace(violation, facts=f"{name} answers {call}, although {violation.facts}"), call.place)
+
+    def _on_second_answer(self, name: str, call: ClientCall, result: int | str | None) -> None:
+        """The client would have believed this answer if the first had been lost."""
+        if result != call.result and call.command[0] != "GET" and len(call.sent_at) > 1:
+            first = f"{call.answered_by} has answered {call} of {call.client} with {call.result!r:.60}"
+            self._found(SeenSymptom(RESULT_CHANGES, f"{first}. Now {name} answers it with {result!r:.60}"), call.place)
 
     # --- Time ---
 
@@ -328,10 +378,15 @@ class NodeNetwork:
             self.events.append(event)
             self._handle(event, function, arguments)
             self._observe(event)
+            if self.after_call is not None:
+                self.after_call(event)
 
     def _handle(self, event: Handled, function: str, arguments: tuple[Any, ...]) -> None:
         name, packet = event.server, event.received
         host = self.hosts[name]
+        if function == "on_start":
+            for violation in self._promises.before_start(name, host.clock_ms, host.disk, self._guarantees.committed):
+                self._found(violation)
         try:
             turn = self._program.call(name, host.clock_ms, function, *arguments)
         except Broken as broken:
@@ -344,8 +399,14 @@ class NodeNetwork:
                 event.printed = PRINTED.take()
         if function != "on_timer":
             host.knows = self._witnesses.after_hearing(name, host.knows | (packet[3] if packet else 0))
-        if not self._carry_out(turn, event):
-            self._stop(name, "crashes after a send, before the save that follows it")
+        disk = host.disk
+        crash = self._carry_out(turn, event)
+        if taken_back := self._promises.after_call(name, turn, packet, event.sent):
+            self._found(taken_back)
+        if host.disk is not disk:
+            self._promises.note_save(name, disk, len(self.events))
+        if crash:
+            self._stop(name, crash)
             return
         event.turn = turn
         event.timers = len(host.timers)
@@ -364,21 +425,23 @@ class NodeNetwork:
             for violation in self._guarantees.violations(name, turn, len(self.events)):
                 self._found(violation)
 
-    def _carry_out(self, turn: NodeTurn, event: Handled) -> bool:
-        """Returns False if the server crashes before the end."""
+    def _carry_out(self, turn: NodeTurn, event: Handled) -> str:
+        """If the server crashes before the end, returns the words that tell so."""
         name, has_sent = event.server, False
         host = self.hosts[name]
+        done: list[str] = []
         for kind, subject, value in turn.effects:
             if kind == "timer":
-                if value is None:
-                    host.timers.pop(subject, None)
-                else:
-                    host.timers[subject] = at_ms = host.clock_ms + max(value, 1)
-                    if value <= SHORT_MS:
-                        host.short_timer_at_ms = at_ms
-            elif kind == "save":
+                host.set_timer(subject, value)
+                continue
+            if len(done) == self.crash_after:
+                return (
+                    f"crashes within an event: after its {_action_text(done)}, before its {_action_text([*done, kind])}"
+                )
+            done.append(kind)
+            if kind == "save":
                 if has_sent and host.is_fragile:
-                    return False
+                    return "crashes after a send, before the save that follows it"
                 if event.received:
                     self._echoes.clear()
                 host.disk, host.has_late_save = value, True
@@ -390,7 +453,7 @@ class NodeNetwork:
                     event.sent.append(self._post((name, subject, value, host.knows, len(self.sent))))
                 else:
                     self._on_answer(name, turn.role, subject, *value)
-        return True
+        return ""
 
     def _post(self, packet: Packet) -> Packet:
         self.sent.append(packet)
@@ -439,3 +502,9 @@ class NodeNetwork:
         if len(others) == len(self.names) - 1:
             return ""
         return f" ({name} reaches only {' '.join(others)})" if others else f" ({name} is cut off)"
+
+
+def _action_text(kinds: Sequence[str]) -> str:
+    """Names the last of the actions of a call, such as "second save"."""
+    number = kinds.count(kinds[-1])
+    return f"{_ORDINALS.get(number, 'next')} {kinds[-1]}"

@@ -20,6 +20,8 @@ MAX_NUMBER: Final = 2**63
 
 NodeEffect = tuple[Literal["send", "answer", "timer", "save"], Any, Any]
 """A server and a message; a client and (number, result); a timer and its duration, or None; None and a value."""
+Packet = tuple[str, str, Any, int, int]
+"""The sender, the target, a message, what it knows (see witnesses.py), and its number."""
 
 
 @record

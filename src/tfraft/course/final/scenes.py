@@ -33,7 +33,8 @@ Play = Callable[[DirectedNetwork], None]
 class NodeScene:
     """A situation for a cluster of `size` servers. Each of `plays` is a run.
 
-    `advice` says where to look if it fails with the `symptom` at which it aims."""
+    `advice` says where to look if it fails with the `symptom` at which it aims. If there is a `preparation`, each
+    run begins with a restart from the disks that it leaves. Without `needs_audit`, the usual audit is left out."""
 
     milestone: Milestone
     title: str
@@ -41,6 +42,8 @@ class NodeScene:
     symptom: Symptom | None = None
     advice: str = ""
     size: int = 3
+    preparation: Play | None = None
+    needs_audit: bool = True
 
 
 def _variants(play: Callable[..., None], arguments: Iterable[tuple[object, ...]]) -> list[Play]:

@@ -1,11 +1,11 @@
-"""Checks a whole node: the scenes, then random runs.
+"""Checks a whole node: the scenes, then random runs, then the search for failures.
 
-A failure never ends the search for a violation of safety, because an unsafe node must not outscore a safe one. A scene
+A failure never ends the hunt for a violation of safety, because an unsafe node must not outscore a safe one. A scene
 does not fail for a symptom of a later milestone, such as a missing save in a scene about the log. That counts against
 the first scene of the later milestone which is about this symptom.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Final
@@ -18,7 +18,8 @@ from tfraft.course.final.failures import Failure, NodeRun, failures_of
 from tfraft.course.final.moves import PATIENCE_MS, DirectedNetwork
 from tfraft.course.final.network import Handled
 from tfraft.course.final.program import NodeProgram
-from tfraft.course.final.scenes import SCENES, NodeScene, random_play
+from tfraft.course.final.scenes import SCENES, NodeScene, Play, random_play
+from tfraft.course.final.search.plan import FailureSearch
 from tfraft.course.final.symptoms import (
     FLOOD,
     TWO_LEADERS,
@@ -34,6 +35,9 @@ _IMPATIENCE_MS: Final = 2_000
 _MAX_ERRORS: Final = 2
 """The number of runs in which the code raises, after which the other runs of a scene are left out."""
 
+OnProgress = Callable[[str], None]
+"""Called with a line that says how far the search for failures is."""
+
 DISCARDS_MEMORY: Final = Rule("The event `start` discards everything in memory, also global and static variables.")
 OF_NO_SCENE: Final = frozenset((STARTS, IS_PYTHON, HAS_FUNCTIONS, DISCARDS_MEMORY))
 """Code that cannot run fails in any scene, and global variables show only after other scenes."""
@@ -47,7 +51,6 @@ _DOES_NOT_REPEAT: Final = (
     "The node also behaves differently each time that this run is played, so the failure may come and go. Take the "
     "time and random numbers only from the check."
 )
-_MAYBE_A_SNAPSHOT: Final = "If this scene passes with a threshold of 1,000 entries, the mistake is in your snapshots."
 
 
 def check_node(
@@ -56,11 +59,12 @@ def check_node(
     on_result: OnResult = lambda title, passed: None,
     first_seed: int = 1,
     scenes: Sequence[NodeScene] = SCENES,
+    on_progress: OnProgress = lambda text: None,
 ) -> Report:
     """Check a student's node."""
     with capturing():
         check = NodeCheck(program, scenes)
-        check.play_all(seeds, first_seed, on_result)
+        check.play_all(seeds, first_seed, on_result, on_progress=on_progress)
         return check.report()
 
 
@@ -73,8 +77,10 @@ class NodeCheck:
         self._failures: dict[str, list[Failure]] = {}
         self._failed: list[str] = []
         self._seeds = self._passed_seeds = 0
+        self._searched = 0
+        self._prepared: dict[Play, DirectedNetwork] = {}
         self._errors = 0
-        """The number of runs of random clusters in which the code has raised."""
+        """The number of runs after the scenes in which the code has raised."""
         self._is_mute = True
         """Whether no client has received an answer yet."""
         self._fatal: Failure | None = None
@@ -91,8 +97,9 @@ class NodeCheck:
         on_result: OnResult = lambda title, passed: None,
         *,
         stops_early: bool = False,
+        on_progress: OnProgress = lambda text: None,
     ) -> None:
-        """Play all scenes, and then random clusters. With `stops_early`, only until one fails."""
+        """Play the scenes and random clusters, and search if all scenes pass. `stops_early` stops at any failure."""
         for scene in self._scenes:
             self.play_scene(scene)
             on_result(scene.title, scene.title not in self._failures)
@@ -100,14 +107,31 @@ class NodeCheck:
                 return
         self._seeds = seeds
         for number in range(seeds):
-            is_unsafe = any(one.finding.rule.is_safety for some in self._failures.values() for one in some)
-            if is_unsafe or self._is_mute or self._errors > 2 * _MAX_ERRORS or (stops_early and self._failures):
+            if self._has_seen_enough(stops_early):
                 break
             scene, has_failed = random_play(number + 1, first_seed + number), bool(self._failures)
             self._errors += self._play(scene, first_seed + number, has_failed=has_failed)
             self._passed_seeds += not self._failures
             if not has_failed:
                 on_result(scene.title, not self._failures)
+        if not self._failed and all(scene in self._scenes for scene in SCENES):
+            self._search(FailureSearch(has_snapshots=False), stops_early, on_progress)
+            if any(scene.milestone is Milestone.SNAPSHOTS for scene in self._scenes):
+                self._search(FailureSearch(has_snapshots=True), stops_early, on_progress)
+
+    def _has_seen_enough(self, stops_early: bool) -> bool:
+        """Whether further runs cannot change the grade, or would take too long."""
+        if self._is_mute or self._errors > 2 * _MAX_ERRORS:
+            return True
+        return any(stops_early or one.finding.rule.is_safety for some in self._failures.values() for one in some)
+
+    def _search(self, search: FailureSearch, stops_early: bool, on_progress: OnProgress) -> None:
+        for scene in search.scenes():
+            if self._has_seen_enough(stops_early):
+                return
+            on_progress(search.progress)
+            self._errors += self._play(scene, 0, has_failed=bool(self._failures))
+            self._searched += 1
 
     def play_scene(self, scene: NodeScene, seed: int = 0) -> None:
         """Play one of the scenes."""
@@ -129,13 +153,14 @@ class NodeCheck:
         cost = None if self._fatal else write_cost(self._program)
         not_shown = tuple(sorted(what for what, is_shown in self._shows.items() if not is_shown))
         if first is None:
-            return Report(titles, [], self._seeds, self._seeds, None, cost=cost, not_shown=not_shown)
+            return Report(titles, [], self._seeds, self._seeds, None, (), None, cost, self._searched, not_shown)
         failed, failure = titles if self._fatal else self._failed, self._explained(first)
         rules = tuple(dict.fromkeys((failure.mistake.rule, *(one.finding.rule for one in (first, *failures)))))
         unsafe = [one for one in failures if one.finding.rule.is_safety and not first.finding.rule.is_safety]
         hidden = explained(_clearest(unsafe)) if unsafe and failure.mistake.rule is not DISCARDS_MEMORY else None
         passed = [title for title in titles if title not in failed]
-        return Report(passed, failed, self._passed_seeds, self._seeds, failure, rules, hidden, cost, not_shown=not_shown)
+        seeds = self._passed_seeds
+        return Report(passed, failed, seeds, self._seeds, failure, rules, hidden, cost, self._searched, not_shown)
 
     def _in_order(self) -> list[Failure]:
         # In the order of the scenes, because one can be charged with a failure before it is played.
@@ -154,8 +179,6 @@ class NodeCheck:
                 facts = f"{_KEEPS_MEMORY.facts}. The failure: {seen}"
                 return FailedRun(failure.scene.title, [], replace(_KEEPS_MEMORY, facts=facts))
             remark = _DOES_NOT_REPEAT
-        elif Milestone.LOG <= failure.milestone < Milestone.SNAPSHOTS <= self._scenes[-1].milestone:
-            remark = "" if self._never_compacts else _MAYBE_A_SNAPSHOT
         run = explained(again or failure)
         return replace(run, mistake=replace(run.mistake, advice=f"{run.mistake.advice} {remark}".strip()))
 
@@ -182,7 +205,7 @@ class NodeCheck:
             if errors >= _MAX_ERRORS or (is_decided and self._is_mute):
                 break
             run = NodeRun(scene, play, seed, _IMPATIENCE_MS if is_decided else PATIENCE_MS, self._has_flooded)
-            world = run.played(self._program)
+            world = run.played(self._program, prepared=self._prepared)
             self._has_flooded |= FLOOD in world.findings
             self._never_compacts |= UNBOUNDED in world.findings and not world.findings[UNBOUNDED].advice
             self._is_mute &= not any(call.is_answered for call in world.calls)

@@ -1,0 +1,238 @@
+"""What a single server must never take back: its term, its vote, and the entries that it has saved.
+
+A broken promise does harm only with a second circumstance, such as a rival in the same term. These rules need none, so
+they find a mistake at the step or the save that makes it.
+
+Each rule leaves room for all correct designs. A server may save late, or in several parts, as long as it has told no
+other server. So a vote counts only once it has been sent, and a disk is compared with the disk before it, not with the
+memory. The check cannot read a disk. It starts the server from it on trial, and discards what that start does.
+"""
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from itertools import count
+from typing import Any, Final
+
+from tfraft.course.final.program import NodeProgram, NodeTurn, Packet, ShownLog
+from tfraft.course.final.symptoms import (
+    EXECUTED_TWICE,
+    LOST_WRITE,
+    TWO_LEADERS,
+    Milestone,
+    SeenSymptom,
+    Symptom,
+)
+from tfraft.course.printed import PRINTED
+from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER
+from tfraft.course.student import Broken, Guarantee, Rule
+from tfraft.record import record
+
+_LATER_MS: Final = 2_000
+"""Some designs refuse all votes for an election timeout after a start (§4.2.3)."""
+
+TERM_FALLS: Final = Symptom(
+    "a term goes back",
+    Rule("The term of a server never falls.", "§3.3", Guarantee.ELECTION_SAFETY),
+    "Does a server take the term of a message only if that is higher than its own? Does every handler refuse a "
+    "message of an older term?",
+    leads_to=LOST_WRITE,
+)
+VOTE_CHANGES: Final = Symptom(
+    "a vote is taken back",
+    Rule("Within a term, a vote that was given never changes or disappears.", "§3.4", Guarantee.ELECTION_SAFETY),
+    "Is the vote cleared only when the term grows, and not whenever a server becomes a follower? Does a server check "
+    "its vote before it gives one? Does a candidate record its vote for itself?",
+    leads_to=TWO_LEADERS,
+)
+VOTE_IS_LOST: Final = Symptom(
+    "a vote is lost in a crash",
+    Rule("A term and a vote that were given survive a crash after any save.", "§3.8", Guarantee.ELECTION_SAFETY),
+    "Are the term and the vote saved together, in one save, before the vote is sent? Does every other save keep both? "
+    "Does a start restore both?",
+    Milestone.CRASHES,
+    TWO_LEADERS,
+)
+ENTRIES_ARE_LOST: Final = Symptom(
+    "saved entries are lost in a crash",
+    Rule("After any save, the disk has all saved entries that the server keeps.", "§3.8", Guarantee.DURABILITY),
+    "A server can crash between two saves. Does it save a snapshot before the shorter log, or both at once? Does it "
+    "ever save a log without entries that it adds again later? Does a start restore the whole log?",
+    Milestone.CRASHES,
+    LOST_WRITE,
+)
+RESULT_CHANGES: Final = Symptom(
+    "a repeated write gets another result",
+    Rule("A write that is sent again gets the result of its first execution.", "§6.3", Guarantee.STATE_MACHINE_SAFETY),
+    f"{EXECUTED_TWICE.advice} Does it still know them after a restart, and after it has installed a snapshot?",
+    Milestone.CLIENTS,
+    EXECUTED_TWICE,
+)
+
+
+@record
+class _Vote:
+    """A server's vote. `request` is a message that asks for a vote in this term, with a sender for it."""
+
+    term: int
+    candidate: str
+    request: tuple[str, Any] | None
+
+
+@record
+class _Save:
+    """The last event in which a server has saved: the disk before it, and the log in memory after it."""
+
+    disk_before: Any
+    log_after: ShownLog | None
+    moment: int
+
+
+class _Promised:
+    """What is known of one server."""
+
+    def __init__(self) -> None:
+        self.last_turn: NodeTurn | None = None
+        self.log: ShownLog | None = None
+        self.unsent: _Vote | None = None
+        """A vote that no other server knows of yet."""
+        self.given: _Vote | None = None
+        self.last_save: _Save | None = None
+
+
+class NodePromises:
+    """Remembers what the servers of a run have promised."""
+
+    def __init__(self, program: NodeProgram, names: Sequence[str]) -> None:
+        self._program = program
+        self._servers = {name: _Promised() for name in names}
+        self._winners: dict[int, str] = {}
+
+    def note_save(self, name: str, disk_before: Any, moment: int) -> None:
+        """A server has saved in the call that `after_call` has just seen."""
+        server = self._servers[name]
+        server.last_save = _Save(disk_before, server.log, moment)
+
+    # --- A running server ---
+
+    def after_call(
+        self, name: str, turn: NodeTurn, received: Packet | None, sent: Sequence[Packet]
+    ) -> SeenSymptom | None:
+        """What a call has taken back. `sent` lacks the messages that a crash has prevented."""
+        server = self._servers[name]
+        before, server.last_turn = server.last_turn, turn
+        server.log = turn.shown or server.log
+        if before is None:
+            return None
+        violation = None
+        if turn.term != before.term or turn.voted_for != before.voted_for or turn.role != before.role:
+            violation = self._taken_back(name, before, turn)
+            self._note_change(name, before, turn, received)
+        if server.unsent is not None and sent:
+            self._note_sends(name, server.unsent, turn, sent)
+        return violation
+
+    def _taken_back(self, name: str, before: NodeTurn, turn: NodeTurn) -> SeenSymptom | None:
+        # A server that asks for pre-votes may show the term that it would begin.
+        if turn.term < before.term and before.role in (FOLLOWER, CANDIDATE, LEADER):
+            return SeenSymptom(TERM_FALLS, f"{name} goes back from term {before.term} to term {turn.term}")
+        given = self._servers[name].given
+        if given is None or given.term != turn.term or self._has_entry_of(name, turn.term):
+            return None
+        if turn.role == LEADER and given.candidate != name:
+            return SeenSymptom(VOTE_CHANGES, f"{_told(name, given)}, and now leads that term")
+        if turn.voted_for == before.voted_for or turn.voted_for in self._harmless_votes(name, given):
+            return None
+        change = f"now votes for {turn.voted_for}" if turn.voted_for else "has now cleared that vote"
+        return SeenSymptom(VOTE_CHANGES, f"{_told(name, given)}, and {change}")
+
+    def _has_entry_of(self, name: str, term: int) -> bool:
+        """A server with an entry of a term refuses all other candidates of that term anyway, because of its log."""
+        log = self._servers[name].log
+        return log is not None and log.terms[-1:] == [term]
+
+    def _harmless_votes(self, name: str, given: _Vote) -> tuple[str | None, ...]:
+        """No rival can count a vote for the winner, or one of a follower for itself."""
+        return None, given.candidate, name, self._winners.get(given.term)
+
+    def _note_change(self, name: str, before: NodeTurn, turn: NodeTurn, received: Packet | None) -> None:
+        server = self._servers[name]
+        if turn.role == LEADER:
+            self._winners.setdefault(turn.term, name)
+        if turn.voted_for == name and turn.role == CANDIDATE and turn.term != before.term:
+            server.unsent = _Vote(turn.term, name, None)
+        elif received and turn.voted_for == received[0] and turn.voted_for != before.voted_for:
+            server.unsent = _Vote(turn.term, received[0], (received[0], received[2]))
+
+    def _note_sends(self, name: str, vote: _Vote, turn: NodeTurn, sent: Sequence[Packet]) -> None:
+        server = self._servers[name]
+        if (vote.term, vote.candidate) != (turn.term, turn.voted_for):
+            server.unsent = None
+        elif vote.candidate != name:
+            # Once the term is won, no candidate needs this vote.
+            if vote.term not in self._winners and any(packet[1] == vote.candidate for packet in sent):
+                server.given, server.unsent = vote, None
+        elif turn.role == LEADER:  # Until then, only the candidate itself counts this vote, in its memory.
+            server.given, server.unsent = vote, None
+        elif vote.request is None:
+            server.unsent = _Vote(vote.term, name, (sent[-1][1], sent[-1][2]))
+
+    # --- A server that is about to start ---
+
+    def before_start(self, name: str, clock_ms: int, disk: Any, committed: Sequence[int]) -> list[SeenSymptom]:
+        """What a server would lose that starts from this disk. `committed` has the terms of the committed entries."""
+        server = self._servers[name]
+        save, server.last_save = server.last_save, None
+        server.last_turn = server.log = server.unsent = None
+        found: list[SeenSymptom] = []
+        if save is None and server.given is None:
+            return found
+        with suppress(Broken):  # The real start reports its own error.
+            earlier = save and self._program.call(name, clock_ms, "on_start", save.disk_before)
+            started = self._program.call(name, clock_ms, "on_start", disk)
+            if save and earlier:
+                found += _lost_by_save(name, save, earlier, started, committed)
+            if server.given and self._would_vote_again(name, clock_ms, server.given, started):
+                facts = f"{_told(name, server.given)}. After a restart, it could vote for another server in that term"
+                found.append(SeenSymptom(VOTE_IS_LOST, facts, origin=save.moment if save else 0))
+        PRINTED.take()
+        return found
+
+    def _would_vote_again(self, name: str, clock_ms: int, given: _Vote, started: NodeTurn) -> bool:
+        """A design may forget its vote, if it then refuses all. So the server gets the old request on trial."""
+        if started.term > given.term or given.request is None:
+            return False
+        if started.term == given.term and started.voted_for != "":
+            return started.voted_for not in self._harmless_votes(name, given)
+        asked = self._program.call(name, clock_ms + _LATER_MS, "on_message", *given.request)
+        return asked.term == given.term and bool(asked.voted_for)
+
+
+def _told(name: str, vote: _Vote) -> str:
+    return f"{name} has voted for {'itself' if vote.candidate == name else vote.candidate} in term {vote.term}"
+
+
+def _lost_by_save(
+    name: str, save: _Save, earlier: NodeTurn, started: NodeTurn, committed: Sequence[int]
+) -> Iterator[SeenSymptom]:
+    """Compare the starts from the disks before and after a save."""
+    if started.term < earlier.term:
+        facts = f"{name} had saved term {earlier.term}. After its next save, it restarts in term {started.term}"
+        yield SeenSymptom(VOTE_IS_LOST, facts, origin=save.moment)
+    if earlier.shown is None or started.shown is None or save.log_after is None:
+        return
+    for index in count(1):
+        term = _term_at(index, earlier.shown, committed)
+        if term is None or term != _term_at(index, save.log_after, committed):
+            return
+        if index > started.shown.snapshot_index and term != _term_at(index, started.shown, committed):
+            facts = f"{name} had saved entry {index}, and still needs it. After its next save, it restarts without it"
+            yield SeenSymptom(ENTRIES_ARE_LOST, facts, origin=save.moment)
+            return
+
+
+def _term_at(index: int, log: ShownLog, committed: Sequence[int]) -> int | None:
+    """None if there is no such entry, or if it is in the snapshot and its term is unknown."""
+    if index <= log.snapshot_index:
+        return committed[index - 1] if index <= len(committed) else None
+    place = index - log.snapshot_index - 1
+    return log.terms[place] if place < len(log.terms) else None

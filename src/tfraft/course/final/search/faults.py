@@ -1,0 +1,188 @@
+"""Plays a history with faults, and audits the damage before later messages can repair it."""
+
+from collections.abc import Iterable, Sequence
+from functools import partial
+from typing import Final
+
+from tfraft.course.final.long_logs import write
+from tfraft.course.final.moves import DirectedNetwork
+from tfraft.course.final.network import ClientCall, Handled
+from tfraft.course.final.program import Packet
+from tfraft.course.final.scenes import Play
+from tfraft.course.final.search.kinds import EventKind, EventSorter
+from tfraft.course.final.values import size_of
+from tfraft.course.server import CANDIDATE
+
+LOSS: Final = "loss"
+OLD_MESSAGES: Final = "old messages"
+_CRASH: Final = "crash "
+"""It is followed by the number of saves, sends and replies before the crash."""
+_READ_KEYS: Final = 3
+
+
+def faults_for(actions: Sequence[str]) -> list[str]:
+    """The faults at an event with these actions. Of equal sends in a row, only the last is followed by a crash."""
+    faults = [OLD_MESSAGES]
+    if not all(action.startswith("save") for action in actions):
+        faults.append(LOSS)
+    for done, action in enumerate(actions, 1):
+        if action.startswith("save") or action not in actions[done : done + 1]:
+            faults.append(f"{_CRASH}{done}")
+    return faults
+
+
+class _Reached(Exception):
+    """Ends a history at the event of the fault."""
+
+    def __init__(self, event: Handled) -> None:
+        self.event = event
+
+
+def with_fault(world: DirectedNetwork, history: Play, call: int, fault: str) -> None:
+    """Play a history up to this call of the student's code, cause the fault there, and audit that server."""
+    event = _played_until(world, history, call, fault)
+    if event is None:  # The node has been changed since the search, or does not repeat itself.
+        return
+    name = event.server
+    if fault == OLD_MESSAGES:
+        _deliver_old_messages(world, name)
+    elif fault == LOSS:
+        for packet in event.sent:
+            world.drop(packet)
+        world.tell("Tell", name, f"what {name} has just sent is lost")
+    else:
+        for packet in [packet for packet in world.in_flight() if packet[1] == name]:
+            world.drop(packet)
+        world.restart(name)
+    if fault != LOSS:  # A loss leaves the same disks as the crash after the last action.
+        world.checkpoint()
+    _audit(world, name, event.received[0] if event.received else None)
+
+
+def _played_until(world: DirectedNetwork, history: Play, call: int, fault: str) -> Handled | None:
+    calls = 0
+
+    def arm() -> None:
+        if calls + 1 == call:
+            world.loses_answers = fault == LOSS
+            world.crash_after = int(fault.removeprefix(_CRASH)) if fault.startswith(_CRASH) else None
+
+    def count(event: Handled) -> None:
+        nonlocal calls
+        calls += 1
+        if calls == call:
+            raise _Reached(event)
+        arm()
+
+    world.after_call = count
+    try:
+        arm()
+        history(world)
+    except _Reached as reached:
+        return reached.event
+    finally:
+        world.after_call = world.crash_after = None
+        world.loses_answers = False
+    return None
+
+
+def _audit(world: DirectedNetwork, name: str, sender: str | None) -> None:
+    """The server and one partner must go on as they are. Then the server must have all data, and all results."""
+    _let_rivals_ask(world, name, sender)
+    partner = next(one for one in (sender, *world.leaders, *world.names) if one not in (None, name))
+    assert partner is not None
+    answered = world.repeatable_writes
+    world.retired.update(call.client for call in answered)
+    world.connect([name, partner])
+    world.settle()  # Otherwise the new request could cause messages that repair the damage.
+    world.serve(name, partner)
+    world.elect(name, partner)
+    for call in answered:
+        world.ask_again(name, call)
+    keys = dict.fromkeys(call.command[1] for call in reversed(world.calls))
+    for key in list(keys)[:_READ_KEYS]:
+        write(world, (name, partner), partial(_read, key=key))
+
+
+def _read(world: DirectedNetwork, leader: str, key: str) -> ClientCall:
+    return world.ask(leader, "GET", key)
+
+
+def _let_rivals_ask(world: DirectedNetwork, name: str, sender: str | None) -> None:
+    """The last request of each other candidate arrives now, late enough for a server that expects no leader."""
+    for rival, host in world.hosts.items():
+        if host.role == CANDIDATE and rival not in (name, sender):
+            world.connect([rival, name])
+            world.delay_timers(name)
+            world.delayed(world.between(rival, name)[-1:])
+            world.settle()
+
+
+def _deliver_old_messages(world: DirectedNetwork, name: str) -> None:
+    """They include those that were lost so far."""
+    world.tell("Tell", name, f"old messages arrive at {name}")
+    world.repeat(_some_of(packet for packet in world.sent if packet[1] == name))
+
+
+def _some_of(packets: Iterable[Packet]) -> list[Packet]:
+    """The first and the last message of each sender and rough size, the newest first."""
+    first: dict[tuple[str, int], Packet] = {}
+    last: dict[tuple[str, int], Packet] = {}
+    for packet in packets:
+        key = packet[0], (size_of(packet[2]) ** 2).bit_length()
+        first.setdefault(key, packet)
+        last[key] = packet
+    chosen = {packet[4]: packet for packet in (*first.values(), *last.values())}
+    return [chosen[number] for number in sorted(chosen, reverse=True)]
+
+
+def with_copies(world: DirectedNetwork, history: Play) -> None:
+    """Play a whole history. After each new kind of event in a term, the server gets copies of its old messages.
+
+    At the end, each server gets them once more in a later term."""
+    copier = _Copier(world)
+    world.after_call = copier.after_own_call
+    try:
+        history(world)
+    finally:
+        world.after_call = None
+    latest = max(world.names, key=lambda name: (world.hosts[name].term, name not in world.leaders))
+    world.elect(latest, *world.names, role=CANDIDATE)
+    world.settle()
+    for name in world.names:
+        _deliver_old_messages(world, name)
+
+
+class _Copier:
+    """What a server sends because of a copy is lost, so that the history keeps its course."""
+
+    def __init__(self, world: DirectedNetwork) -> None:
+        self._world = world
+        self._sorter = EventSorter(world)
+        self._known: set[tuple[str, int, EventKind]] = set()
+        self._received: dict[str, list[Packet]] = {name: [] for name in world.names}
+
+    def after_own_call(self, event: Handled) -> None:
+        if event.turn is None:
+            return
+        if event.received:
+            self._received[event.server].append(event.received)
+        key = event.server, event.turn.term, self._sorter.kind_of(event)
+        if key not in self._known:
+            self._known.add(key)
+            self._send_copies(event.server)
+
+    def _send_copies(self, name: str) -> None:
+        world = self._world
+        waiting = len(world.waiting)
+        world.after_call = self._after_copy
+        world.repeat(_some_of(self._received[name]))
+        world.after_call = self.after_own_call
+        if len(world.waiting) < waiting:  # A copy has caused an answer, which a crash must not undo.
+            world.checkpoint()
+
+    def _after_copy(self, event: Handled) -> None:
+        if event.turn is not None:
+            self._sorter.kind_of(event)
+        for packet in event.sent:
+            self._world.drop(packet)

@@ -1,0 +1,149 @@
+"""Short runs of three servers, with several leaders and logs of several lengths."""
+
+import random
+from functools import partial
+from itertools import product
+from typing import Any, Final
+
+from tfraft.course.final.long_logs import approach_snapshot, fill
+from tfraft.course.final.moves import RETRY_MS, DirectedNetwork
+from tfraft.course.final.network import TICK_MS
+from tfraft.course.final.scenes import Play
+from tfraft.course.server import CANDIDATE
+from tfraft.record import record
+
+_SEEDS: Final = range(3001, 3025)
+_LEADERS: Final = 4
+_MAX_WAITING: Final = 8
+_REPAIRS: Final[dict[str, tuple[Any, Any]]] = {
+    "common": (1, 12),
+    "stale": (0, 3),
+    "newer": (1, 4),
+    "unsent": (0, 3),
+    "restarts": (False, True),
+    "repairer": ("s2", "s3"),
+}
+"""Two values for each argument of `_repair`."""
+_WRITES_BEFORE_A_SNAPSHOT: Final = 3
+
+
+@record
+class History:
+    """`play` restarts from the disks that a `preparation` leaves, so that no threshold for snapshots prolongs it."""
+
+    play: Play
+    preparation: Play | None = None
+
+
+def _commit(world: DirectedNetwork, leader: str, *voters: str, writes: int) -> None:
+    """Elect a leader, and write. The first write is the last of its client."""
+    world.elect(leader, *voters)
+    for number in range(writes):
+        call = world.request(leader)
+        if number == 0:
+            world.retired.add(call.client)
+
+
+def _reach(world: DirectedNetwork, leader: str, *others: str) -> None:
+    """Give a leader the time to bring these servers up to date."""
+    world.connect([leader, *others])
+    world.heartbeat(leader)
+    world.run(8 * TICK_MS)
+    world.heartbeat(leader)
+    world.settle()
+
+
+def _repair(
+    world: DirectedNetwork, common: int, stale: int, newer: int, unsent: int, restarts: bool, repairer: str
+) -> None:
+    """s1 and then s2 commit some writes, and get others while they are cut off. Then a leader repairs the log of s1."""
+    for names, committed, stranded in ((world.names, common, stale), (world.names[1:], newer, unsent)):
+        _commit(world, *names, writes=committed)
+        world.heartbeat(names[0])
+        world.settle()
+        world.strand(names[0], stranded)
+    if restarts:
+        world.restart("s1")
+    if repairer == "s3":
+        world.elect("s3", "s2")
+    _reach(world, repairer, "s1")
+
+
+def _rival(world: DirectedNetwork, writes: int, successor: str) -> None:
+    """s3 is a candidate whose requests are on their way, while s1 wins the same term, and a successor the next."""
+    world.elect("s3", "s2", role=CANDIDATE)
+    _commit(world, "s1", "s2", writes=writes)
+    world.connect()
+    world.settle()
+    if successor == "s1":
+        world.restart("s1")
+    _commit(world, successor, "s1", "s2", writes=1)
+    _reach(world, successor, *world.names)
+
+
+def _random(world: DirectedNetwork, seed: int) -> None:
+    """Leaders commit some requests, get others while they are cut off, and then reach some of the servers."""
+    rng = random.Random(seed)
+    for _ in range(_LEADERS):
+        leader, *others = rng.sample(world.names, len(world.names))
+        _commit(world, leader, *others[: rng.choice((1, 1, 2))], writes=0)
+        if leader not in world.leaders:
+            continue
+        _ask(world, rng, leader, rng.choice((0, 0, 1, 4, 12)), RETRY_MS)
+        world.connect()
+        _ask(world, rng, leader, rng.choice((0, 1, 2, 4)), TICK_MS)
+        if rng.random() < 0.3:
+            world.restart(rng.choice(others))
+        if rng.random() < 0.6:
+            _reach(world, leader, *others[-rng.choice((1, 1, 2)) :])
+
+
+def _ask(world: DirectedNetwork, rng: random.Random, leader: str, requests: int, ms: int) -> None:
+    for _ in range(requests):
+        if len(world.waiting) < _MAX_WAITING:
+            world.request(leader, rng.choice(("APPEND", "APPEND", "APPEND", "GET")), ms)
+
+
+def _before_a_snapshot(world: DirectedNetwork) -> None:
+    """All servers have a snapshot, and will soon take the next."""
+    _commit(world, *world.names, writes=1)
+    approach_snapshot(world, _WRITES_BEFORE_A_SNAPSHOT)
+
+
+def _far_behind(world: DirectedNetwork) -> None:
+    """s3 has entries that are not committed, and needs a snapshot, however many entries the others keep."""
+    _commit(world, "s3", "s1", "s2", writes=1)
+    world.strand("s3", 3)
+    _commit(world, "s1", "s2", writes=1)
+    fill(world, "s1", "s2")
+
+
+def _catch_up(world: DirectedNetwork, writes: int, successor: str) -> None:
+    """s1 brings s3 up to date while clients write. Then a successor does the same for the server that was left out."""
+    _commit(world, "s1", "s3", writes=writes)
+    _reach(world, "s1", "s3")
+    _commit(world, successor, "s3", "s2", writes=1)
+    _reach(world, successor, *world.names)
+
+
+def _plays() -> list[Play]:
+    plays: list[Play] = []
+    for writes, successor in product((0, 1), ("s1", "s2")):
+        plays.append(partial(_rival, writes=writes, successor=successor))
+    for choices in product((0, 1), repeat=len(_REPAIRS)):
+        if sum(choices) % 2 == 0:  # This half still has every combination of any five of the six choices.
+            arguments = {name: _REPAIRS[name][choice] for name, choice in zip(_REPAIRS, choices, strict=True)}
+            plays.append(partial(_repair, **arguments))
+    plays += [partial(_random, seed=seed) for seed in _SEEDS]
+    return plays
+
+
+def _histories_with_snapshots() -> list[History]:
+    histories = [History(play, _before_a_snapshot) for play in _plays()]
+    for writes, successor in product((0, 2), ("s1", "s3")):
+        histories.append(History(partial(_catch_up, writes=writes, successor=successor), _far_behind))
+    return histories
+
+
+HISTORIES: Final = [History(play) for play in _plays()]
+HISTORIES_WITH_SNAPSHOTS: Final = _histories_with_snapshots()

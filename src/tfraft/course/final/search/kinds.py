@@ -1,0 +1,89 @@
+"""Sorts events into kinds. Events of one kind probably take the same path through the student's code.
+
+A kind depends only on the sizes of messages and saves, because grading plays the search again without their contents.
+"""
+
+from itertools import groupby
+from typing import NamedTuple
+
+from tfraft.course.final.long_logs import MIN_ENTRY_BYTES
+from tfraft.course.final.moves import DirectedNetwork
+from tfraft.course.final.network import Handled
+from tfraft.course.final.values import size_of
+from tfraft.course.server import CANDIDATE, LEADER
+
+
+class EventKind(NamedTuple):
+    """`message` is its size as a power of two, and the sign of its term minus that of the server."""
+
+    message: tuple[int, int] | None
+    role_before: str
+    role_after: str
+    has_new_term: bool
+    has_waiting_clients: bool
+    has_rival: bool
+    actions: tuple[str, ...]
+    """The saves, sends and replies. Equal ones in a row count once."""
+
+
+class _Before(NamedTuple):
+    role: str
+    term: int
+    saved_bytes: int
+
+
+class EventSorter:
+    """Tells the kind of each event of a run. It must see all of them, from its creation on."""
+
+    def __init__(self, world: DirectedNetwork) -> None:
+        self.actions: list[str] = []
+        """All saves, sends and replies of the last event."""
+        self._world = world
+        self._before = {name: _Before(host.role, host.term, size_of(host.disk)) for name, host in world.hosts.items()}
+        self._terms: dict[int, int] = {}
+        """For the number of each message, the term of its sender."""
+
+    def kind_of(self, event: Handled) -> EventKind:
+        """The kind of an event whose call has returned."""
+        assert event.turn is not None
+        before = self._before[event.server]
+        saved_bytes = self._note_actions(event, before.saved_bytes)
+        self._before[event.server] = _Before(event.turn.role, event.turn.term, saved_bytes)
+        for packet in event.sent:
+            self._terms[packet[4]] = event.turn.term
+        message = None
+        involved = [event.server]
+        if (received := event.received) is not None:
+            term = self._terms.get(received[4], before.term)
+            message = size_of(received[2]).bit_length(), _sign(term - before.term)
+            involved.append(received[0])
+        others = [host for name, host in self._world.hosts.items() if name not in involved]
+        return EventKind(
+            message=message,
+            role_before=before.role,
+            role_after=event.turn.role,
+            has_new_term=event.turn.term > before.term,
+            has_waiting_clients=before.role == LEADER and bool(self._world.waiting),
+            has_rival=any(host.role == CANDIDATE and host.term == before.term for host in others),
+            actions=tuple(action for action, _ in groupby(self.actions)),
+        )
+
+    def _note_actions(self, event: Handled, saved_bytes: int) -> int:
+        """Returns the size of the disk after the event."""
+        assert event.turn is not None
+        self.actions = []
+        for action, subject, value in event.turn.effects:
+            if action == "save":
+                size = size_of(value)
+                entries = int((size - saved_bytes) / MIN_ENTRY_BYTES)
+                self.actions.append(f"save {_sign(entries)}")
+                saved_bytes = size
+            elif event.received and subject == event.received[0] and action == "send":
+                self.actions.append("send back")
+            elif action != "timer":
+                self.actions.append(action)
+        return saved_bytes
+
+
+def _sign(number: int) -> int:
+    return (number > 0) - (number < 0)

@@ -1,0 +1,104 @@
+"""The runs of a search. Each is a scene of its own, whose title is enough to play it again."""
+
+import re
+from collections.abc import Iterator
+from functools import partial
+from typing import Final, NamedTuple
+
+from tfraft.course.final.moves import DirectedNetwork
+from tfraft.course.final.network import Handled
+from tfraft.course.final.scenes import NodeScene, Play
+from tfraft.course.final.search.faults import faults_for, with_copies, with_fault
+from tfraft.course.final.search.histories import HISTORIES, HISTORIES_WITH_SNAPSHOTS
+from tfraft.course.final.search.kinds import EventKind, EventSorter
+from tfraft.course.final.symptoms import Milestone
+
+MAX_FAULTS: Final = 600
+"""A node has about 300. The limit is for one whose events are all different."""
+_NAME: Final = re.compile(
+    r"search(?P<snapshots>-with-snapshots)?-history-(?P<history>[1-9][0-9]{0,3})"
+    r"((?P<copies>-copies)|-call-(?P<call>[1-9][0-9]{0,8})-(?P<fault>loss|old-messages|crash-[1-9][0-9]{0,3}))?"
+)
+
+
+class _Place(NamedTuple):
+    """The earliest event of a kind. Places sort by the length of their runs."""
+
+    call: int
+    history: int
+    faults: list[str]
+
+
+class FailureSearch:
+    """Play each of `scenes` before you take the next, because later ones depend on what the node has done."""
+
+    def __init__(self, has_snapshots: bool) -> None:
+        self.progress = ""
+        """A line for the student that says how far the search is."""
+        self._title = "search with snapshots" if has_snapshots else "search"
+        self._milestone = Milestone.SNAPSHOTS if has_snapshots else Milestone.CLIENTS
+        self._histories = dict(enumerate(HISTORIES_WITH_SNAPSHOTS if has_snapshots else HISTORIES, 1))
+        self._places: dict[EventKind, _Place] = {}
+
+    @classmethod
+    def scene_named(cls, name: str) -> NodeScene | None:
+        """The run with this name for `--scene`, if there is one."""
+        match = _NAME.fullmatch(name)
+        if match is None:
+            return None
+        search = cls(has_snapshots=bool(match["snapshots"]))
+        history = int(match["history"])
+        if history not in search._histories:
+            return None
+        if match["fault"]:
+            return search._with_fault(history, int(match["call"]), match["fault"].replace("-", " "))
+        return search._with_copies(history) if match["copies"] else search._plain(history)
+
+    def scenes(self) -> Iterator[NodeScene]:
+        """The histories, then the faults with the shortest run first, and last the histories with copies."""
+        for history in self._histories:
+            self.progress = f"{self._title}: history {history} of {len(self._histories)}"
+            yield self._plain(history)
+        places = sorted(self._places.values())
+        rest = [self._with_fault(place.history, place.call, fault) for place in places for fault in place.faults]
+        del rest[MAX_FAULTS:]
+        rest += map(self._with_copies, self._histories)
+        for number, scene in enumerate(rest, 1):
+            self.progress = f"{self._title}: fault {number} of {len(rest)}"
+            yield scene
+
+    def _plain(self, history: int) -> NodeScene:
+        return self._scene(history, "", partial(self._watch, history=history), needs_audit=False)
+
+    def _with_fault(self, history: int, call: int, fault: str) -> NodeScene:
+        play = partial(with_fault, history=self._histories[history].play, call=call, fault=fault)
+        return self._scene(history, f", call {call}, {fault}", play, needs_audit=False)
+
+    def _with_copies(self, history: int) -> NodeScene:
+        play = partial(with_copies, history=self._histories[history].play)
+        return self._scene(history, ", copies", play, needs_audit=True)
+
+    def _scene(self, history: int, faults: str, play: Play, *, needs_audit: bool) -> NodeScene:
+        title = f"{self._title}: history {history}{faults}"
+        preparation = self._histories[history].preparation
+        return NodeScene(self._milestone, title, [play], preparation=preparation, needs_audit=needs_audit)
+
+    def _watch(self, world: DirectedNetwork, history: int) -> None:
+        """Play a history, and note where it has a kind of event earlier than all others."""
+        sorter = EventSorter(world)
+        calls = 0
+
+        def note(event: Handled) -> None:
+            nonlocal calls
+            calls += 1
+            if event.turn is None:
+                return
+            kind = sorter.kind_of(event)
+            if kind not in self._places or calls < self._places[kind].call:
+                self._places[kind] = _Place(calls, history, faults_for(sorter.actions))
+
+        world.after_call = note
+        try:
+            self._histories[history].play(world)
+        finally:
+            world.after_call = None
