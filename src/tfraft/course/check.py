@@ -182,18 +182,12 @@ def explanation(failure: FailedRun, path: Path, width: int = _WIDTH) -> list[str
 
 
 def advice_lines(advice: str, width: int = _WIDTH) -> list[str]:
-    """Each question begins a line, and the rest of a long one is indented. A remark stays with the question before."""
-    items: list[str] = []
-    for sentence in re.split(r"(?<=[.?]) (?=[A-Z])", advice):
-        if items and not sentence.endswith("?"):
-            items[-1] += f" {sentence}"
-        else:
-            items.append(sentence)
+    """Each sentence begins a line, and the rest of a long one is indented."""
+    indent = " " * (len(_LOOK_AT) + 2)
     lines: list[str] = []
-    for item in items:
+    for sentence in re.split(r"(?<=[.?]) (?=[A-Z])", advice):
         label = " " * len(_LOOK_AT) if lines else _LOOK_AT
-        indent = " " * (len(_LOOK_AT) + 2)
-        lines += textwrap.wrap(item, width, initial_indent=label, subsequent_indent=indent, break_on_hyphens=False)
+        lines += textwrap.wrap(sentence, width, initial_indent=label, subsequent_indent=indent, break_on_hyphens=False)
     return lines
 
 

@@ -187,6 +187,11 @@ def test_follower_that_never_answers_a_snapshot_is_asked_about_its_reply(timelin
     assert "Does a follower reply to every snapshot" in mistake_of(timeline.failure).advice
 
 
+def test_snapshots_are_asked_about_in_any_scene_in_which_a_leader_takes_one(timeline_of):
+    code = edited(WITH_SNAPSHOTS, 'send(me, server, "snapshot", me.snapshot)', "pass") + "THRESHOLD = 5\n"
+    assert "Does the leader send its snapshot" in mistake_of(timeline_of(code, "a follower catches up").failure).advice
+
+
 def test_verbose_stall_names_the_last_timer_and_leaves_out_what_repeats(timeline_of):
     timeline = timeline_of(edited(NODE.answer, *PROGRESS_MISTAKES["a deposed leader has no timer"]), "only one")
     lines = [line.strip() for line in TimelineView(timeline).lines()]
@@ -204,7 +209,8 @@ def test_each_question_of_the_advice_begins_a_line():
         "No luck.",
         "Is it set?",
         "Is me.log long enough to be",
-        "  wrapped? It may be.",
+        "  wrapped?",
+        "It may be.",
     ]
 
 

@@ -209,8 +209,10 @@ def _effect_of(world: DirectedNetwork, move: OwnMove) -> str:
             world.run(WAIT_MS)
             return f"{WAIT_MS} ms have passed"
         case "audit":
-            for name in [name for name, host in world.hosts.items() if not host.is_up]:
-                world.restart(name)
+            down = [name for name, host in world.hosts.items() if not host.is_up]
+            if 2 * len(down) >= len(world.names):
+                for name in down:
+                    world.restart(name)
             world.audit(Milestone.LOG if world.calls else Milestone.ELECTIONS)
             return "the healed cluster has been checked"
         case _:

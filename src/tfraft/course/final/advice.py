@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from tfraft.course.check import FailedRun
 from tfraft.course.final.failures import Failure
+from tfraft.course.final.long_logs import MIN_ENTRY_BYTES
 from tfraft.course.final.network import Handled
 from tfraft.course.final.stalls import Stall, stall_of
 from tfraft.course.final.story import RunStory
@@ -18,6 +19,8 @@ from tfraft.course.final.symptoms import (
     WRONG_ANSWER,
     Milestone,
 )
+from tfraft.course.final.values import size_of
+from tfraft.course.server import LEADER
 from tfraft.course.student import Mistake
 from tfraft.trace.step import Step
 
@@ -85,7 +88,17 @@ def _about_raft(failure: Failure) -> str:
 
 
 def _has_snapshots(failure: Failure) -> bool:
-    """Runs of their milestone write until there are some. In others, only a shown log tells."""
-    turns = (event.turn for event in failure.world.events[: failure.finding.end] if isinstance(event, Handled))
-    shows_one = any(turn and turn.shown and turn.shown.snapshot_index for turn in turns)
-    return shows_one or failure.scene.milestone is Milestone.SNAPSHOTS
+    """Runs of their milestone write until there are some. In others, a server shows one, or a leader saves less."""
+    if failure.scene.milestone is Milestone.SNAPSHOTS:
+        return True
+    sizes: dict[str, int] = {}
+    for event in failure.world.events[: failure.finding.end]:
+        if not isinstance(event, Handled) or (turn := event.turn) is None:
+            continue
+        if turn.shown is not None and turn.shown.snapshot_index:
+            return True
+        for size in (size_of(value) for kind, _, value in turn.effects if kind == "save"):
+            if turn.role == LEADER and size <= sizes.get(event.server, 0) - MIN_ENTRY_BYTES:
+                return True
+            sizes[event.server] = size
+    return False

@@ -10,6 +10,7 @@ saves, which grading does not have.
 
 from collections import defaultdict
 from collections.abc import Sequence
+from itertools import takewhile
 from typing import Final
 
 from tfraft.course.final.long_logs import MIN_ENTRY_BYTES
@@ -82,10 +83,10 @@ def stall_of(world: NodeNetwork, finding: Finding) -> Stall | None:
     run = _StalledRun(world, finding)
     if finding.advice not in ("", NO_ELECTION):  # The finding knows what is missing.
         found = None
+    elif finding.symptom is UNSTABLE or run.has_many_leaders():
+        found = run.unseated_leader()
     elif finding.symptom is NO_LEADER:
         found = run.without_timer(world.names) or run.without_reply() or run.without_election()
-    elif finding.symptom is UNSTABLE:
-        found = run.unseated_leader()
     elif finding.symptom is NO_ANSWER:
         found = run.without_timer(run.leaders()) or run.without_reply() or run.without_commit()
     else:
@@ -122,6 +123,10 @@ class _StalledRun:
         """The servers that lead in the end, and are active."""
         active = {act.server for act in self._calm}
         return [name for name, life in self._lives.items() if life[-1].role == LEADER and name in active]
+
+    def has_many_leaders(self) -> bool:
+        """Whether elections are won again and again. Then the symptom depends on when the check happens to look."""
+        return sum(act.role == LEADER != act.role_before for act in self._calm) >= _OFTEN
 
     def last_news(self) -> Stall | None:
         """The last change of a role that is the first of its kind since the last fault, or else the first call."""
@@ -207,13 +212,17 @@ class _StalledRun:
         if name == leader:
             return Stall(election.moment, f"{name} leads, and starts an election at {election.time}", LEADER_TIMES_OUT)
         earlier = [act for act in self._calm if act.moment < election.moment]
-        sends = [act for act in earlier if act.server == leader and act.role == LEADER and name in act.targets]
-        heard = [act for act in earlier if act.server == name and sends and act.sender == leader]
-        if not heard or heard[-1].moment < sends[0].moment:
-            return None  # It may have timed out before it could hear of this leader.
-        if election.now_ms - sends[-1].now_ms > _HEARTBEAT_MS:
-            facts = f"{leader} leads, but sends nothing to {name} between {sends[-1].time} and {election.time}"
-            return Stall(sends[-1].moment, f"{facts}, when {name} starts an election", NO_HEARTBEAT)
+        own = [act for act in reversed(earlier) if act.server == leader]
+        led = list(takewhile(lambda act: act.role == LEADER, own))
+        if not led or (leader, name) in self._cuts:
+            return None
+        last = next((act for act in led if name in act.targets), led[-1])
+        if election.now_ms - last.now_ms > _HEARTBEAT_MS:
+            facts = f"{leader} leads, but sends nothing to {name} between {last.time} and {election.time}"
+            return Stall(last.moment, f"{facts}, when {name} starts an election", NO_HEARTBEAT)
+        heard = [act for act in earlier if (act.server, act.sender) == (name, leader) and act.moment > led[-1].moment]
+        if not heard:
+            return None  # It has timed out before it could hear of this leader.
         facts = f"{name} hears from the leader {leader} at {heard[-1].time}, yet starts an election at {election.time}"
         return Stall(heard[-1].moment, facts, FOLLOWER_TIMES_OUT)
 

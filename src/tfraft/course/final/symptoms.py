@@ -342,6 +342,9 @@ _SNAPSHOT_AND_CLIENTS: Final = (
     "Does a snapshot have the last number and result of each client? Are they restored after a restart, and when a "
     "follower installs a snapshot?"
 )
+_SNAPSHOT_AS_HEARTBEAT: Final = (
+    "Does the leader send its snapshot if it has discarded the next entry? Does a snapshot restart the election timer?"
+)
 _SNAPSHOT_AND_PROGRESS: Final = (
     "Does the leader send its snapshot if it has discarded the next entry? Does a follower reply to every snapshot, "
     "also to one that it does not need? Does the leader then go on with the entry after the snapshot? Does every use "
@@ -360,8 +363,8 @@ ABOUT_SNAPSHOTS: Final = {
     EXECUTED_TWICE: f"{_SNAPSHOT_AND_CLIENTS} {_SNAPSHOT_AND_DATA}",
     WRONG_ANSWER: f"{_SNAPSHOT_AND_DATA} {_SNAPSHOT_AND_CLIENTS}",
     TWO_LEADERS: "Is the term of a message with a snapshot compared like that of any other message?",
-    NO_LEADER: "Do the last index and the last term of a log include the snapshot?",
-    UNSTABLE: "Does the leader send its snapshot if it has discarded the next entry? Does that restart the timer?",
+    NO_LEADER: f"{_SNAPSHOT_AS_HEARTBEAT} Do the last index and the last term of a log include the snapshot?",
+    UNSTABLE: _SNAPSHOT_AS_HEARTBEAT,
     NO_ANSWER: _SNAPSHOT_AND_PROGRESS,
     FLOOD: _SNAPSHOT_AND_PROGRESS,
 }

@@ -25,7 +25,7 @@ export class MovePanel {
     const audit = button(
       "Heal and check",
       () => controls.move({ action: "audit" }),
-      "Heal all links, restart all servers that are down, and require progress",
+      "Heal all links, restart servers unless a majority is running, and require progress",
     );
     place.append(
       make("div", { class: "buttons" }, wait, heal, audit, verb, key, this.send),
