@@ -102,7 +102,7 @@ def test_leader_of_whole_nodes_has_contact_with_the_followers_that_answer():
     async def story():
         async with WholeNodeCluster(NODE.answer_file) as cluster:
             await cluster.set_pace(0)
-            await cluster.kill_node("n3")
+            await cluster.kill_node("s3")
             for _ in range(3_000):
                 cluster.pass_time(TICK_S)
                 if cluster.leader:
@@ -176,11 +176,11 @@ def test_leader_can_be_replaced_by_a_new_node(tmp_path):
         async with cluster_of(tmp_path) as cluster:
             await execute(cluster, "SET", "a", "1")
             added, outcome = await cluster.add(timeout_s=30)
-            assert (added, outcome.status) == ("n4", AnswerStatus.OK)
+            assert (added, outcome.status) == ("s4", AnswerStatus.OK)
             first = cluster.leader[0]
             assert (await cluster.remove(first, timeout_s=30)).status is AnswerStatus.OK
             assert await execute(cluster, "GET", "a") == b"$1\r\n1\r\n"
-            assert {*(await cluster.status(cluster.leader[0])).voters} == {"n1", "n2", "n3", "n4"} - {first}
+            assert {*(await cluster.status(cluster.leader[0])).voters} == {"s1", "s2", "s3", "s4"} - {first}
 
     run_virtually(story())
 

@@ -203,13 +203,13 @@ def test_trace_is_played_on_a_phone_in_steps_and_with_the_slider() -> None:
             await expect(leader_in(page)).to_have_count(0)
             position = page.get_by_label("Position in the history")
             await position.fill("1")
-            await expect(leader_in(page)).to_have_attribute("data-node", "a")
+            await expect(leader_in(page)).to_have_attribute("data-node", "s1")
             await position.fill("0")
             await expect(leader_in(page)).to_have_count(0)
             await caption.get_by_role("button", name="next").click()
             await expect(caption).to_contain_text("three servers start")
             await caption.get_by_role("button", name="next").click()
-            await expect(caption).to_contain_text("b has not voted in term 1 yet")
+            await expect(caption).to_contain_text("s2 has not voted in term 1 yet")
             assert await page.evaluate("document.documentElement.scrollWidth") <= PHONE[0]
 
     run(story(), limit_s=LIMIT_S)

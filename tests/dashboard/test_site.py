@@ -11,6 +11,7 @@ from playwright.async_api import expect
 
 from tests.dashboard.chromium import browsing, run, take_picture
 from tests.dashboard.test_tab import ANSWER_MS, LIMIT_S, START_MS
+from tfraft.clusters.local.fork import Fork
 from tfraft.course.steps import STEPS
 from tfraft.store import codec
 from tfraft.store.store import Store
@@ -136,6 +137,18 @@ def test_data_that_arrives_in_a_snapshot_is_reported():
             await cluster.start_node(behind)
             while await reports.get() != (behind, snapshot.base.index, ["a = 1"]):
                 pass
+
+    asyncio.run(asyncio.wait_for(story(), ANSWER_MS / 1000))
+
+
+def test_servers_of_the_tab_and_of_its_forks_are_named_as_in_the_course():
+    async def story():
+        async with TabCluster(3, lambda *report: None) as cluster:
+            await cluster.add()
+            async with Fork(cluster, cluster.moment()) as fork:
+                await fork.set_pace(1.0)
+                await fork.add()
+                assert [member.server_id for member in fork.members] == ["s1", "s2", "s3", "s4", "s5"]
 
     asyncio.run(asyncio.wait_for(story(), ANSWER_MS / 1000))
 

@@ -1,6 +1,11 @@
-"""Converts transcripts to traces, which the dashboard shows as stories step by step. Comments become captions."""
+"""Converts transcripts to traces, which the dashboard shows as stories step by step. Comments become captions.
+
+Transcripts call their servers `a` to `e`, and stories call them s1 to s5, like the lessons. Since "a" is also a word,
+comments put names in backticks, and the commands run with Greek letters, which are then replaced in the whole trace.
+"""
 
 import json
+import re
 from collections.abc import Iterable, Iterator
 from functools import partial
 from pathlib import Path
@@ -35,6 +40,9 @@ STORIES = {
 SETUP_COMMANDS = {"batch", "cluster", "disk", "keep", "pieces"}
 STEP_S = 0.001
 """Time does not advance in the test lab while messages arrive, but the steps of a trace need different times."""
+GREEK = "\u03b1\u03b2\u03b3\u03b4\u03b5"
+TO_GREEK = str.maketrans("abcde", GREEK)
+TO_NAMES = str.maketrans({letter: f"s{number}" for number, letter in enumerate(GREEK, 1)})
 
 
 class TracedLab(Lab):
@@ -79,6 +87,11 @@ class TracedLab(Lab):
         self.steps.append(Step(self.time(), action, node, state, text=text, section=section, network=network))
 
 
+def in_greek(pattern: str, text: str) -> str:
+    """`text` with each match replaced by the Greek form of the names in its first group."""
+    return re.sub(pattern, lambda found: found[1].translate(TO_GREEK), text)
+
+
 def trace_of(name: str) -> Iterator[str]:
     """The trace of a transcript, as lines."""
     steps: list[Step] = []
@@ -86,20 +99,21 @@ def trace_of(name: str) -> Iterator[str]:
     caption: list[str] = []
     for line in FOLDER.joinpath(f"{name}.txt").read_text(encoding="utf-8").splitlines():
         if line.startswith("#"):
-            caption.append(line.removeprefix("# "))
+            caption.append(in_greek(r"`([a-e])`", line.removeprefix("# ")))
         elif line and not line.startswith(INDENT):
             if caption and line.split()[0] not in SETUP_COMMANDS:
                 steps.append(Step(steps[-1].t, "Tell", text=" ".join(caption)))
                 caption.clear()
-            list(script.execute(line))
+            list(script.execute(in_greek(r"(?<!^)\b([a-e]+)\b", line)))
     if caption:
         steps.append(Step(steps[-1].t, "Tell", text=" ".join(caption)))
-    yield line_of(Header(source="museum", title=STORIES[name], servers=sorted(script.lab.machines))).decode()
+    header = Header(source="museum", title=STORIES[name], servers=sorted(script.lab.machines))
+    yield line_of(header).decode().translate(TO_NAMES)
     for step in steps:
         if step.message is not None and step.node == step.message.to:
             step.message.fields = {}  # The step of the sender already contains them.
         if step.action != "Save" or step.state:
-            yield line_of(step).decode()
+            yield line_of(step).decode().translate(TO_NAMES)
 
 
 def contents() -> str:

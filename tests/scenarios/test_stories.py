@@ -34,8 +34,7 @@ def test_the_list_contains_every_story(rewrite: bool) -> None:
 def test_captions_only_mention_existing_servers(name: str) -> None:
     header, *steps = map(json.loads, trace_of(name))
     captions = " ".join(step["text"] for step in steps if step["action"] == "Tell")
-    # The caption with "S1 to S5 of the figure" explains the names in the figure.
-    named = set(re.findall(r"\b[A-Za-z]\d\b", captions.replace("S1 to S5 of the figure", "")))
+    named = set(re.findall(r"\b[A-Za-z]\d\b", captions))
     assert named <= set(header["servers"])
 
 

@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from starlette.types import ASGIApp, Message
 
+from tfraft.clusters.cluster_file import NodeRecord
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.core import election, replication
 from tfraft.core.config import IN_PROCESS, RaftConfig
@@ -64,10 +65,13 @@ def basic_raft() -> Iterator[None]:
 class TabCluster(MemoryCluster):
     """A cluster with its dashboard in `app`, like `tf-raft start memory NODES`. It reports the data of each server.
 
-    A snapshot removes all entries that it covers, so that readers see its effect on a short log."""
+    A snapshot removes all entries that it covers, so that readers see its effect on a short log. Servers are
+    called s1, s2 and so on, as in the museum and the course."""
 
     def __init__(self, nodes: int, on_data: OnData, *, is_basic: bool = False) -> None:
         super().__init__(nodes, config=replace(BASIC if is_basic else IN_PROCESS, keep_entries=0), slow_motion=True)
+        self._roster.prefix = "s"
+        self._size = nodes
         self._is_basic = is_basic
         self._on_data: OnData = on_data
         self._tasks: set[asyncio.Task[None]] = set()
@@ -100,6 +104,9 @@ class TabCluster(MemoryCluster):
         self._on_data = lambda server, applied, lines: None
         await self._view.end_streams()
         self._in_background(self.__aexit__(None, None, None))
+
+    def _first_nodes(self) -> Sequence[NodeRecord]:
+        return [NodeRecord(f"s{number}") for number in range(1, self._size + 1)]
 
     def _on_step(self, step: Step) -> None:
         if step.node is not None and "applied" in step.state:

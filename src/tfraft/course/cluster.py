@@ -65,9 +65,10 @@ class StudentCluster(FaultInjection, Cluster):
         self._rng = rng or Random()
         self._faults = NetworkFaults()
         self._roster = Roster(on_leader=lambda _: None, on_stopped=lambda _: None)
+        self._roster.prefix = "s"
         self._audience = StepObservers(self._watch_nodes)
         self._steps = StepMaker(described)
-        self._founders = tuple(f"n{number}" for number in range(1, nodes + 1))
+        self._founders = tuple(f"s{number}" for number in range(1, nodes + 1))
         self._nodes: dict[ServerId, StudentNode] = {}
         self._pace = 1.0
         self._now_s = 0.0

@@ -100,7 +100,7 @@ def test_learn_run_executes_commands_with_the_code_of_the_student(folder):
     command = [sys.executable, "-m", "tfraft", "learn", "run"]
     done = subprocess.run(command, input="SET a 1\nINCR a\n", capture_output=True, text=True, timeout=120)
     assert done.stdout == "OK\n2\n"
-    assert "n1 n2 n3 run persistence.py with the store\n" in done.stderr
+    assert "s1 s2 s3 run persistence.py with the store\n" in done.stderr
 
 
 @pytest.mark.process

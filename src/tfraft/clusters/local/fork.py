@@ -28,6 +28,7 @@ class Fork(MemoryCluster):
         seed = round(moment.at_s * 1000)
         super().__init__(config=of._config, machine=of._machine, objects=of._objects, seed=seed, slow_motion=True)
         self._kind = "fork"
+        self._roster.prefix = of._roster.prefix
         self._moment = moment
         self._faults = NetworkFaults(moment.network)
         self._networks.change(moment.network)

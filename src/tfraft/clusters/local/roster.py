@@ -21,10 +21,12 @@ logger = logging.getLogger(__name__)
 class Roster:
     """The nodes by id. `leads` is set once there has been a leader.
 
-    `on_leader` is called with each new leader, `on_stopped` with each node that stops running."""
+    `on_leader` is called with each new leader, `on_stopped` with each node that stops running. A new id is `prefix`
+    and a number."""
 
     def __init__(self, on_leader: Callable[[ServerId], None], on_stopped: Callable[[ServerId], None]) -> None:
         self.leads = asyncio.Event()
+        self.prefix = "n"
         self._members: dict[ServerId, Member] = {}
         self._on_leader = on_leader
         self._on_stopped = on_stopped
@@ -75,7 +77,12 @@ class Roster:
 
     def next_name(self, removed: Iterable[ServerId] = ()) -> ServerId:
         """An id that no node of this cluster has had; `removed` are those of earlier runs."""
-        return f"n{1 + max([self._highest_number, *map(number_in, removed)])}"
+        return f"{self.prefix}{1 + max([self._highest_number, *map(self._number_in, removed)])}"
+
+    def _number_in(self, server_id: ServerId) -> int:
+        """The number in an id such as n2; 0 for ids of any other form."""
+        number = server_id.removeprefix(self.prefix)
+        return int(number) if number.isdecimal() else 0
 
     def describe_missing(self, *, is_partitioned: bool = False) -> str:
         """Which nodes are not running, and whether the rest is a quorum; empty if all are running.
@@ -97,7 +104,7 @@ class Roster:
     def enter(self, server_id: ServerId, address: str, redis: str = "") -> None:
         """Add a node, which is not running yet."""
         self._members[server_id] = Member(server_id, address, NodeState.STOPPED, redis=redis)
-        self._highest_number = max(self._highest_number, number_in(server_id))
+        self._highest_number = max(self._highest_number, self._number_in(server_id))
 
     def set_state(self, server_id: ServerId, state: NodeState, detail: str = "") -> None:
         """Set the state of a node. If it stops running, all observers receive an event."""
@@ -142,9 +149,3 @@ class Roster:
             except Exception:
                 # A failing observer must not affect the node.
                 logger.exception("an observer of the cluster failed")
-
-
-def number_in(server_id: ServerId) -> int:
-    """The number in an id such as n2; 0 for ids of any other form."""
-    number = server_id.removeprefix("n")
-    return int(number) if number.isdecimal() else 0

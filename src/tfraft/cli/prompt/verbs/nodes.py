@@ -20,7 +20,11 @@ _POLL_INTERVAL_S = 0.02
 def node_named(context: Context, name: str) -> Member:
     """The node with this id, in any case. Raises CommandError, which lists the existing ones."""
     members = {member.server_id: member for member in context.cluster.members}
-    for candidate in (name, name.lower()):
+    candidates = [name, name.lower()]
+    if context.cluster.info.kind == "memory":
+        # The course calls its servers s1, s2 and so on. The examples of HELP, and scripts, say n1 there, too.
+        candidates.append(name.lower().replace("n", "s", 1))
+    for candidate in candidates:
         if candidate in members:
             return members[candidate]
     meant = most_similar(name, [server_id.upper() for server_id in members])
