@@ -30,7 +30,7 @@ def test_tab_computes_the_same_runs_as_a_terminal_and_plays_them_from_a_link(sit
         async with browsing(f"{site}/live/#bug={BUG}&at=1", "tab-bug", site=site) as page:
             await expect(page.locator("#cluster")).to_contain_text(BUG, timeout=START_MS)
             await page.get_by_label("Position in the history").fill("1")
-            await expect(page.locator("#caption[data-kind=violation]")).to_contain_text("Broken rule")
+            await expect(page.locator("#caption[data-kind=violation]")).to_contain_text("This breaks the rule")
 
             traces = [
                 await page.evaluate("path => fetch(path).then((response) => response.text())", path)

@@ -98,9 +98,10 @@ class CourseStory:
         """The run as a trace that opens after the first `reports` actions, with the broken rule at its end."""
         servers = self._maker.servers
         where = next((server for server in servers if mistake.facts.startswith(server)), None)
-        text = f"Broken rule: {mistake.rule.text} {mistake.facts}"
+        text = f"What happened: {mistake.facts.removesuffix('.')}."
         if mistake.harm and mistake.harm != mistake.facts:
-            text = f"{text.removesuffix('.')}. Harm: {mistake.harm}"
+            text = f"{text} Harm: {mistake.harm.removesuffix('.')}."
+        text = f'{text} This breaks the rule "{mistake.rule.text}"'
         self._steps.append(Step(self._time_of(""), "Violation", where, text=text, section=mistake.rule.section))
         header = CourseHeader(source="simulator", title=title, servers=servers, opens_at=max(reports - 1, 0))
         lines = [line_of(header), *(line_of(step) for step in self._steps)]

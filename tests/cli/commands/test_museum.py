@@ -45,7 +45,8 @@ def test_the_script_of_a_bug_ends_with_the_contradiction_and_passes_with_the_cor
     assert museum("run", BUG, "--script") == 0
     output = capsys.readouterr().out
     assert " s the network is partitioned: s1 | s2 s3" in output
-    assert "\nBROKEN: votes only go to up-to-date logs\n  s2, whose log ends with" in output
+    assert "\nWHAT HAPPENED:\n  s2, whose log ends with" in output
+    assert '\nThis breaks the rule "votes only go to up-to-date logs".\n' in output
     assert output.rstrip().endswith("The same run with the correct code: no violation.")
 
 
@@ -91,7 +92,7 @@ def test_a_run_that_fails_with_the_correct_code_is_reported(
     monkeypatch.setattr(EXHIBITS[BUG], "script", BugScript(fail))
     assert museum("run", BUG, "--script") == ExitCode.VIOLATION
     assert (
-        "with the correct code FAILS, too: the script continues: this never happens: pigs fly"
+        "with the correct code FAILS, too: the cluster makes progress: this never happens: pigs fly"
     ) in capsys.readouterr().out
 
 

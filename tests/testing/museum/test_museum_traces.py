@@ -64,5 +64,6 @@ def test_paused_server_is_in_the_trace():
 def test_last_step_is_the_violated_rule_at_its_server(name, server):
     last = steps_of(name)[-1]
     assert (last["action"], last.get("node")) == ("Violation", server)
-    assert last["text"].startswith("Broken rule: ")
+    assert last["text"].startswith("What happened: ")
+    assert ". This breaks the rule " in last["text"]
     assert "['" not in last["text"], "servers are listed in plain words"

@@ -162,8 +162,9 @@ def sentences(exhibit: Exhibit, story: ExhibitResult, seeds: int) -> Iterator[st
     for line in story.lines[-STORY_LINES:]:
         yield f"{line.at_s:8.3f} s {line.text}" + (f"   {line.section}" if line.section else "")
     yield ""
-    yield f"BROKEN: {story.violation.rule}"
+    yield "WHAT HAPPENED:"
     yield from wrap(story.violation.facts, WIDTH, initial_indent="  ", subsequent_indent="  ")
+    yield story.violation.verdict
     yield ""
     if story.truth is None:
         yield "The same run with the correct code: no violation."

@@ -382,7 +382,7 @@ def failure(report: SeedResult, shrunk: Shrunk, path: Path) -> list[str]:
     assert violation is not None
     faults = shrunk.report.injected
     return [
-        f"seed {report.seed} FAILS at {report.at_s:.3f} s: {violation.rule}",
+        f'seed {report.seed} FAILS at {report.at_s:.3f} s: it breaks the rule "{violation.rule}"',
         f"  {violation.facts}",
         f"  shortest of {shrunk.runs} runs: {shrunk.report.at_s:.3f} s, {plan.servers} servers, {plan.clients} "
         "clients, "

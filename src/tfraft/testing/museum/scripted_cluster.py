@@ -110,7 +110,7 @@ class ScriptedCluster:
         ends_at = self.world.loop.now + MAX_WAIT_S
         while not condition():
             if self.world.loop.now > ends_at:
-                raise Violation("the script continues", f"this never happens: {what}")
+                raise Violation("the cluster makes progress", f"this never happens: {what}")
             self.world.loop.run_next()
 
     def prefer(self, server: ServerId) -> None:

@@ -77,7 +77,8 @@ class Trace:
         if self._file is not None:
             # Names in quotes are part of a request or a list: "s1 answers TransferLeadership(target='s2')".
             named = (name for name in re.findall(r"(?<!')\b\w+", violation.facts) if name in self._servers)
-            self._step(Step(self._now(), "Violation", next(named, None), text=f"Broken rule: {violation}"))
+            text = f"What happened: {violation.facts.removesuffix('.')}. {violation.verdict}"
+            self._step(Step(self._now(), "Violation", next(named, None), text=text))
 
     def watch(self, node: RaftNode) -> None:
         """Write all steps of this node, which is about to start."""

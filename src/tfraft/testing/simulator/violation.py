@@ -11,6 +11,11 @@ class Violation(AssertionError):
         self.rule = rule
         self.facts = facts
 
+    @property
+    def verdict(self) -> str:
+        """The sentence that follows the facts. Without it, the name of a rule reads as if the rule had held."""
+        return f'This breaks the rule "{self.rule}".'
+
     def __reduce__(self) -> tuple[type["Violation"], tuple[str, str]]:
         return Violation, (self.rule, self.facts)
 
