@@ -8,7 +8,7 @@ from playwright.async_api import expect
 from tests.dashboard.accessibility import serious_faults
 from tests.dashboard.chromium import browsing, run, take_picture
 from tests.dashboard.geometry import faults_of_picture
-from tests.dashboard.test_site import WIDTHS, of_the_built_site
+from tests.dashboard.test_site import of_the_built_site
 from tests.dashboard.test_tab import ANSWER_MS, LIMIT_S, START_MS
 from tests.docs.lessons import LESSONS
 from website.tab.lessons import lessons
@@ -27,26 +27,25 @@ READ = """async () => {
 }"""
 """The time in the cluster and the texts of the page, when the reader starts to read and many frames later."""
 EXERCISES = {
-    1: "leader, Kill, leader, Kill, leader, allow actions that lose the quorum, Kill",
-    2: "follower, Isolate, SET b 1, SET b 2, SET b 3, solved, Heal the network",
-    3: "down, Start, Make leader",
-    4: "follower, Make leader, changed, follower, Make leader",
-    5: "SET b 2, follower, Kill, follower, allow actions that lose the quorum, Kill, running, Kill, solved, Start",
-    6: "down, Start, −, leader, Kill, solved, +",
-    7: "down, Start, leader, Stop",
-    8: "Add a node, Add a node",
-    9: "leader, Isolate",
-    10: "SET b 1, follower, Snapshot",
-    11: "leader, Kill, INCR visits",
-    12: "leader, Isolate, GET a",
+    1: "Kill follower, Kill follower, Kill follower, Kill leader, Start down ✓",
+    2: "Send SET, Cut off follower, Send SET, Send SET, Send SET ✓, Connect ✓",
+    3: "Start down, Kill follower, Send SET, Kill leader, Start first ✓",
+    4: "Send SET, Kill follower, Send SET ✓, Start first, "
+    "Kill follower, Send SET, Kill leader, Start last, Start down ✓",
+    5: "Send GET, Send SET ✓, Kill leader, Kill leader, Kill ✓, Start down, Send GET, Start down ✓",
+    6: "0.3 s, 3 s ✓, 0 s, 3 s, 0.1 s ✓",
+    7: "Start down, Stop unused, Start down, Stop leader ✓, Start down ✓",
+    8: "Add a server, Kill follower, Send SET, Add a server, Kill follower, Send SET ✓",
+    9: "Cut off leader, Connect, Cut off follower, Connect ✓, Cut off leader ✓",
+    10: "Kill follower, Send SET, Start down, Kill follower, Send SET, Snapshot leader, Start down ✓",
+    11: "to follower, from leader, to leader ✓",
+    12: "Send SET, Send GET, Cut off leader, Send SET, Send GET ✓, Cut off follower, Send GET ✓",
 }
-"""What a reader does who follows the text of each exercise: servers to select, buttons to press, commands to send."""
-SERVERS = {
-    "leader": "[data-role=leader]",
-    "follower": "[data-role=follower]",
-    "down": "[data-role=down]",
-    "running": ":not([data-role=down])",
-}
+"""The buttons that a reader presses, with moves that must not count. A tick marks each move that reaches a goal.
+
+A last word may stand for a server: one with that role, the first or the last one killed, or an unused follower."""
+ROLES = {"leader", "follower", "down"}
+MAX_CONTROLS = 7
 
 
 class Reader:
@@ -103,45 +102,50 @@ class Reader:
         """The data of each server, without the names of the servers."""
         return sorted(await self.page.locator("#data .values").all_inner_texts())
 
-    async def press(self, label):
-        """Press the button that is drawn with this label at both widths."""
-        button = self.page.locator(":is(main, footer) :is(button, label)").filter(
-            has_text=re.compile(rf"^\s*{re.escape(label)}"), visible=True
-        )
-        for width in WIDTHS:
-            await self.page.set_viewport_size({"width": width, "height": 900})
-            await expect(button.first).to_be_visible(timeout=ANSWER_MS)
-        await button.first.click()
+    async def servers(self, selector=""):
+        return await self.page.locator(f".node{selector}").evaluate_all("all => all.map((one) => one.dataset.node)")
 
-    async def exercise(self, actions):
-        """Do these actions; returns the labels of the buttons that were pressed."""
-        page, pressed, chosen = self.page, set(), ""
-        for action in actions.split(", "):
-            if action in SERVERS:
-                chosen = await page.locator(f".node{SERVERS[action]}").first.get_attribute("data-node")
-                await page.locator(f".node[data-node={chosen}]").press("Enter")
-                await expect(page.locator("#inspector h2")).to_contain_text(chosen)
-            elif action == "solved":
-                await expect(self.result).to_contain_text("Solved", timeout=ANSWER_MS)
-            elif action == "changed":
-                await expect(page.locator(f".node[data-node={chosen}][data-role=leader]")).to_be_visible(
-                    timeout=ANSWER_MS
-                )
-            elif action[:3] in ("SET", "GET", "INC"):
-                await page.get_by_label("Command", exact=True).fill(action)
-                await self.press("Send")
-                await expect(page.locator(".requests output").last).to_contain_text(" · ", timeout=ANSWER_MS)
-                pressed.add("Send")
-            else:
-                await self.press(action)
-                await expect(page.locator("#cluster-actions .outcome")).not_to_contain_text("…", timeout=ANSWER_MS)
-                pressed.add(action)
-                if action == "Kill":
-                    await expect(page.locator(f".node[data-node={chosen}][data-role=down]")).to_be_visible(
-                        timeout=ANSWER_MS
-                    )
-        await expect(self.result).to_contain_text("Solved", timeout=ANSWER_MS)
-        return pressed
+    async def label_of(self, move, pressed):
+        """The start of the label of a move in EXERCISES, after these buttons were pressed."""
+        verb, _, word = move.rpartition(" ")
+        killed = [label.split()[-1] for label in pressed if label.startswith("Kill")]
+        if word in ROLES:
+            return f"{verb} {(await self.servers(f'[data-role={word}]'))[0]}"
+        if word in ("first", "last"):
+            return f"{verb} {killed[0 if word == 'first' else -1]}"
+        if word == "unused":
+            servers = await self.servers("[data-role=follower]")
+            return f"{verb} {next(one for one in servers if one not in ' '.join(pressed))}"
+        return move
+
+    async def solve(self, moves):
+        """Make these moves with the keyboard, and check after each which goals count as reached."""
+        pressed, reached = [], 0
+        for move in moves.split(", "):
+            await expect(self.result).to_be_hidden()
+            label = await self.label_of(move.removesuffix(" ✓"), pressed)
+            button = self.guide.get_by_role("button", name=re.compile(f"^{re.escape(label)}")).first
+            pressed.append(await button.inner_text())
+            await button.press("Enter")
+            await expect(self.forward).to_have_attribute("aria-disabled", "false", timeout=ANSWER_MS)
+            reached += move.endswith("✓")
+            assert await self.guide.locator("[data-reached]").count() == reached, pressed
+        await expect(self.result).to_contain_text("Solved")
+        await expect(self.page.locator("#announcer")).to_contain_text("Solved")
+        await expect(self.guide.locator(".moves:focus-within")).to_be_visible()
+
+    async def look_at_exercise(self, picture):
+        """At both sizes, the page has only the buttons of the exercise, in sight with its goals and the picture."""
+        for width, height in (DESK, PHONE):
+            await self.page.set_viewport_size({"width": width, "height": height})
+            await self.page.evaluate("scrollTo(0, 0)")
+            await self.look(picture)
+            controls = self.page.locator("button, input, select").filter(visible=True)
+            moves = await self.guide.locator(".moves button[aria-disabled=false]").count()
+            assert await controls.count() == moves + len(("Back", "Next"))
+            assert moves <= MAX_CONTROLS
+            for part in ("#picture", ".goals", ".moves"):
+                await expect(self.page.locator(part)).to_be_in_viewport(ratio=1)
 
 
 def test_each_lesson_cites_the_paper_and_shows_code():
@@ -228,7 +232,7 @@ def test_introduction_tells_the_truth_to_a_reader_who_skips(site):
 
 @of_the_built_site
 @pytest.mark.parametrize("number", [pytest.param(one, marks=[pytest.mark.campaign] * (one != 3)) for one in EXERCISES])
-def test_lesson_asks_before_each_experiment_and_its_exercise_names_the_buttons_that_solve_it(site, number):
+def test_lesson_asks_before_each_experiment_and_notices_when_its_exercise_is_solved(site, number):
     async def story():
         async with browsing(f"{site}/#lesson={number}", "lesson", PHONE if number % 2 else DESK, site=site) as page:
             reader = Reader(page)
@@ -249,9 +253,11 @@ def test_lesson_asks_before_each_experiment_and_its_exercise_names_the_buttons_t
             await expect(reader.result).to_be_hidden()
             if number == 10:
                 assert await reader.data() == ["a = 2"] * 3
-            await reader.look(f"lesson-{number}-exercise")
-            pressed = await reader.exercise(EXERCISES[number])
-            assert set(await reader.guide.locator("kbd").all_inner_texts()) == pressed
+            assert all(re.fullmatch(r"s\d", server) for server in await reader.servers())
+            await reader.look_at_exercise(f"lesson-{number}-exercise")
+            await reader.read(f"lesson-{number}-exercise")
+            await reader.solve(EXERCISES[number])
+            await reader.look_at_exercise(f"lesson-{number}-solved")
             await reader.forward.click()
             following = f"{number + 1}. " if number < len(LESSONS) else "Write your own Raft"
             await expect(page.get_by_role("heading", name=following)).to_be_visible(timeout=ANSWER_MS)

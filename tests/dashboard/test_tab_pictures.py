@@ -66,7 +66,7 @@ def test_figure_8_shows_the_committed_entry_and_its_loss_in_large_print(site):
                 *[("", "")] * 3,
                 ("Promise: committed entry 2 is never lost.", "s1 kept, s2 kept, s3 kept"),
                 ("Promise: committed entry 2 is never lost.", "s1 kept, s2 kept, s3 kept, s5 lost"),
-                ("✗ Broken promise: committed entry 2 is never lost.", "s1 kept, s2 lost, s3 lost, s5 lost"),
+                ("✗ What happened: committed entry 2 was lost.", "s1 kept, s2 lost, s3 lost, s5 lost"),
             ]
             for part, least_px in ((page.locator(".stop"), 24), (promise, 20), (marked.first, 18)):
                 assert await part.evaluate("part => parseFloat(getComputedStyle(part).fontSize)") >= least_px

@@ -50,7 +50,7 @@ def a_vote_that_comes_twice_counts_twice(stage: Stage) -> None:
     stage.say("There is no leader yet. The timer of s1 will run out first.", not stage.leaders())
     with stage.duplicate_messages():
         stage.elect("s1")
-    stage.promise("all servers apply the same writes.")
+    stage.promise("all servers apply the same writes.", "s2 and s3 applied different writes.")
     stage.say("The vote of s2 arrived twice. With its own, s1 counts three, and leads.", stage.leaders() == {"s1": 1})
     stage.elect("s3")
     stage.settle()
@@ -81,7 +81,7 @@ def entries_are_dropped_without_a_conflict(stage: Stage) -> None:
         stage.settle(0.005)
     stage.say("The message with `SET a 1` is held up on its way to s2.", len(stage.terms("s2")) == 1)
     is_confirmed = stage.ask("s1", "SET a 2") == "OK" and len(stage.terms("s2")) == 3
-    stage.promise("committed entry 3 is never lost.", index=3, term=1)
+    stage.promise("committed entry 3 is never lost.", "committed entry 3 was lost.", index=3, term=1)
     stage.say("With `SET a 2`, s1 sends both entries. s2 stores them, and the client gets its OK.", is_confirmed)
     stage.settle(0.06)
     stage.say("The old message arrives. It ends with entry 2, so s2 deletes entry 3.", len(stage.terms("s2")) == 2)
@@ -103,7 +103,7 @@ def any_log_is_good_enough(stage: Stage) -> None:
     is_confirmed = stage.ask("s2", "SET a 2") == "OK"
     stage.settle(HEARTBEAT_S)
     is_set = is_confirmed and (stage.terms("s1"), stage.terms("s2")) == ([1, 1, 1, 1], [1, 2, 2])
-    stage.promise("committed entry 3 is never lost.", index=3, term=2)
+    stage.promise("committed entry 3 is never lost.", "committed entry 3 was lost.", index=3, term=2)
     stage.say("s2 has confirmed `SET a 2`. s1 is cut off, and has not committed its three entries.", is_set)
     stage.crash("s2", "s3")
     stage.start("s2", "s3")
@@ -139,7 +139,7 @@ def entries_of_older_terms_are_committed_by_counting(stage: Stage) -> None:
     stage.elect("s1")
     stage.run_until(lambda: stage.data("s1") == "a = 1", "s1 applies its old entry")
     is_early = stage.leaders() == {"s1": 3} and stage.terms("s3") == [1, 1]
-    stage.promise("committed entry 2 is never lost.", index=2, term=1)
+    stage.promise("committed entry 2 is never lost.", "committed entry 2 was lost.", index=2, term=1)
     stage.say(
         "s1 returns, wins term 3, and copies entry 2 to s3. That is three of five, so **s1 commits it.**", is_early
     )
@@ -160,7 +160,7 @@ def a_disk_forgets_the_vote(stage: Stage) -> None:
     stage.settle(0.3)
     stage.say("There is no leader yet, and s3 is cut off.", not stage.leaders())
     stage.elect("s1")
-    stage.promise("s2 votes only once in term 1.")
+    stage.promise("s2 votes only once in term 1.", "s2 voted twice in term 1.")
     stage.say("s2 votes for s1, which now leads term 1.", stage.raft("s2").voted_for == "s1")
     stage.partition("s1", "s2 s3")
     stage.crash("s2")
@@ -183,7 +183,7 @@ def election_timeouts_are_all_alike(stage: Stage) -> None:
     stage.settle(0.3)
     stage.say("The servers have started together, and their rings run out together.", not stage.leaders())
     stage.settle(0.8)
-    stage.promise("a majority elects a leader.")
+    stage.promise("a majority elects a leader.", "no leader was elected.")
     stage.say("All three are candidates. Each has voted for itself, and refuses the others.", is_split(1))
     stage.settle(1.0)
     stage.say("They wait equally long, and the same happens in term 2.", is_split(2))
@@ -197,7 +197,7 @@ def a_transfer_is_answered_when_it_begins(stage: Stage) -> None:
     _begin(stage)
     stage.say("s1 leads, and is due for an upgrade.", "s1" in stage.leaders())
     is_early = stage.ask("s1", "make s2 leader", TransferLeadership("s2")) == "OK" and "s1" in stage.leaders()
-    stage.promise("after the OK, s1 is not needed.")
+    stage.promise("after the OK, s1 is not needed.", "s1 was still needed after the OK.")
     stage.say("The operator gets an OK, but s1 still has the star.", is_early)
     stage.crash("s1")
     stage.settle(0.6)
@@ -214,7 +214,7 @@ def two_changes_are_under_way_at_once(stage: Stage) -> None:
     stage.say("s1 leads, and has just been cut off.", "s1" in stage.leaders())
     first = stage.send("s1", "remove s2", RemoveServer("s2"))
     stage.settle()
-    stage.promise("only one majority can decide.")
+    stage.promise("only one majority can decide.", "two majorities decided.")
     stage.say("s1 appends a configuration without s2. It cannot commit that without s3.", first.answer is None)
     is_alone = stage.ask("s1", "remove s3", RemoveServer("s3")) == "OK"
     stage.say("s1 removes s3, too. Now it is the only voter, and a majority on its own.", is_alone)
@@ -229,7 +229,7 @@ def a_leader_that_is_heard_is_not_protected(stage: Stage) -> None:
     _begin(stage)
     stage.prefer("s3")
     with stage.drop_messages("s1", "s3"), stage.drop_messages("s3", "s1"):
-        stage.promise("one broken link fails no write.")
+        stage.promise("one broken link fails no write.", "one broken link failed a write.")
         stage.say("s1 leads, and still has a majority with s2.", stage.leaders() == {"s1": 1})
         stage.run_until(lambda: stage.leaders() == {"s3": 2}, "s3 replaces s1")
         stage.say("s3 timed out, and s2 voted for it. s1 learns of term 2 from s2, and steps down.", True)
@@ -251,7 +251,7 @@ def a_snapshot_goes_backwards(stage: Stage) -> None:
         stage.settle()
     stage.run_until(lambda: stage.data("s3") == "a = 7", "s3 catches up")
     stage.settle(HEARTBEAT_S)
-    stage.promise("s3 keeps up with its leader.")
+    stage.promise("s3 keeps up with its leader.", "s3 fell behind for good.")
     stage.say("The snapshot is held up, so s1 sends it again, and s3 catches up.", stage.data("s3") == "a = 7")
     stage.run_until(lambda: stage.data("s3") != "a = 7", "the first copy arrives")
     stage.settle()
@@ -271,7 +271,7 @@ def a_response_is_not_stored(stage: Stage) -> None:
     stage.say("The counter is 0, and the client has a session.", stage.data("s2") == "visits = 0")
     is_counted = stage.ask("s1", "INCR visits", request) == "1"
     stage.settle(HEARTBEAT_S)
-    stage.promise("a request is executed only once.")
+    stage.promise("a request is executed only once.", "a request was executed twice.")
     stage.say("Request number 1 counts a visit. Suppose that the client misses this reply.", is_counted)
     is_doubled = stage.ask("s1", "INCR visits", request) == "2"
     stage.settle(HEARTBEAT_S)
@@ -286,6 +286,6 @@ def reads_ask_nobody(stage: Stage) -> None:
     stage.elect("s2")
     stage.settle()
     stage.say("s2 wins term 2. s1 has not noticed, and still leads term 1.", stage.leaders() == {"s1": 1, "s2": 2})
-    stage.promise("reads see every confirmed write.")
+    stage.promise("reads see every confirmed write.", "a read missed a confirmed write.")
     stage.say("s2 confirms `SET a 2`.", stage.ask("s2", "SET a 2") == "OK")
     stage.harm("Afterwards, the client reads at s1, and gets `1`: **a stale read.**", stage.ask("s1", "GET a") == "1")

@@ -68,12 +68,14 @@ class Stage(ScriptedCluster):
         """Stop here with a sentence for the reader."""
         self._add_sentence("Tell", sentence, is_true)
 
-    def promise(self, text: str, *, index: int = 0, term: int = 0) -> None:
-        """From here on, show the promise that the harm will break. The logs mark the committed entry, if given."""
+    def promise(self, text: str, outcome: str, *, index: int = 0, term: int = 0) -> None:
+        """From here on, show the promise that the harm will break; `outcome` replaces it then, and says what happened.
+
+        The logs mark the committed entry, if given."""
         rafts = map(self.raft, self.leaders())
         if index and not any(raft.commit_index >= index and raft.log.term_at(index) == term for raft in rafts):
             raise UntrueError(text)
-        self._add("Promise", promise={"text": text, "index": index, "term": term})
+        self._add("Promise", promise={"text": text, "outcome": outcome, "index": index, "term": term})
 
     def harm(self, sentence: str, is_true: object) -> None:
         """End with the sentence that names the harm."""

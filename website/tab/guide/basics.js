@@ -1,8 +1,7 @@
 /** Lessons 1 to 6: the basic algorithm. Their titles are those of docs/tutorial. */
 
+import * as exercises from "./exercises.js";
 import { apart, listed, without } from "./steps.js";
-
-const UNLOCK = "If [Kill] is greyed out, tick [allow actions that lose the quorum] first.";
 
 /** @type {import("./steps.js").Lesson[]} */
 export const BASICS = [
@@ -60,12 +59,7 @@ Time is divided into numbered **terms**. Each server has one vote per term, and 
         result:
           "Raft takes entries with the same index and term to be equal, because a term has only one leader. Correct code collects the voters in a set.",
       },
-      {
-        text: `**Your turn.** How many of these five servers can fail before the cluster stops? **Kill one leader after the other**, until no new one is elected: select it in the picture, then [Kill]. ${UNLOCK}`,
-        done: (now) => now.down.length >= 3,
-        result:
-          "Five servers survive two failures, but not three. To survive f failures, a cluster needs 2f + 1 servers.",
-      },
+      exercises.FAILED_ELECTION,
     ],
   },
   {
@@ -151,11 +145,7 @@ The row of cells next to each server is its log. The number in a cell is the ter
         result:
           "An acknowledgement is a promise, and s1 had counted on it. A follower may delete entries only where they conflict with the leader's.",
       },
-      {
-        text: "**Your turn.** **Make one server fall at least three entries behind** while it keeps running. Select a follower, then [Isolate]. Type commands such as `SET b 1` below the picture, and press [Send].",
-        done: ({ leader, followers, nodes }) => followers.some((id) => nodes[leader]?.last - nodes[id].last >= 3),
-        result: "The other two carry on without it. Press [Heal the network] to watch it catch up.",
-      },
+      exercises.CATCHING_UP,
     ],
   },
   {
@@ -201,11 +191,7 @@ The voters make sure of it: a server refuses its vote if the candidate's log is 
         right: 1,
         result: "The term counts first, so correct voters would have refused s1, although its log was longer.",
       },
-      {
-        text: "**Your turn.** One server is still down, and its log is out of date. **Bring it back, and make it the leader.** Select it in the picture, then [Start], and then [Make leader].",
-        done: (now, then) => now.isSettled && then.down.includes(now.leader),
-        result: "Once a server has caught up, it can be elected like any other.",
-      },
+      exercises.STALE_CANDIDATE,
     ],
   },
   {
@@ -260,11 +246,7 @@ So a leader counts copies only for entries of its own term. When one of them is 
         result:
           "A majority had the entry, and it was still lost. Only an entry of term 3 on a majority would have kept s5 from winning, so s1 had to wait for that.",
       },
-      {
-        text: "**Your turn.** **Add two more entries to the log without sending a command.** Select the other running server, then [Make leader], and do the same again.",
-        done: (now, then) => now.isSettled && now.term >= then.term + 2,
-        result: "Every term that has a leader starts with a no-op. Select a cell in the logs to see what it contains.",
-      },
+      exercises.OLD_ENTRY,
     ],
   },
   {
@@ -311,11 +293,7 @@ So it saves three things to disk before it sends a reply that depends on them: i
         result:
           "One vote per term must hold across restarts. Most tests miss this bug, because it needs a crash at exactly that moment.",
       },
-      {
-        text: `**Your turn.** Type a command such as \`SET b 2\` below the picture, and press [Send]. Then **kill all three servers**: select each one, then [Kill]. ${UNLOCK}`,
-        done: (now) => !now.running.length,
-        result: "Now select any two of them and press [Start]. Every write that was answered comes back.",
-      },
+      exercises.POWER_FAILURE,
     ],
   },
   {
@@ -370,11 +348,7 @@ Each server picks its timeout **at random** from that range, every time. The rin
         result:
           "This goes on forever. No data is at risk, but nothing ever gets done. The bug breaks **liveness**, not safety.",
       },
-      {
-        text: "**Your turn.** **Watch an election in slow motion.** Select the server that is down, then [Start]. Press [−] at the bottom of the page a few times. Then select the leader and [Kill] it, and watch which ring runs out first.",
-        done: (now, then) => now.isSettled && now.term > then.term,
-        result: "The first ring to run out started the election. Press [+] to speed time up again.",
-      },
+      exercises.SLOW_NETWORK,
     ],
   },
 ];

@@ -57,7 +57,10 @@ export class ClientView {
     );
     const { server, request, answer } = exchange ?? { server: "", request: "", answer: null };
     write(this.#request, request);
-    write(this.#answer, !exchange ? "no request yet" : answer === null ? "waiting …" : `answer: ${answer}`);
+    write(
+      this.#answer,
+      !exchange ? "no request yet" : answer === null ? "waiting …" : `answer: ${answer.replace("(integer) ", "")}`,
+    );
     change(this.#group, "data-answered", answer !== null);
     const way = routeTo(server, { x: 0.8 * width, y: top + 3.6 * line }, ring);
     if (answer !== null) way.reverse();

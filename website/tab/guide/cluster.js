@@ -4,7 +4,7 @@
  * @import {Scene} from "../../view/scene.js"
  */
 
-import { areLinked, majority } from "../../model/quorum.js";
+import { areLinked, hasQuorum, majority } from "../../model/quorum.js";
 import { leaderOf } from "../../model/world.js";
 import { quorumStateOf } from "../../view/scene.js";
 
@@ -16,6 +16,8 @@ import { quorumStateOf } from "../../view/scene.js";
  * @property {string[]} running
  * @property {string[]} followers  The running voters except the leader.
  * @property {string[]} down  The voters that do not run.
+ * @property {boolean} hasQuorum  Whether a majority runs and is connected.
+ * @property {number} committed  The highest commit index that any server has had.
  * @property {boolean} isSettled  Whether there is a leader, and all servers that it reaches have applied its whole log.
  * @property {boolean} isLeaderless  Whether no server considers itself the leader.
  * @property {boolean} isElecting  Whether a server is a candidate.
@@ -23,9 +25,10 @@ import { quorumStateOf } from "../../view/scene.js";
  * @property {number} t  The time of the latest event in the picture.
  */
 
-/** @param {Scene} scene @returns {Cluster} */
-export function clusterOf(scene) {
-  const { voters, network } = quorumStateOf(scene);
+/** @param {Scene} scene @param {number} committed  As known so far: a server forgets its commit index in a crash. @returns {Cluster} */
+export function clusterOf(scene, committed) {
+  const quorumState = quorumStateOf(scene);
+  const { voters, network } = quorumState;
   const { nodes, t } = scene.world;
   const running = voters.filter((id) => nodes[id] && nodes[id].role !== "down" && !nodes[id].paused);
   const claimant = leaderOf(scene.world);
@@ -39,6 +42,8 @@ export function clusterOf(scene) {
     running,
     followers: running.filter((id) => id !== leader?.id),
     down: voters.filter((id) => !running.includes(id)),
+    hasQuorum: hasQuorum({ ...quorumState, running }),
+    committed: Math.max(committed, ...Object.values(nodes).map(({ commit }) => commit)),
     isSettled: leader !== null && reached.every(isUpToDate),
     isLeaderless: !claimant,
     isElecting: running.some((id) => nodes[id].role === "candidate"),

@@ -1,5 +1,6 @@
 /** Lessons 7 to 12: what real systems add to the basic algorithm. Their titles are those of docs/tutorial. */
 
+import * as exercises from "./exercises.js";
 import { apart, listed, without } from "./steps.js";
 
 /** @type {import("./steps.js").Lesson[]} */
@@ -42,11 +43,7 @@ From this lesson on, the servers run all of tf-raft, with faster timers: a serve
         result:
           "That is the outage that a transfer should avoid. Correct code replies only when another server leads, or reports that the transfer has failed.",
       },
-      {
-        text: "**Your turn.** **Replace the leader without a timeout**, as in a rolling upgrade. Select the server that is down, then [Start]. Then select the leader and [Stop] it.",
-        done: (now, then) => now.isSettled && now.leader !== then.leader,
-        result: "Do this with one server after the other, and you can upgrade a cluster while clients keep working.",
-      },
+      exercises.ROLLING_UPGRADE,
     ],
   },
   {
@@ -102,11 +99,7 @@ That is safe if only **one** server is added or removed at a time: every majorit
         result:
           "s1 alone is a majority of the newest configuration, and s2 and s3 are a majority of the oldest. A change must wait until the previous one is committed.",
       },
-      {
-        text: "**Your turn.** **Grow the cluster until it can survive two failures.** Use [Add a node] below the picture.",
-        done: (now) => now.voters.length >= 5,
-        result: "Five voters have a quorum of three, so two of them may fail.",
-      },
+      exercises.LARGER_CLUSTER,
     ],
   },
   {
@@ -144,11 +137,7 @@ Two rules prevent this. With **PreVote**, a server first asks whether it would w
         result:
           "s3 has a higher term and an up-to-date log, which is all that the basic algorithm asks for. With the second rule, s2 would have refused.",
       },
-      {
-        text: "**Your turn.** PreVote must not prevent an election that is needed. **Cut off the leader**: select it, then [Isolate]. Do the others still replace it?",
-        done: (now, then) => now.isSettled && now.leader !== then.leader,
-        result: "This time neither follower heard from a leader, so one granted the other a pre-vote, and then a vote.",
-      },
+      exercises.NEEDED_ELECTION,
     ],
   },
   {
@@ -192,12 +181,7 @@ In this cluster, one server crashes, and a client then sends \`SET a 1\` and \`S
         result:
           "s3 threw away entries that it had acknowledged. A follower must ignore a snapshot that ends at or before its commit index.",
       },
-      {
-        text: "**Your turn.** Servers take snapshots independently. Type `SET b 1` below the picture, and press [Send]. Then **shorten the log of just one follower**: select it, then [Snapshot].",
-        done: ({ followers, nodes, leader }) => followers.some((id) => nodes[id].first > nodes[leader]?.first),
-        result:
-          "A snapshot covers only committed entries, so a server needs no permission from the leader to take one.",
-      },
+      exercises.SENT_SNAPSHOT,
     ],
   },
   {
@@ -241,13 +225,7 @@ So each client opens a **session** and numbers its requests. The servers remembe
         result:
           "Both copies were committed, and both were executed. Raft only makes the logs equal. Duplicates have to be detected when commands are applied.",
       },
-      {
-        text: "**Your turn.** **Count a visit across a change of leaders.** Select the leader, then [Kill]. Type `INCR visits` below the picture, and press [Send].",
-        done: ({ nodes, leader, down, term }) =>
-          down.length > 0 &&
-          Boolean(nodes[leader]?.log.some((entry) => entry.term === term && entry.command.startsWith("INCR"))),
-        result: "The session is in the log, so the new leader knows it, too, and the client simply carries on.",
-      },
+      exercises.REPEATED_REQUEST,
     ],
   },
   {
@@ -301,11 +279,7 @@ A read is **linearizable** if it sees every write that was confirmed before the 
         result:
           "The read began after `SET a 2` was confirmed, and missed it. Without a partition the value is always right, which is why ordinary tests miss this bug.",
       },
-      {
-        text: "**Your turn.** **Get an answer to a read while one server is cut off.** Select the leader, then [Isolate]. Type `GET a` below the picture, and press [Send]. Which server answers?",
-        done: (now, then) => now.isSettled && now.leader !== then.leader,
-        result: "The other two are a majority, so their new leader answers reads. The old one no longer can.",
-      },
+      exercises.FRESH_READ,
     ],
   },
 ];

@@ -24,6 +24,9 @@ const MAX_DELAY = { election: 3.5, write: 2.5 };
 /** The delay of a slow follower. With the time between heartbeats, it must stay below the election timeout of 1 s. */
 const SLOW_MS = 500;
 
+/** How long a move of an exercise runs at most, with a quorum and without one. The latter exceeds an election timeout. */
+const LONGEST_MOVE_S = { withQuorum: 30, without: 2.2 };
+
 /** Replace the cluster of the page by a new one. @param {number} [nodes] @param {boolean} [isBasic] */
 export async function restart(nodes, isBasic) {
   setRunning(true);
@@ -43,6 +46,8 @@ export class Lab {
   now = /** @type {Cluster} */ ({});
   /** Whether the reader has left the lesson. Its experiment then does not continue. */
   isClosed = false;
+  /** The number of commands that have been sent. */
+  sent = 0;
   /** Called for each picture. @type {(scene: Scene) => void} */
   #look = () => {};
   /** The answer to the latest command. @type {Promise<void>} */
@@ -50,8 +55,13 @@ export class Lab {
 
   /** @param {Scene} scene */
   show(scene) {
-    if (scene.present) this.now = clusterOf(scene);
+    if (scene.present) this.now = clusterOf(scene, this.now.committed ?? 0);
     this.#look(scene);
+  }
+
+  /** The latest command in the picture, and its answer if that is shown. */
+  get exchange() {
+    return app.page.client.latestAt(app.live?.player.at ?? 0);
   }
 
   /** Start with a new cluster. @param {number} nodes @param {boolean} [isBasic] */
@@ -59,6 +69,7 @@ export class Lab {
     await restart(nodes, isBasic);
     await this.#ifOpen();
     app.goLive();
+    this.now.committed = 0; // Until now, the picture showed the previous cluster.
     await this.wait(0.2);
     if (app.live) app.live.history.maxDelay = MAX_DELAY;
     await this.settle();
@@ -91,7 +102,19 @@ export class Lab {
     await this.#ifOpen();
     setRunning(true);
     await this.#answer;
-    await this.until((now) => now.isSettled && app.page.client.latestAt(app.live?.player.at ?? 0)?.answer !== null);
+    await this.until((now) => now.isSettled && this.exchange?.answer !== null);
+  }
+
+  /** Like `settle`, but for any state: without a quorum, wait until the picture shows that nothing gets done. */
+  async rest() {
+    await this.wait(0);
+    const { t, hasQuorum } = this.now;
+    if (hasQuorum) {
+      const isOver = () => this.now.isSettled && this.exchange?.answer !== null;
+      await this.until((now) => isOver() || now.t > t + LONGEST_MOVE_S.withQuorum);
+    } else {
+      await this.until((now) => now.isElecting || !now.running.length || now.t > t + LONGEST_MOVE_S.without);
+    }
   }
 
   /** Show a command on its way, and send it without waiting for its answer. @param {string} command */
@@ -99,6 +122,7 @@ export class Lab {
     await this.#ifOpen();
     setRunning(false);
     const arrived = new Promise((done) => setTimeout(done, TRAVEL_MS)).then(() => this.#ifOpen());
+    this.sent += 1;
     this.#answer = app.page.client.send(command, arrived);
     await arrived;
     setRunning(true);

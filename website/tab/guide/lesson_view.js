@@ -5,7 +5,6 @@
  * A bug or a single write is recorded first, and then played from stop to stop.
  *
  * @import {Scene} from "../../view/scene.js"
- * @import {Cluster} from "./cluster.js"
  * @import {Lesson, Step, Stop} from "./steps.js"
  */
 
@@ -14,6 +13,7 @@ import { RecordedSession } from "../../model/session.js";
 import { CAPTIONS } from "../../model/timeline_marks.js";
 import { byId, change, make, write } from "../../view/dom.js";
 import { announce } from "./announcer.js";
+import { ExerciseView } from "./exercise.js";
 import { Lab, setRunning } from "./lab.js";
 import { stopsOfWrite } from "./one_write.js";
 import { promiseIn } from "./promise.js";
@@ -22,11 +22,11 @@ import { formatted, paragraphs } from "./steps.js";
 /**
  * @typedef {object} Visit  A step that the reader has reached.
  * @property {Step} step
- * @property {Cluster} then  The state at its start.
  * @property {"ready" | "running" | "done"} phase
  * @property {number | null} guess
  * @property {string} result
  * @property {RecordedSession} [recording]  The run of its bug.
+ * @property {ExerciseView} [exercise]
  * @property {Stop[]} stops
  * @property {number} reached  The number of stops that have been shown.
  * @property {{from: number, to: number}} [span]  Its experiment, in the history of the page.
@@ -45,6 +45,7 @@ export class LessonView {
   #busy = "Starting the cluster …";
   #text = make("div", { class: "text" });
   #question = make("fieldset", {});
+  #exercise = make("div", {});
   #stop = make("div", { class: "stop" });
   #promise = make("p", { class: "promise" });
   /** Below the picture, where the audience looks. */
@@ -70,12 +71,14 @@ export class LessonView {
       { class: "step", tabindex: 0 },
       this.#text,
       this.#question,
+      this.#exercise,
       this.#result,
       this.#again,
       ending,
     );
     this.parts = [this.body, this.#error, make("menu", {}, this.#place, this.#back, this.#next)];
     byId("cluster").append(this.#subtitles);
+    app.page.isLocked = true;
     this.#enter(0);
     void this.#work(this.#busy, async () => {
       await this.#lab.begin(lesson.nodes ?? 3, lesson.isBasic);
@@ -94,19 +97,15 @@ export class LessonView {
   /** @param {Scene} scene */
   show(scene) {
     this.#lab.show(scene);
-    const { step, phase, then, stops } = this.#visit;
+    const { step, phase, stops } = this.#visit;
     const isReplaying = !scene.player.live && scene.player.playing;
-    change(
-      byId("picture"),
-      "data-paused",
-      !this.#busy && !step.done && !step.bug && !isReplaying && phase !== "running",
-    );
+    change(byId("picture"), "data-paused", !this.#busy && !step.bug && !isReplaying && phase !== "running");
     const [promise, isBroken] = [promiseIn(scene), Boolean(scene.world.violation)];
-    write(this.#promise, promise ? `${isBroken ? "✗ Broken promise" : "Promise"}: ${promise.text}` : "");
+    if (!promise) write(this.#promise, "");
+    else write(this.#promise, isBroken ? `✗ What happened: ${promise.outcome}` : `Promise: ${promise.text}`);
     change(this.#promise, "data-broken", isBroken);
     const isOver = step.write && !isReplaying;
     if (phase === "done") this.#showStop(isOver ? -1 : stops.findLastIndex(({ at }) => at <= scene.player.at));
-    if (phase !== "done" && scene.present && step.done?.(this.#lab.now, then)) this.#finish();
   }
 
   get #visit() {
@@ -130,7 +129,6 @@ export class LessonView {
     this.#number = number;
     const visit = (this.#visits[number] ??= {
       step: typeof written === "function" ? written(this.#lab.now) : written,
-      then: this.#lab.now,
       phase: "ready",
       guess: null,
       result: "",
@@ -138,10 +136,9 @@ export class LessonView {
       reached: 0,
     });
     const { step, recording, span } = visit;
-    app.page.isLocked = !step.done;
     change(this.#subtitles, "hidden", !step.bug && !step.write);
-    document.body.dataset.step = step.done ? "exercise" : step.bug ? "bug" : "experiment";
-    if (!this.#busy) setRunning(Boolean(step.done));
+    document.body.dataset.step = step.exercise ? "exercise" : step.bug ? "bug" : "experiment";
+    if (!this.#busy) setRunning(false);
     app.goLive();
     // An earlier step shows the cluster as it was at its end.
     const end = step.bug ? undefined : (span?.to ?? this.#visits[number + 1]?.span?.from);
@@ -150,11 +147,19 @@ export class LessonView {
     else if (step.bug) void this.#work("Loading the bug …", () => this.#load(visit));
     this.#text.replaceChildren(...paragraphs(step.text));
     this.#question.replaceChildren(...choicesOf(visit));
+    if (step.exercise) visit.exercise ??= this.#viewOf(step.exercise);
+    this.#exercise.replaceChildren(visit.exercise?.element ?? "");
     this.#showStop(recording ? visit.reached - 1 : -1);
     this.#update();
-    announce(this.#text, step.question ?? "");
+    announce(this.#text, step.question ?? visit.exercise?.element.querySelector(".goals") ?? "");
     this.body.scrollTo(0, 0);
     scrollTo(0, 0);
+  }
+
+  /** @param {import("./exercise.js").Exercise} exercise */
+  #viewOf(exercise) {
+    const work = (/** @type {() => Promise<void>} */ task) => void this.#work("Watch …", task);
+    return new ExerciseView(exercise, this.#lab, work, () => this.#finish());
   }
 
   /** @param {Visit} visit */
@@ -262,17 +267,21 @@ export class LessonView {
     const action =
       phase === "running" ? "Continue" : phase === "ready" && step.question && (step.action ?? "Run it with the bug");
     write(this.#place, `${this.#number + 1} of ${this.lesson.steps.length}`);
-    write(this.#next, this.#busy || `${action || (isLast ? this.onwards.label : "Next")} ›`);
+    const isUnsolved = Boolean(step.exercise) && phase !== "done";
+    const onwards = isUnsolved ? "Skip the exercise" : this.onwards.label;
+    write(this.#next, this.#busy || `${action || (isLast ? onwards : "Next")} ›`);
+    change(this.#next, "data-quiet", isUnsolved);
     // A disabled button would lose the focus.
     change(this.#next, "aria-disabled", String(![SKIP, ""].includes(this.#busy)));
     change(this.#back, "disabled", this.#number === 0 || Boolean(this.#busy) || phase === "running");
     change(this.#again, "hidden", phase !== "done" || !span);
     change(this.ending, "hidden", !isLast);
+    change(this.#exercise, "hidden", !step.exercise);
     change(this.#question, "hidden", !step.question);
     change(this.#question, "disabled", phase !== "ready");
     change(this.body, "data-phase", phase);
     const verdict = guess === null ? "" : guess === step.right ? "**You were right.** " : "**Not quite.** ";
-    this.#result.replaceChildren(...(result ? paragraphs((step.done ? "**Solved.** " : verdict) + result) : []));
+    this.#result.replaceChildren(...(result ? paragraphs((step.exercise ? "**Solved.** " : verdict) + result) : []));
   }
 }
 

@@ -6,7 +6,7 @@
 
 import { entryAt } from "../../model/world.js";
 
-/** @typedef {{text: string, index: number, term: number}} Promised  The index is 0 unless it is about an entry. */
+/** @typedef {{text: string, outcome: string, index: number, term: number}} Promised  The index is 0 unless it is about an entry. */
 
 /** The promise that has been made up to this picture, if any. @param {Scene} scene */
 export function promiseIn({ history, count, isLocked }) {

@@ -1,6 +1,6 @@
 /** The kinds of steps in the introduction and the lessons, and their texts.
  *
- * A text has paragraphs with **bold** words, `code`, and [Buttons] of the page, whose labels the tests check.
+ * A text has paragraphs with **bold** words and `code`.
  *
  * @import {Cluster} from "./cluster.js"
  * @import {Lab} from "./lab.js"
@@ -19,8 +19,7 @@ import { make } from "../../view/dom.js";
  * @property {import("./one_write.js").Write} [write]  An experiment that follows one command, and stops
  *   at its request, its acknowledgement, its commit and its reply.
  * @property {string} [bug]  The name of a story in `bug_stories.py`, which plays instead of an experiment.
- * @property {(now: Cluster, then: Cluster) => boolean} [done]  For an exercise, in which the reader uses the page: whether
- *   it is solved. `then` is the state at its start.
+ * @property {import("./exercise.js").Exercise} [exercise]  Goals that the reader reaches with a few buttons.
  * @property {string | ((now: Cluster) => string)} [result]  Shown afterwards.
  *
  * @typedef {{at: number, text: string}} Stop  A position of the picture at which it waits for the reader, with a sentence.
@@ -33,7 +32,7 @@ import { make } from "../../view/dom.js";
  * @property {[Step, ...(Step | ((now: Cluster) => Step))[]]} steps  A function gets the state at the start of its step.
  */
 
-/** Names as in a sentence: "n1, n2 and n3". @param {string[]} ids */
+/** Names as in a sentence: "s1, s2 and s3". @param {string[]} ids */
 export const listed = (ids) => new Intl.ListFormat("en-GB").format([...ids].sort());
 
 /** Groups for a partition in which no server reaches another. @param {string[]} ids */
@@ -47,9 +46,8 @@ export const paragraphs = (text) => text.split("\n\n").map((paragraph) => make("
 
 /** @param {string} text @returns {(Node | string)[]} */
 export function formatted(text) {
-  return text.split(/(\*\*.+?\*\*|`.+?`|\[.+?\])/).map((part) => {
+  return text.split(/(\*\*.+?\*\*|`.+?`)/).map((part) => {
     if (part.startsWith("**")) return make("b", {}, ...formatted(part.slice(2, -2)));
-    if (part.startsWith("[")) return make("kbd", {}, part.slice(1, -1));
     return part.startsWith("`") ? make("code", {}, part.slice(1, -1)) : part;
   });
 }

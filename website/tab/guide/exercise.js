@@ -1,0 +1,171 @@
+/** An exercise beside the picture: its goals, the buttons that it needs, and the state after the latest move.
+ *
+ * @import {Cluster} from "./cluster.js"
+ * @import {Lab} from "./lab.js"
+ * @import {Move, Offer, Row} from "./moves.js"
+ */
+
+import { Refused } from "../../server/api.js";
+import { arrange, change, make, write } from "../../view/dom.js";
+import { announce } from "./announcer.js";
+import { setRunning } from "./lab.js";
+import { formatted } from "./steps.js";
+
+/**
+ * @typedef {object} Turn  A move of the reader, and its effect.
+ * @property {string} verb
+ * @property {string} id  Empty if the move concerns no single server.
+ * @property {Cluster} before
+ * @property {Cluster} after
+ * @property {string} request  The latest command of the client, unless it was answered before this move.
+ * @property {string | null} answer  Its answer; null if there is none yet.
+ *
+ * @typedef {object} Goal
+ * @property {string} text
+ * @property {(turn: Turn, earlier: Turn[]) => boolean} isReached
+ * @property {(turn: Turn) => string | false} [hint]  Why a move that came close does not count.
+ *
+ * @typedef {object} Exercise
+ * @property {Offer[]} offers
+ * @property {Goal[]} goals  The reader reaches them in this order.
+ */
+
+export class ExerciseView {
+  /** @type {Turn[]} */
+  #turns = [];
+  /** The number of goals that have been reached. */
+  #reached = 0;
+  #isMoving = false;
+  /** @type {Row[]} */
+  #rows = [];
+  #goals = make("ol", { class: "goals" });
+  #moves = make("div", { class: "moves", role: "group", "aria-label": "Your moves", tabindex: -1 });
+  #state = make("p", { class: "state" });
+  element = make("div", { class: "exercise" }, this.#goals, this.#moves, this.#state);
+
+  /**
+   * @param {Exercise} exercise
+   * @param {Lab} lab
+   * @param {(task: () => Promise<void>) => void} work  Runs a move, during which the reader cannot leave the step.
+   * @param {() => void} onSolved
+   */
+  constructor(exercise, lab, work, onSolved) {
+    this.exercise = exercise;
+    this.lab = lab;
+    this.work = work;
+    this.onSolved = onSolved;
+    this.#update(stateOf(lab.now));
+  }
+
+  /** @param {Move} move */
+  async #play({ verb, id = "", run }) {
+    const { lab } = this;
+    const before = lab.now;
+    const wasWaiting = lab.exchange?.answer === null;
+    const sent = lab.sent;
+    this.#isMoving = true;
+    for (const button of this.#moves.querySelectorAll("button")) change(button, "aria-disabled", "true");
+    write(this.#state, "Watch the picture …");
+    const refusal = await run(lab).catch(reasonOf);
+    setRunning(false);
+    this.#isMoving = false;
+    const exchange = wasWaiting || lab.sent > sent ? lab.exchange : null;
+    const turn = {
+      verb,
+      id,
+      before,
+      after: lab.now,
+      request: exchange?.request ?? "",
+      answer: exchange?.answer ?? null,
+    };
+    if (refusal) this.#update(refusal);
+    else this.#judge(turn);
+  }
+
+  /** @param {Turn} turn */
+  #judge(turn) {
+    const { goals } = this.exercise;
+    const goal = goals[this.#reached];
+    const isReached = goal?.isReached(turn, this.#turns);
+    this.#turns.push(turn);
+    if (isReached) this.#reached += 1;
+    const waiting = turn.request && turn.answer === null && "The client is waiting.";
+    const hint = !isReached && goal?.hint?.(turn);
+    const state = [stateOf(turn.after), waiting, hint].filter(Boolean).join(" ");
+    this.#update(state);
+    this.#state.scrollIntoView({ block: "nearest" });
+    if (!isReached) announce(state);
+    else if (this.#reached < goals.length) announce(state, `Goal ${this.#reached} is reached.`);
+    else this.onSolved();
+  }
+
+  /** @param {string} state */
+  #update(state) {
+    const { goals, offers } = this.exercise;
+    const hadFocus = this.#moves.contains(document.activeElement);
+    this.#goals.replaceChildren(...goals.map(({ text }, row) => goalItem(text, row, this.#reached)));
+    this.#rows = offers.map((offer) => offer(this.lab.now, this.#turns));
+    // Buttons are kept by their position, so that the focus stays when Kill turns into Start.
+    arrange(
+      this.#moves,
+      this.#rows.keys(),
+      (row) => row,
+      (row) => rowItem(this.#rows[row]),
+      (item, row) => this.#updateButtons(/** @type {Element} */ (item.lastElementChild), row),
+    );
+    if (hadFocus && !this.#moves.contains(document.activeElement)) this.#moves.focus();
+    write(this.#state, state);
+  }
+
+  /** @param {Element} place @param {number} row */
+  #updateButtons(place, row) {
+    const { moves } = this.#rows[row];
+    arrange(
+      place,
+      moves.keys(),
+      (column) => column,
+      (column) => make("button", { type: "button", click: () => this.#press(row, column) }),
+      (button, column) => {
+        const { verb, id } = moves[column];
+        write(button, id ? `${verb} ${id}` : verb);
+        change(button, "aria-disabled", "false");
+      },
+    );
+  }
+
+  /** @param {number} row @param {number} column */
+  #press(row, column) {
+    if (!this.#isMoving) this.work(() => this.#play(this.#rows[row].moves[column]));
+  }
+}
+
+/** @param {string} text @param {number} row @param {number} reached */
+function goalItem(text, row, reached) {
+  const isReached = row < reached;
+  const mark = make("span", { class: "goal-mark" }, isReached ? "✓" : String(row + 1));
+  const attributes = { "data-reached": isReached, "aria-current": row === reached && "step" };
+  return make("li", attributes, mark, make("span", {}, ...formatted(text)));
+}
+
+/** @param {Row} row */
+function rowItem({ caption }) {
+  const buttons = make("div", { class: "row" });
+  if (!caption) return make("div", {}, buttons);
+  const attributes = { role: "group", "aria-label": caption.replaceAll("`", "") };
+  return make("div", attributes, make("p", {}, ...formatted(caption)), buttons);
+}
+
+/** The reason why the cluster has refused a move. Other errors end the lesson. @param {unknown} error */
+function reasonOf(error) {
+  if (error instanceof Refused) return `That was refused: ${error.message}`;
+  throw error;
+}
+
+/** @param {Cluster} now */
+function stateOf({ running, voters, leader, nodes }) {
+  const count = `Running: ${running.length} of ${voters.length}.`;
+  const claimant = running.find((id) => nodes[id].role === "leader");
+  if (leader) return `${count} ${leader} leads term ${nodes[leader].term}.`;
+  if (claimant) return `${count} ${claimant} still calls itself the leader, but reaches no majority.`;
+  return `${count} There is no leader.`;
+}
