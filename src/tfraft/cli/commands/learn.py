@@ -115,6 +115,7 @@ Verbose = Annotated[bool, _option("--verbose", None, "For node: show all events 
 SaveInput = Annotated[
     str | None, _option("--save-input", "FILE", "For node: write the input of one server, to repeat it in a debugger.")
 ]
+Moves = Annotated[str | None, _option("--moves", "FILE", "For node: repeat the moves that the debugger has saved.")]
 ServerName = Annotated[
     str | None, _option("--server", "NAME", "For --save-input.  [default: where the failure begins]")
 ]
@@ -156,13 +157,16 @@ def command(
     verbose: Verbose = False,
     save_input: SaveInput = None,
     server: ServerName = None,
+    moves: Moves = None,
     snapshots: Snapshots = False,
     solution: Solution = None,
     requires_shown: RequireShown = False,
     as_json: AsJson = False,
 ) -> int:
     """Each step is a file with a few functions. A simulated cluster runs them, finds mistakes and explains them."""
-    options = CheckOptions(secret, trace, replay, scene, verbose, save_input, server, snapshots, as_json, time_limit)
+    options = CheckOptions(
+        secret, trace, replay, scene, verbose, save_input, server, snapshots, as_json, time_limit, moves
+    )
     _require_valid(what, step, seeds)
     options.require_valid(what, step)
     _require_grading(what, step, solution, requires_shown=requires_shown)

@@ -4,7 +4,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tfraft.cli.commands.learn_code import StudentCode, code_of
-from tfraft.cli.commands.learn_debug import check_scene, debug, list_scenes, next_commands
+from tfraft.cli.commands.learn_debug import check_scene, debug, list_scenes, next_commands, with_moves
 from tfraft.cli.commands.learn_progress import remember
 from tfraft.cli.commands.learn_results import failure_lines, result_value, scene_lines
 from tfraft.cli.exit_codes import ExitCode
@@ -43,6 +43,7 @@ class CheckOptions:
     snapshots: bool
     as_json: bool
     time_limit_s: int | None = None
+    moves: str | None = None
 
     @property
     def asks_for_the_run(self) -> bool:
@@ -64,12 +65,16 @@ class CheckOptions:
             raise SettingError("debug is for the step node, without --json   (tf-raft learn check STEP --replay)")
         for option, is_given, actions in (
             ("--scene", self.scene is not None, ("check", "debug")),
+            ("--moves", self.moves is not None, ("check", "debug")),
             ("--verbose", self.verbose, ("check",)),
             ("--save-input", self.save_input is not None, ("check",)),
             ("--snapshots", self.snapshots, ("check", "debug", "grade")),
         ):
             if is_given and not (is_node and what in actions):
                 raise SettingError(f"{option} is only for {' and '.join(f'{action} node' for action in actions)}")
+        others = (self.scene, self.secret, self.trace, self.save_input)
+        if self.moves is not None and (self.replay or any(one is not None for one in others)):
+            raise SettingError("--moves has its own run, so omit --scene, --secret, --trace, --replay and --save-input")
         if self.server is not None and self.save_input is None:
             raise SettingError("--server needs --save-input   (--save-input input.jsonl --server s2)")
 
@@ -85,6 +90,8 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
         now = code if "--command" in code.arguments else code_of(what, NODE, str(code.path), None, None)
         return DebugTarget(str(now.path.absolute()), now.command, now.build, options.snapshots, seeds, first_seed)
 
+    if options.moves is not None:
+        return with_moves(what, code, find_target, options.moves, verbose=options.verbose, as_json=options.as_json)
     if what == "debug":
         return debug(find_target, scene)
     with handling_signals(exit_once):
