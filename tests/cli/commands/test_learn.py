@@ -120,8 +120,8 @@ def test_starter_in_javascript_runs_and_is_told_to_start_an_election(capsys):
     assert learn("new", "node", "node.js") == 0
     assert learn("check", "node") == ExitCode.VIOLATION
     output = capsys.readouterr().out
-    assert "Milestone 1, elections: 0 of 10 scenes pass\n  FAILED  a leader is elected\n" in output
-    assert "Look at:   No election starts." in output
+    assert "  - onElectionTimeout(): The server begins the next term as a candidate." in output
+    assert "FAILED" not in output
 
 
 @pytest.mark.process
