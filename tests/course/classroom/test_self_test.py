@@ -66,7 +66,7 @@ def test_tools_of_this_machine_work_in_the_sandbox_wherever_they_are_installed(t
 def test_compiler_that_fails_is_named_and_no_grade_is_written(stand_in, capsys):
     stand_in("rustc", "echo 'error: linker `cc` not found' >&2; exit 1")
     assert grade({"ann.rs": ""}, *RUSTC) == ExitCode.USAGE
-    assert "rustc -O node.rs has failed: error: linker `cc` not found" in capsys.readouterr().err
+    assert "has failed: error: linker `cc` not found. Check the commands. A sub" in capsys.readouterr().err
     assert not list(Path().glob("grades*"))
 
 
@@ -79,7 +79,7 @@ def test_tool_that_is_too_old_is_refused_with_the_version_that_is_needed(stand_i
 def test_runtime_that_needs_more_memory_is_refused(capsys):
     require("java")
     assert grade({"ann.java": ""}, "--command", "java -Xms2g -Xmx2g Node.java") == ExitCode.USAGE
-    assert "Raise --memory-limit" in capsys.readouterr().err
+    assert "It works with --memory-limit 4096" in capsys.readouterr().err
 
 
 def test_solution_of_the_teacher_must_get_100(capsys):

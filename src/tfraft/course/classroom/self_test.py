@@ -20,12 +20,13 @@ from tfraft.course.classroom.programs import language_in
 from tfraft.course.classroom.sandbox import ConfinedProcesses, Confinement
 from tfraft.course.classroom.stored_files import StoredFile, files_at, is_archive
 from tfraft.course.classroom.worker import GradingSettings
-from tfraft.course.final.languages import GO, LANGUAGES, Language, language_of
+from tfraft.course.final.languages import GO, LANGUAGES, Language, language_of_file
 from tfraft.course.syllabus import NODE, step_named
 from tfraft.course.time_limit import IS_FAST_ENOUGH
 from tfraft.errors import SettingError
 
 _MUTE_NODE: Final = "on_start = on_timer = on_message = on_request = lambda me, *arguments: None\n"
+_MORE_MEMORY: Final = 8
 _WHERE: Final = (
     "A submission has no network and no home folder. It sees /usr, and the installation of each program in the commands"
 )
@@ -63,7 +64,7 @@ class SelfTest:
         probe = probe_for((build or command)[0])
         if probe is None:
             return False
-        language = language_of([probe.file])
+        language = language_of_file(probe.file)
         remedy = f"A node in {language.name} needs {language.tools}" if language else _WHERE
         # A solution may need other files than the probe has.
         exact = None if has_solution else with_commands(probe, build, command)
@@ -91,14 +92,20 @@ class SelfTest:
         settings = self._settings if has_answer else self._for_probe(Probe("", ""))
         graded = self._graded(_entry({f"{settings.step}.py": code.encode()}), settings)
         if graded.result == "broken" or (has_answer and graded.grade < 100):
-            raise _refusal("known good code in Python fails here", graded, "Raise --memory-limit or --time-limit")
+            raise _refusal("known good code in Python fails here", graded, "Raise the limits")
 
     def _try_probe(self, probe: Probe, remedy: str) -> None:
         files = {name: text.encode() for name, text in (*probe.project, (probe.file, probe.text))}
-        graded = self._graded(_entry(files), self._for_probe(probe))
-        if graded.result == "broken":
-            commands = " and ".join(f"`{join(words)}`" for words in (probe.build, probe.command) if words)
-            raise _refusal(f"a known good {probe.file} fails with {commands or 'the tools here'}", graded, remedy)
+        settings = self._for_probe(probe)
+        graded = self._graded(_entry(files), settings)
+        if graded.result != "broken":
+            return
+        # Many tools do not say so when they lack memory.
+        generous = replace(settings, memory_bytes=_MORE_MEMORY * settings.memory_bytes)
+        if self._graded(_entry(files), generous).result != "broken":
+            remedy = f"It works with --memory-limit {generous.memory_bytes // 2**20}"
+        commands = " and ".join(f"`{join(words)}`" for words in (probe.build, probe.command) if words)
+        raise _refusal(f"a known good {probe.file} fails with {commands or 'the tools here'}", graded, remedy)
 
     def _for_probe(self, probe: Probe) -> GradingSettings:
         settings = replace(self._settings, build=probe.build, command=probe.command)
@@ -116,7 +123,7 @@ def _refusal(what: str, graded: Graded, remedy: str) -> SettingError:
     assert graded.report.failure is not None
     facts = graded.report.failure.mistake.facts
     for option in ("--memory-limit", "--time-limit"):
-        if option in facts:
+        if option in facts and option not in remedy:
             remedy = f"Raise {option}"
     return SettingError(f"nothing was graded, because {what}: {facts.rstrip('.')}. {remedy}")
 
