@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager
 import pytest
 from playwright.async_api import expect
 
-from tests.course.final.nodes import MISTAKES, edited
+from tests.course.final.nodes import MISTAKES, PROGRESS_MISTAKES, edited
 from tests.course.final.other_languages import GO, needs_go
 from tests.dashboard.accessibility import serious_faults
 from tests.dashboard.browser import Browser
@@ -71,7 +71,72 @@ def test_student_finds_and_repairs_the_mistake_of_figure_8_in_go(tmp_path):
             await expect(verdict).to_contain_text(re.compile(r"node\.go:\d+:\d+: syntax error"))
             path.write_text(GO, encoding="utf-8")
             await press(page, "r")
+            await expect(event).to_contain_text("a message from s2 to s1 is dropped")
+            await verdict.get_by_role("button", name="Back to the recorded run").click()
             await expect(verdict).to_have_text("This scene passes.")
+
+    run(story(), LIMIT_S)
+
+
+@pytest.mark.parametrize("size", [(1366, 657), (1440, 900)], ids=str)
+def test_stall_opens_at_its_cause_with_its_repeats_folded_and_the_picture_in_view(tmp_path, size):
+    node = edited(NODE.answer, *PROGRESS_MISTAKES["a deposed leader has no timer"])
+
+    async def story():
+        async with debugger(tmp_path / "node.py", node, "only-one") as url, browsing(url, "stall-end", size) as page:
+            event, fold = page.locator("#event"), page.locator("#rows .fold button").last
+            await expect(event).to_contain_text(re.compile("s1 receives RequestVote.*follower in term"))
+            await expect(page.locator("#picture svg")).to_be_in_viewport(ratio=1)
+            assert await page.evaluate("document.documentElement.scrollHeight") == size[1]
+            await take_picture(page, f"debugger-stall-{size[0]}")
+            await page.get_by_role("button", name="no timer left").click()
+            await expect(page.locator("#server")).to_contain_text("s1 has no timer")
+            assert await serious_faults(page) == []
+
+            await press(page, "End")
+            await press(page, "ArrowLeft")
+            await expect(page.locator("#rows [aria-current] + .fold")).to_have_count(1)
+            await fold.click()
+            await expect(fold).to_have_attribute("aria-expanded", "true")
+            await fold.click()
+            await expect(fold).to_have_attribute("aria-expanded", "false")
+
+    run(story(), LIMIT_S)
+
+
+def test_moves_survive_a_rerun_and_their_file_can_be_checked(tmp_path):
+    path, wrong = tmp_path / "node.py", MISTAKES["two votes in a term"]
+
+    async def check():
+        command = sys.executable, "-m", "tfraft", "learn", "check", "node", "--moves", "moves.json"
+        return await (await asyncio.create_subprocess_exec(*command, cwd=tmp_path)).wait()
+
+    async def story():
+        async with debugger(path, wrong, "a leader is elected") as url, browsing(url, "debugger-moves") as page:
+            verdict, server = page.locator("#verdict"), page.locator("#server")
+            await page.locator("#rows li", has_text="s3 starts").click()
+            for name in ("s1", "s2"):
+                await expect(page.locator("body")).to_have_attribute("aria-busy", "false")
+                await server.get_by_role("button", name=name).click()
+                await server.get_by_role("button", name="Fire election").click()
+                await expect(page.locator("#event")).to_contain_text(f"{name} timer election")
+            await page.get_by_role("button", name="Let 100 ms pass").click()
+            await expect(verdict).to_contain_text("Symptom:")
+            async with page.expect_download() as download:
+                await page.get_by_role("button", name="Save moves").click()
+            await (await download.value).save_as(tmp_path / "moves.json")
+            assert await check() == 6
+
+            path.write_text(wrong.replace('"election"', '"timeout"'), encoding="utf-8")
+            await press(page, "r")
+            await expect(verdict).to_contain_text("Move 1 of 3 (fire) is no longer possible")
+            assert await check() == 2
+
+            path.write_text(NODE.answer, encoding="utf-8")
+            await press(page, "r")
+            await expect(verdict).to_contain_text("No guarantee is violated so far.")
+            await expect(page.locator("#event")).to_contain_text("100 ms have passed")
+            assert await check() == 0
 
     run(story(), LIMIT_S)
 
