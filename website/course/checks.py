@@ -3,6 +3,7 @@
 import json
 import sys
 from collections.abc import Callable
+from functools import partial
 from itertools import count
 from pathlib import Path
 from types import CodeType
@@ -14,6 +15,7 @@ from tfraft.course.carry import carried
 from tfraft.course.check import explanation
 from tfraft.course.guidance import guidance_for
 from tfraft.course.syllabus import check_step, seeds_of, step_named
+from tfraft.course.tried import meaning_of_a_pass
 
 Send = Callable[..., None]
 """Sends a message to the page: its kind, and values that JavaScript has, too."""
@@ -26,7 +28,7 @@ _MAX_LINES = 200_000
 
 
 def check(name: str, code: str, traced_run: int, starter: str, send: Send) -> None:
-    """Check the code of a step, and send `run`, `result` and at last `report`. It has begun as `starter`.
+    """Check the code of a step, and send `run`, `result`, `progress` and at last `report`. It has begun as `starter`.
 
     In the run with the number `traced_run`, every line of the code is sent before it runs, as `line`."""
     path = Path("/course") / f"{name}.py"
@@ -44,8 +46,11 @@ def check(name: str, code: str, traced_run: int, starter: str, send: Send) -> No
             sys.monitoring.set_events(_TOOL, 0)
 
     step = step_named(name)
-    report = check_step(step, path, seeds_of(step), before_run, lambda *result: send("result", *result))
+    on_result = partial(send, "result")
+    report = check_step(step, path, seeds_of(step), before_run, on_result, on_progress=partial(send, "progress"))
     told: dict[str, Any] = {"passed": report.failure is None}
+    if report.failure is None:
+        told["meaning"] = meaning_of_a_pass(step, report, _NO_WRAPPING)
     guidance = guidance_for(step, report, code, starter, _NO_WRAPPING)
     if guidance is not None:
         told["task"] = guidance.lines

@@ -1,16 +1,15 @@
 """What the commands `import` and `export` share: their options, their progress, and their result."""
 
 import os
-import sys
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from typing import Annotated, Any, Final
 
 import typer
 
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_result
+from tfraft.cli.output.status_line import StatusLine
 from tfraft.cli.passwords import password_of
 from tfraft.cli.signals import handling_signals
 from tfraft.errors import SettingError, TfRaftError
@@ -73,9 +72,8 @@ class MoveDisplay:
     """Shows progress and problems on standard error: on a terminal in one line, and otherwise every five seconds."""
 
     def __init__(self) -> None:
-        self._is_terminal = sys.stderr is not None and sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
+        self.status = StatusLine()
         self._phase = ""
-        self._shown_at = 0.0
         self.has_written = False
         self.missing = self.differences = 0
         self.listed: list[dict[str, str]] = []
@@ -85,18 +83,12 @@ class MoveDisplay:
         self.has_written = True
 
     def progress(self, phase: str, done: int, total: int | None) -> None:
-        now = time.monotonic()
-        if phase == self._phase and now - self._shown_at < (0.1 if self._is_terminal else 5.0):
-            return
-        self._phase, self._shown_at = phase, now
         if total:
             text = f"{done:,} of {max(total, done):,} {phase} ({100 * done // max(total, done)} %)"
         else:
             text = phase if total is None and not done else f"{done:,} {phase}"
-        if self._is_terminal:
-            self.replace_line(text)
-        else:
-            print_to_stderr(text)
+        self.status.show(text, at_once=phase != self._phase)
+        self._phase = phase
 
     def not_carried(self, what: str, reason: str) -> None:
         self.missing += 1
@@ -107,14 +99,8 @@ class MoveDisplay:
         if self.differences <= _MAX_SHOWN_DIFFERENCES:
             self._list(what, "differs", f"differs: {what}")
 
-    def replace_line(self, text: str = "") -> None:
-        """Replace the line with the progress on a terminal."""
-        if self._is_terminal:
-            with suppress(OSError):
-                print(f"\r\x1b[K{text}", end="", file=sys.stderr, flush=True)
-
     def _list(self, what: str, reason: str, line: str) -> None:
-        self.replace_line()
+        self.status.clear()
         print_to_stderr(safe(line))
         if len(self.listed) < _MAX_LISTED:
             self.listed.append({"what": what, "reason": reason})
@@ -140,7 +126,7 @@ def run_move(
             with handling_signals(_raise_signalled):
                 moved = move(display)
         finally:
-            display.replace_line()
+            display.status.clear()
     except _Signalled as signalled:
         state = f"the target is incomplete: {_REPEAT}" if display.has_written else "nothing was changed"
         print_to_stderr(f"interrupted; {state}")

@@ -3,7 +3,7 @@
 This is no sandbox: the file is the student's own, and has the same permissions as the student.
 
 `tf-raft learn check` calls `check_apart`. That runs this module as a program, whose arguments are the step, the file,
-the number of seeds, the time limits and a directory for its files: the report, and the place at which it was stopped.
+the number of seeds, the time limits and a directory for its files: the progress, the report, and where it was stopped.
 """
 
 import os
@@ -12,12 +12,14 @@ import subprocess
 import sys
 import tempfile
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Final
 
 import msgspec
 
 from tfraft.course.check import FailedRun, Report
+from tfraft.course.final.verdict import OnProgress
 from tfraft.course.own_modules import allow_imports_beside
 from tfraft.course.student import ENDS, Mistake
 from tfraft.course.syllabus import NODE_WITH_SNAPSHOTS, AnyStep, check_step, seeds_of, step_named, time_factor_of
@@ -27,6 +29,7 @@ RUN_TIMEOUT_S: Final = 5.0
 """The CPU time for one run, which needs some milliseconds. Time in which the code sleeps counts, too."""
 TIMEOUT_S: Final = 90.0
 """The same for all runs together with the default number of random clusters. They need a few seconds."""
+_LOOK_S: Final = 0.25
 NEVER_RETURNS: Final = "one call was still running when the time was up"
 RUN_SHARE: Final = 0.1
 """The share of a chosen time limit that one run may use, so that an endless loop does not use all of it."""
@@ -39,6 +42,7 @@ def check_apart(
     run_timeout_s: float = RUN_TIMEOUT_S,
     first_seed: int = 1,
     time_limit_s: float | None = None,
+    on_progress: OnProgress = lambda text: None,
 ) -> Report:
     """Check a student's file in a separate process. With `time_limit_s`, one run may use a tenth of that."""
     if time_limit_s is None:
@@ -52,7 +56,7 @@ def check_apart(
         arguments = [step.name, str(path.absolute()), str(seeds), name, str(run_s), str(time_limit_s), str(first_seed)]
         arguments += ["snapshots"] * (step is NODE_WITH_SNAPSHOTS)
         report, stacks, errors = (Path(name, file) for file in ("report", "stacks", "errors"))
-        code = _exit_code([*command, *arguments], stacks, errors)
+        code = _exit_code([*command, *arguments], stacks, errors, Path(name, "progress"), on_progress)
         if report.exists():
             return msgspec.json.decode(report.read_bytes(), type=Report)
         if code == TOO_SLOW:
@@ -68,11 +72,12 @@ def too_slow(time_limit_s: float) -> Mistake:
     return Mistake(IS_FAST_ENOUGH, facts, advice=advice, is_fatal=True)
 
 
-def _exit_code(command: list[str], stacks: Path, errors: Path) -> int:
+def _exit_code(command: list[str], stacks: Path, errors: Path, progress: Path, on_progress: OnProgress) -> int:
     quiet = subprocess.DEVNULL
     # With a fixed hash seed, sets of names have the same order in each check.
     environ = {**os.environ, "PYTHONHASHSEED": "0"}
     stacks.touch()
+    progress.touch()
     with (
         errors.open("wb") as stderr,
         subprocess.Popen(command, stdin=quiet, stdout=quiet, stderr=stderr, env=environ) as process,
@@ -80,7 +85,9 @@ def _exit_code(command: list[str], stacks: Path, errors: Path) -> int:
         try:
             while not is_stuck(_text(stacks)):
                 with suppress(subprocess.TimeoutExpired):
-                    return process.wait(1.0)
+                    return process.wait(_LOOK_S)
+                for line in _text(progress).split("\n")[-2:-1]:  # The last one that is complete.
+                    on_progress(line)
             return HANGS
         finally:
             process.kill()
@@ -113,9 +120,19 @@ def main(
     """Check the file, and write the report into the directory."""
     chosen = step_named(step, bool(snapshots))
     allow_imports_beside(Path(path))
-    with Path(directory, "stacks").open("wb", buffering=0) as stacks:
+    with (
+        Path(directory, "stacks").open("wb", buffering=0) as stacks,
+        Path(directory, "progress").open("w", buffering=1, encoding="utf-8") as progress,
+    ):
         limit = TimeLimit(float(run_s), float(total_s), stacks)
-        report = check_step(chosen, Path(path), int(seeds), limit.begin_run, first_seed=int(first_seed))
+        report = check_step(
+            chosen,
+            Path(path),
+            int(seeds),
+            limit.begin_run,
+            first_seed=int(first_seed),
+            on_progress=partial(print, file=progress),
+        )
         Path(directory, "report").write_bytes(msgspec.json.encode(report))
         os._exit(0)  # The student's code may have left threads.
 

@@ -14,7 +14,7 @@ from tfraft.course.final.milestones import HINTS
 from tfraft.course.final.program import FileProgram, NodeProgram
 from tfraft.course.final.scenes import NODE_SEEDS, SCENES, NodeScene
 from tfraft.course.final.snapshot_scenes import SNAPSHOT_SCENES
-from tfraft.course.final.verdict import check_node
+from tfraft.course.final.verdict import OnProgress, check_node
 from tfraft.course.steps import STEPS, CourseStep, StepFiles
 from tfraft.errors import SettingError
 from tfraft.record import record
@@ -105,8 +105,9 @@ def check_step(
     before_run: Callable[[], None] = lambda: None,
     on_result: OnResult = lambda title, passed: None,
     first_seed: int = 1,
+    on_progress: OnProgress = lambda text: None,
 ) -> Report:
     """Check a student's file in this process. `before_run` is called before each run, which takes some milliseconds."""
     if isinstance(step, FinalStep):
-        return check_node(FileProgram(path, before_run), seeds, on_result, first_seed, step.scenes)
+        return check_node(FileProgram(path, before_run), seeds, on_result, first_seed, step.scenes, on_progress)
     return check(step, path, seeds, before_run, on_result, first_seed)

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.course.final.nodes import ANSWER, INSPECT, edited
-from tfraft.course.final import promises
+from tfraft.course.final import symptoms
 from tfraft.course.final.moves import DirectedNetwork
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.scenes import SCENES
@@ -67,14 +67,14 @@ def test_term_that_falls_is_found_at_once(path):
     world.elect("s1", "s2")
     world.elect("s2", "s3")
     world.delayed(world.between("s1", "s2")[:1])
-    assert world.findings[promises.TERM_FALLS].facts == "s2 goes back from term 2 to term 1"
+    assert world.findings[symptoms.TERM_FALLS].facts == "s2 goes back from term 2 to term 1"
 
 
 def test_vote_that_is_cleared_is_found_without_a_rival(path):
     world = cluster(path, after_each_message('if message["type"] == "AppendEntries": me.voted_for = None'))
     world.elect("s1", "s2")
     world.settle()
-    facts = world.findings[promises.VOTE_CHANGES].facts
+    facts = world.findings[symptoms.VOTE_CHANGES].facts
     assert facts == "s2 has voted for s1 in term 1, and has now cleared that vote"
 
 
@@ -83,7 +83,7 @@ def test_vote_that_is_not_saved_is_found_at_the_restart(path, name):
     world = cluster(path, f"{ANSWER}\ndef save(me): me.save((me.current_term, None, me.log))\n")
     world.elect("s1", "s2")
     world.restart(name)
-    assert list(world.findings) == [promises.VOTE_IS_LOST]
+    assert list(world.findings) == [symptoms.VOTE_IS_LOST]
 
 
 def test_save_without_the_entries_is_found_at_the_restart(path):
@@ -92,7 +92,7 @@ def test_save_without_the_entries_is_found_at_the_restart(path):
     world.lead("s1", "s2", "s3")
     world.elect("s3", "s2")
     world.restart("s2")
-    assert list(world.findings) == [promises.ENTRIES_ARE_LOST]
+    assert list(world.findings) == [symptoms.ENTRIES_ARE_LOST]
 
 
 def test_second_execution_is_found_without_a_read(path):
@@ -100,7 +100,7 @@ def test_second_execution_is_found_without_a_read(path):
     world.lead("s1", "s2", "s3")
     world.ask_again("s1", world.calls[0])
     world.settle()
-    assert list(world.findings) == [promises.RESULT_CHANGES]
+    assert list(world.findings) == [symptoms.RESULT_CHANGES]
 
 
 @pytest.mark.slow

@@ -8,6 +8,7 @@ const RUN_TIMEOUT_MS = 5000;
 /**
  * @typedef {object} Report
  * @property {boolean} passed
+ * @property {string[]} [meaning]  What a pass means.
  * @property {string[]} [task]  What to write next. If the reader has not begun it, there is no explanation.
  * @property {string | null} [milestone]  The first one that is unfinished.
  * @property {number | null} [line]
@@ -24,12 +25,14 @@ const RUN_TIMEOUT_MS = 5000;
  * @param {string} code
  * @param {string} starter  The code with which the step has begun.
  * @param {(title: string, passed: boolean) => void} onResult
+ * @param {(text: string) => void} onProgress
  * @returns {Promise<Report | null>}
  */
-export async function check(python, step, code, starter, onResult) {
+export async function check(python, step, code, starter, onResult, onProgress) {
   let [run, results] = [0, 0];
   const first = await watched(python, [step, code, 0, starter], RUN_TIMEOUT_MS, ([kind, ...values]) => {
     if (kind === "run") run = values[0];
+    else if (kind === "progress") onProgress(values[0]);
     else if (kind === "result") {
       results += 1;
       onResult(values[0], values[1]);
@@ -40,6 +43,7 @@ export async function check(python, step, code, starter, onResult) {
   let line = 0;
   const second = await watched(python, [step, code, run, starter], RUN_TIMEOUT_MS, ([kind, value, passed]) => {
     if (kind === "line") line = value;
+    else if (kind === "progress") onProgress(value);
     else if (kind === "result" && results-- <= 0) onResult(value, passed);
   });
   // If it ends this time, the device was only busy.

@@ -117,7 +117,8 @@ class Course {
     if (!hasPython) return this.#setChecking(false);
     const starter = await this.#startOf(step);
     if (task !== this.#task) return;
-    const report = await check(this.python, step.name, editor.text, starter, results.add.bind(results));
+    const onResult = results.add.bind(results);
+    const report = await check(this.python, step.name, editor.text, starter, onResult, (text) => results.say(text));
     if (!report) return;
     this.#setChecking(false);
     if (report.milestone && !isShared) {

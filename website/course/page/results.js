@@ -87,7 +87,8 @@ export class Results {
   }
 
   /** Show a report. `next` says what to do when everything has passed. @param {Report} report @param {string} next */
-  end({ passed, task, milestone, explanation, printed, trace }, next) {
+  end({ passed, meaning, task, milestone, explanation, printed, trace }, next) {
+    if (meaning) this.#showTask(meaning);
     if (passed) return this.say(`Everything passed. ${next}`);
     if (task) this.#showTask(task);
     if (!explanation) {
@@ -96,9 +97,11 @@ export class Results {
       return byId("next").scrollIntoView({ block: "nearest" });
     }
     if (milestone) this.#keepScenesOf(milestone);
-    // Code that never ends has no result in the scene that was played.
+    // Code that never ends has no result in the scene that was played, and the search has a row only if it fails.
     if (!this.#scenes.querySelector("[data-passed=false]")) {
-      this.#scenes.querySelector(":not([data-passed], .milestone)")?.setAttribute("data-passed", "false");
+      const row = this.#scenes.querySelector(":not([data-passed], .milestone)") ?? line("li", "search for failures");
+      row.setAttribute("data-passed", "false");
+      if (!row.isConnected) this.#scenes.append(row);
     }
     const failed = this.#scenes.querySelectorAll("[data-passed=false]").length;
     this.say(failed === 1 ? "One check failed." : `${failed} checks failed. The first one is explained below.`);

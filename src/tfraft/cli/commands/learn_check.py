@@ -9,6 +9,7 @@ from tfraft.cli.commands.learn_progress import remember
 from tfraft.cli.commands.learn_results import failure_lines, result_value, scene_lines
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_result
+from tfraft.cli.output.status_line import StatusLine
 from tfraft.cli.signals import exit_once, handling_signals
 from tfraft.course.check import Report
 from tfraft.course.check_process import check_apart
@@ -24,6 +25,7 @@ from tfraft.course.syllabus import (
     FinalStep,
     first_seed_of,
 )
+from tfraft.course.tried import meaning_of_a_pass
 from tfraft.errors import SettingError
 from tfraft.record import record
 from tfraft.system import IS_WINDOWS, require_unix
@@ -99,7 +101,7 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
             server = None if options.save_input is None else (options.server or "").lower()
             result = check_scene(find_target(), CheckScene(scene, options.verbose, server), options.save_input)
         else:
-            result = SceneResult(check(step, code, seeds, first_seed, options.time_limit_s), [], [])
+            result = SceneResult(check(step, code, seeds, first_seed, options), [], [])
     failure = result.report.failure
     if failure is None and not scene:
         remember(step, "finished", True)
@@ -117,12 +119,22 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
     return ExitCode.OK if failure is None else ExitCode.VIOLATION
 
 
-def check(step: AnyStep, code: StudentCode, seeds: int, first_seed: int, time_limit_s: int | None = None) -> Report:
-    """Play all scenes of the step, and its random clusters."""
-    if code.command and isinstance(step, FinalStep):
-        with CommandProgram(code.command, build=code.build) as program:
-            return check_node(program, seeds, first_seed=first_seed, scenes=step.scenes)
-    return check_apart(step, code.path, seeds, first_seed=first_seed, time_limit_s=time_limit_s)
+def check(step: AnyStep, code: StudentCode, seeds: int, first_seed: int, options: CheckOptions) -> Report:
+    """Play all scenes of the step and its random clusters, and show the progress of the search for failures."""
+    status = StatusLine()
+
+    def show(progress: str) -> None:
+        if not options.as_json:
+            status.show(progress)
+
+    try:
+        if code.command and isinstance(step, FinalStep):
+            with CommandProgram(code.command, build=code.build) as program:
+                return check_node(program, seeds, first_seed=first_seed, scenes=step.scenes, on_progress=show)
+        limit_s = options.time_limit_s
+        return check_apart(step, code.path, seeds, first_seed=first_seed, time_limit_s=limit_s, on_progress=show)
+    finally:
+        status.clear()
 
 
 def _guidance(step: AnyStep, code: StudentCode, report: Report) -> Guidance | None:
@@ -148,7 +160,11 @@ def show_result(
     """Show the result of a check, and explain the first mistake."""
     report, failure, is_whole = result.report, result.report.failure, not options.scene
     parts = [result.events, guidance.lines if guidance else [], scene_lines(step, report, is_whole=is_whole)]
-    parts += [failure_lines(failure, report, code.path) if failure else [_praise(step, code)] * is_whole, result.notes]
+    if failure is not None:
+        parts.append(failure_lines(failure, report, code.path))
+    elif is_whole:
+        parts += [meaning_of_a_pass(step, report), [_praise(step, code)]]
+    parts.append(result.notes)
     if failure is not None and failure.trace and options.trace is not None:
         _write(Path(options.trace), failure.trace)
         parts.append([f"Step by step{', in WSL' * IS_WINDOWS}: tf-raft replay {options.trace}"])

@@ -116,7 +116,7 @@ def _serve(find_target: Callable[[], DebugTarget], request: CheckScene) -> int:
     async def work(signals: Signals) -> ExitCode:
         with closing(DebuggerProcess(find_target)) as debugger:
             if not request.scene:
-                print_line("Looking for the first scene that fails …")
+                print_line("Looking for the first run that fails …")
             result = await asyncio.to_thread(debugger.check, request)
             failure = result.report.failure
             async with DebuggerPageServer(debugger.answer) as server:

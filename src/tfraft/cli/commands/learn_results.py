@@ -32,6 +32,8 @@ def _all_results(step: AnyStep, report: Report) -> list[str]:
             has_failed = True
     if report.failure is None:
         lines.append(f"ok      {report.seeds} random clusters")
+        if report.searched:
+            lines.append(f"ok      {report.searched} runs of the search for failures")
     elif not report.failed:
         lines.append(f"FAILED  {report.failure.title}")
     return lines
@@ -60,6 +62,8 @@ def result_value(step: AnyStep, report: Report, *, is_whole: bool = True) -> dic
     if milestones := milestones_of(step):
         value["milestones"] = {name: set(titles) <= set(report.passed) for name, titles in milestones.items()}
         value["per_write"] = report.cost and {"messages": report.cost.messages, "bytes": report.cost.size_bytes}
+        value["searched"] = report.searched
+        value["not_shown"] = list(report.not_shown)
     if report.failure is not None:
         mistake = report.failure.mistake
         value["mistake"] = {

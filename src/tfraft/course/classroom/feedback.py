@@ -8,10 +8,12 @@ from zipfile import ZIP_DEFLATED, ZipFile
 from tfraft.course.check import advice_lines, wrapped
 from tfraft.course.classroom.grading import Graded
 from tfraft.course.final.snapshot_scenes import SNAPSHOT_SCENES
+from tfraft.course.syllabus import step_named
+from tfraft.course.tried import meaning_of_a_pass
 from tfraft.terminal.escapes import safe
 
 _MEANINGS = {
-    "passed": "All scenes and all random clusters pass.",
+    "passed": "No run of the check has failed.",
     "incomplete": "Your code stalls or raises somewhere, but no run violates safety.",
     "unsafe": "A run can lead to two leaders, or to lost or wrong data. That gives 0, however many scenes pass.",
     "not shown": "This class requires a node to show its log and its vote. Without them it gets 0, whatever passes.",
@@ -37,6 +39,7 @@ def as_archive(step: str, grades: Iterable[Graded]) -> bytes:
 def feedback(step: str, graded: Graded) -> str:
     """The grade, the mistake that decided it, and the result of each scene."""
     report, failure = graded.report, graded.report.failure
+    has_snapshots = SNAPSHOT_SCENES[0].title in (*report.passed, *report.failed)
     lines = [f"{graded.name}: {graded.grade} of 100 for the step {step}", ""]
     lines += wrapped("Result:    ", f"{graded.result}. {_MEANINGS[graded.result]}")
     lines += wrapped("File:      ", graded.file)
@@ -50,8 +53,10 @@ def feedback(step: str, graded: Graded) -> str:
     if graded.result != "broken":
         lines += ["", *(f"ok      {title}" for title in report.passed)]
         lines += [f"FAILED  {title}" for title in report.failed]
+    if graded.result == "passed":
+        lines += ["", *meaning_of_a_pass(step_named(step, has_snapshots), report)]
     if graded.result in ("unsafe", "incomplete"):
-        option = " --snapshots" * (SNAPSHOT_SCENES[0].title in (*report.passed, *report.failed))
+        option = " --snapshots" if has_snapshots else ""
         lines += [
             "",
             f"`tf-raft learn check {step}{option}` explains a failed scene. Grading uses other random clusters.",

@@ -6,12 +6,14 @@ languages   the languages that have a starter; `builds` and `run_compiler` compi
 values      a student's value as JSON, and its size
 symptoms    what can be seen to be wrong, its rule, and the advice for it
 guarantees  Figure 3.2, checked after each call with what the servers show
+promises    whether each server keeps its term, its vote and its saved entries
 witnesses   whether enough servers had a part in an answer
 network     servers, clocks, disks and clients in simulated time
 moves       what scenes are made of, the audit at the end of each run, and its continuations after crashes
 plays       the runs of the scenes, with `past_plays`, `repair_plays` and `client_plays`
 scenes      the scenes by milestone, and random runs
 milestones  what students write for each milestone, and its hints
+search/     one fault at each kind of event, for mistakes that no scene aims at
 long_logs   moves that write until a node takes a snapshot, for `snapshot_scenes`
 cost        messages and bytes per write, and the scenes about waste
 order       whether the answers of the clients are linearizable

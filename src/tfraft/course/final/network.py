@@ -16,8 +16,8 @@ from typing import Any, Final
 from tfraft.course.final.guarantees import NodeGuarantees
 from tfraft.course.final.program import CLIENTS, NodeProgram, NodeTurn
 from tfraft.course.final.program import Packet as Packet
-from tfraft.course.final.promises import RESULT_CHANGES, NodePromises
-from tfraft.course.final.symptoms import FLOOD, NO_ANSWER, Finding, SeenSymptom, Stalled, Symptom
+from tfraft.course.final.promises import NodePromises
+from tfraft.course.final.symptoms import FLOOD, NO_ANSWER, RESULT_CHANGES, Finding, SeenSymptom, Stalled, Symptom
 from tfraft.course.final.witnesses import Witnesses
 from tfraft.course.printed import PRINTED
 from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER

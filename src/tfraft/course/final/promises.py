@@ -14,59 +14,14 @@ from itertools import count
 from typing import Any, Final
 
 from tfraft.course.final.program import NodeProgram, NodeTurn, Packet, ShownLog
-from tfraft.course.final.symptoms import (
-    EXECUTED_TWICE,
-    LOST_WRITE,
-    TWO_LEADERS,
-    Milestone,
-    SeenSymptom,
-    Symptom,
-)
+from tfraft.course.final.symptoms import ENTRIES_ARE_LOST, TERM_FALLS, VOTE_CHANGES, VOTE_IS_LOST, SeenSymptom
 from tfraft.course.printed import PRINTED
 from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER
-from tfraft.course.student import Broken, Guarantee, Rule
+from tfraft.course.student import Broken
 from tfraft.record import record
 
 _LATER_MS: Final = 2_000
 """Some designs refuse all votes for an election timeout after a start (§4.2.3)."""
-
-TERM_FALLS: Final = Symptom(
-    "a term goes back",
-    Rule("The term of a server never falls.", "§3.3", Guarantee.ELECTION_SAFETY),
-    "Does a server take the term of a message only if that is higher than its own? Does every handler refuse a "
-    "message of an older term?",
-    leads_to=LOST_WRITE,
-)
-VOTE_CHANGES: Final = Symptom(
-    "a vote is taken back",
-    Rule("Within a term, a vote that was given never changes or disappears.", "§3.4", Guarantee.ELECTION_SAFETY),
-    "Is the vote cleared only when the term grows, and not whenever a server becomes a follower? Does a server check "
-    "its vote before it gives one? Does a candidate record its vote for itself?",
-    leads_to=TWO_LEADERS,
-)
-VOTE_IS_LOST: Final = Symptom(
-    "a vote is lost in a crash",
-    Rule("A term and a vote that were given survive a crash after any save.", "§3.8", Guarantee.ELECTION_SAFETY),
-    "Are the term and the vote saved together, in one save, before the vote is sent? Does every other save keep both? "
-    "Does a start restore both?",
-    Milestone.CRASHES,
-    TWO_LEADERS,
-)
-ENTRIES_ARE_LOST: Final = Symptom(
-    "saved entries are lost in a crash",
-    Rule("After any save, the disk has all saved entries that the server keeps.", "§3.8", Guarantee.DURABILITY),
-    "A server can crash between two saves. Does it save a snapshot before the shorter log, or both at once? Does it "
-    "ever save a log without entries that it adds again later? Does a start restore the whole log?",
-    Milestone.CRASHES,
-    LOST_WRITE,
-)
-RESULT_CHANGES: Final = Symptom(
-    "a repeated write gets another result",
-    Rule("A write that is sent again gets the result of its first execution.", "§6.3", Guarantee.STATE_MACHINE_SAFETY),
-    f"{EXECUTED_TWICE.advice} Does it still know them after a restart, and after it has installed a snapshot?",
-    Milestone.CLIENTS,
-    EXECUTED_TWICE,
-)
 
 
 @record

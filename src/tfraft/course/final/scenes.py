@@ -33,14 +33,13 @@ Play = Callable[[DirectedNetwork], None]
 class NodeScene:
     """A situation for a cluster of `size` servers. Each of `plays` is a run.
 
-    `advice` says where to look if it fails with the `symptom` at which it aims. If there is a `preparation`, each
-    run begins with a restart from the disks that it leaves. Without `needs_audit`, the usual audit is left out."""
+    `symptom` is the one at which it aims. If there is a `preparation`, each run begins with a restart from the disks
+    that it leaves. Without `needs_audit`, the usual audit is left out."""
 
     milestone: Milestone
     title: str
     plays: Sequence[Play]
     symptom: Symptom | None = None
-    advice: str = ""
     size: int = 3
     preparation: Play | None = None
     needs_audit: bool = True
@@ -119,57 +118,33 @@ _ELECTIONS: Final = (
     NodeScene(Milestone.ELECTIONS, "a leader is elected", [plays.first_election, plays.vote_without_clocks]),
     NodeScene(Milestone.ELECTIONS, "an idle cluster keeps its leader", [plays.quiet]),
     NodeScene(Milestone.ELECTIONS, "the leader crashes", [plays.leader_crashes]),
-    NodeScene(
-        Milestone.ELECTIONS,
-        "the first elections fail",
-        [plays.failed_elections],
-        NO_LEADER,
-        "Does a candidate set its election timer again, to a random time, and is the vote free again in a new term?",
-    ),
-    NodeScene(
-        Milestone.ELECTIONS,
-        "an old leader still sends heartbeats",
-        [plays.old_heartbeats],
-        NO_LEADER,
-        "Does only the leader of the current term restart the election timer?",
-        size=5,
-    ),
+    NodeScene(Milestone.ELECTIONS, "the first elections fail", [plays.failed_elections], NO_LEADER),
+    NodeScene(Milestone.ELECTIONS, "an old leader still sends heartbeats", [plays.old_heartbeats], NO_LEADER, size=5),
     NodeScene(
         Milestone.ELECTIONS,
         "two candidates ask the same server",
         [*_variants(plays.second_vote, product(("s2", "s1"), (0, 3, 12))), past_plays.lonely_leader],
         TWO_LEADERS,
-        "Does a server keep its vote until the term changes, also its vote for itself, and are refusals not counted?",
     ),
     NodeScene(
         Milestone.ELECTIONS,
         "a vote arrives in a later term",
         [*_variants(plays.late_vote, [(True,), (False,)]), plays.rival_gives_up],
         TWO_LEADERS,
-        "Does only a candidate count votes, and only those of its current term?",
     ),
     NodeScene(
         Milestone.ELECTIONS,
         "votes of five servers are counted",
         [plays.vote_twice, plays.votes_of_two_terms, plays.candidates_with_one_vote],
         TWO_LEADERS,
-        "Does each server count once, does each election begin without votes, and does a candidate keep its own vote?",
         size=5,
     ),
-    NodeScene(
-        Milestone.ELECTIONS,
-        "two of four servers are no majority",
-        [plays.halves],
-        TWO_LEADERS,
-        "Is a majority more than half?",
-        size=4,
-    ),
+    NodeScene(Milestone.ELECTIONS, "two of four servers are no majority", [plays.halves], TWO_LEADERS, size=4),
     NodeScene(
         Milestone.ELECTIONS,
         "a reply tells a leader of a later term",
         _variants(past_plays.news_of_a_later_term, [(0,), (1,), (-1,)]),
         TWO_LEADERS,
-        "Does every message with a higher term make a server a follower, also a reply that it no longer waits for?",
     ),
 )
 _LOG: Final = (
@@ -183,13 +158,7 @@ _LOG: Final = (
         "the leader crashes during a write",
         _variants(plays.leader_crashes_after_a_write, [(0,), (1,), (2,)]),
     ),
-    NodeScene(
-        Milestone.LOG,
-        "a follower catches up",
-        _variants(plays.catching_up, [("s1",), ("s2",)]),
-        NO_ANSWER,
-        "After a refusal, does the leader send earlier entries, with the index and term of the entry before them?",
-    ),
+    NodeScene(Milestone.LOG, "a follower catches up", _variants(plays.catching_up, [("s1",), ("s2",)]), NO_ANSWER),
     NodeScene(
         Milestone.LOG,
         "a candidate lacks a committed entry",
@@ -201,15 +170,8 @@ _LOG: Final = (
             past_plays.tenth_term,
         ],
         LOST_WRITE,
-        "Does a voter compare the last terms first, and the lengths only if they are equal?",
     ),
-    NodeScene(
-        Milestone.LOG,
-        "replies arrive late",
-        [plays.old_replies, plays.refusals_of_an_earlier_term],
-        LOST_WRITE,
-        "Does the leader learn from the reply itself which entries it confirms?",
-    ),
+    NodeScene(Milestone.LOG, "replies arrive late", [plays.old_replies, plays.refusals_of_an_earlier_term], LOST_WRITE),
     NodeScene(
         Milestone.LOG,
         "an old leader has entries that are not committed",
@@ -226,7 +188,6 @@ _LOG: Final = (
         "an old leader sends entries",
         _variants(plays.old_leader, product((1, 0), ("s3", "s2"))),
         LOST_WRITE,
-        "Does every server refuse requests of older terms?",
     ),
     NodeScene(
         Milestone.LOG,
@@ -244,14 +205,12 @@ _LOG: Final = (
         "only one server can win, and another keeps asking for votes",
         _variants(plays.only_one_can_win, [("s1",), ("s2",)]),
         NO_LEADER,
-        "Does a leader that steps down start its election timer, and does a refused candidate leave it running?",
     ),
     NodeScene(
         Milestone.LOG,
         "two candidates ask a server that lags behind",
         _variants(plays.voter_lags_behind, [(False,), (True,)]),
         TWO_LEADERS,
-        "Does a server keep its vote when it hears from the leader of the same term?",
         size=5,
     ),
     NodeScene(
@@ -259,7 +218,6 @@ _LOG: Final = (
         "entries arrive late",
         _variants(plays.old_requests, [(1, 1), (3, 2), (3, 99), (1, 99, 2)]),
         LOST_WRITE,
-        "Does a follower delete entries only if they conflict with new ones?",
     ),
     NodeScene(
         Milestone.LOG,
@@ -276,7 +234,6 @@ _LOG: Final = (
             *_variants(plays.figure_8, [(12, 99, 0), (1, 1, 0, True)]),
         ],
         LOST_WRITE,
-        "Does the leader count copies only for entries of its own term?",
     ),
     NodeScene(
         Milestone.LOG,
@@ -287,7 +244,6 @@ _LOG: Final = (
             repair_plays.repair_after_uncommitted_entries,
         ],
         LOST_WRITE,
-        "Does a follower find conflicts by the terms of entries, and confirm only what this request has checked?",
         size=5,
     ),
     NodeScene(
@@ -295,17 +251,10 @@ _LOG: Final = (
         "the repair of a log is interrupted",
         _variants(past_plays.interrupted_repair, [(False,)]),
         LOST_WRITE,
-        "Does a follower that refuses a request keep the entries before the conflict, also those of the same term?",
     ),
 )
 _CRASHES: Final = (
-    NodeScene(
-        Milestone.CRASHES,
-        "all servers crash",
-        [plays.all_restart],
-        LOST_WRITE,
-        "Is the log saved and restored? Are the data and the numbers of the clients both rebuilt from all of it?",
-    ),
+    NodeScene(Milestone.CRASHES, "all servers crash", [plays.all_restart], LOST_WRITE),
     NodeScene(
         Milestone.CRASHES,
         "a server crashes during a write",
@@ -316,7 +265,6 @@ _CRASHES: Final = (
         "a server crashes between two requests for its vote",
         [*_variants(plays.second_vote, product(("s2", "s1"), (0,), (True,))), plays.vote_in_a_known_term],
         TWO_LEADERS,
-        "Is a vote saved before it is sent, also that of a candidate for itself, and restored at a start?",
     ),
     NodeScene(Milestone.CRASHES, "old messages arrive after a restart", [plays.messages_after_a_restart]),
     NodeScene(
@@ -324,7 +272,6 @@ _CRASHES: Final = (
         "a server crashes, and hears from an old leader",
         _variants(plays.forgotten_term, product((0, 1), ("s3", "s2"))),
         LOST_WRITE,
-        "Is the term saved and restored?",
     ),
     NodeScene(
         Milestone.CRASHES,
@@ -337,7 +284,6 @@ _CRASHES: Final = (
             repair_plays.figure_8_after_restarts,
         ],
         LOST_WRITE,
-        "Does a server that has restarted wait for a leader to tell it which entries are committed, and keep them all?",
     ),
 )
 _CLIENTS: Final = (
@@ -371,16 +317,10 @@ _CLIENTS: Final = (
         "an old leader with one of four followers gets a read",
         [client_plays.read_with_one_follower],
         STALE_READ,
-        "Does a read wait for a majority of different servers? One follower can reply many times.",
         size=5,
     ),
     NodeScene(
-        Milestone.CLIENTS,
-        "a follower that lags behind gets a read",
-        [client_plays.read_at_a_follower],
-        STALE_READ,
-        "Does a follower leave reads to the leader, or else wait until it has applied the leader's commit index? Does "
-        "each read at the leader wait for replies to messages that were sent after it had arrived?",
+        Milestone.CLIENTS, "a follower that lags behind gets a read", [client_plays.read_at_a_follower], STALE_READ
     ),
     NodeScene(
         Milestone.CLIENTS,
@@ -400,7 +340,6 @@ _CLIENTS: Final = (
             ],
         ),
         STALE_READ,
-        "Does a new leader reset all that it knew as the leader of an earlier term, such as that it has committed?",
     ),
     # Fixed seeds, the same for all students, to find mistakes that no scene tests.
     NodeScene(Milestone.CLIENTS, "many faults follow each other", _variants(_random_run, product(range(1001, 1013)))),

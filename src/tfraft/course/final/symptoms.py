@@ -215,6 +215,46 @@ COMMITS_DIFFER: Final = Symptom(
     leads_to=LOST_WRITE,
 )
 
+# --- What a server has taken back ---
+
+TERM_FALLS: Final = Symptom(
+    "a term goes back",
+    Rule("The term of a server never falls.", "§3.3", Guarantee.ELECTION_SAFETY),
+    "Does a server take the term of a message only if that is higher than its own? Does every handler refuse a "
+    "message of an older term?",
+    leads_to=LOST_WRITE,
+)
+VOTE_CHANGES: Final = Symptom(
+    "a vote is taken back",
+    Rule("Within a term, a vote that was given never changes or disappears.", "§3.4", Guarantee.ELECTION_SAFETY),
+    "Is the vote cleared only when the term grows, and not whenever a server becomes a follower? Does a server check "
+    "its vote before it gives one? Does a candidate record its vote for itself?",
+    leads_to=TWO_LEADERS,
+)
+VOTE_IS_LOST: Final = Symptom(
+    "a vote is lost in a crash",
+    Rule("A term and a vote that were given survive a crash after any save.", "§3.8", Guarantee.ELECTION_SAFETY),
+    "Are the term and the vote saved together, in one save, before the vote is sent? Does every other save keep both? "
+    "Does a start restore both?",
+    Milestone.CRASHES,
+    TWO_LEADERS,
+)
+ENTRIES_ARE_LOST: Final = Symptom(
+    "saved entries are lost in a crash",
+    Rule("After any save, the disk has all saved entries that the server keeps.", "§3.8", Guarantee.DURABILITY),
+    "A server can crash between two saves. Does it ever save a log without entries that it adds again in the next "
+    "save? Does every save keep the log? Does a start restore all of it?",
+    Milestone.CRASHES,
+    LOST_WRITE,
+)
+RESULT_CHANGES: Final = Symptom(
+    "a repeated write gets another result",
+    Rule("A write that is sent again gets the result of its first execution.", "§6.3", Guarantee.STATE_MACHINE_SAFETY),
+    EXECUTED_TWICE.advice,
+    Milestone.CLIENTS,
+    EXECUTED_TWICE,
+)
+
 # --- Advice if it is known which role has erred ---
 
 FOLLOWER_COMMITS: Final = (
@@ -350,6 +390,7 @@ _SNAPSHOT_AND_PROGRESS: Final = (
     "also to one that it does not need? Does the leader then go on with the entry after the snapshot? Does every use "
     "of an index subtract the number of discarded entries?"
 )
+_SNAPSHOT_AND_TERM: Final = "Is the term of a message with a snapshot compared like that of any other message?"
 ABOUT_SNAPSHOTS: Final = {
     LOST_WRITE: f"{_SNAPSHOT_AND_LOG} {_SNAPSHOT_AND_DATA}",
     EARLY_WRITE: "Does the reply to a snapshot confirm only the entries up to the end of that snapshot?",
@@ -362,7 +403,10 @@ ABOUT_SNAPSHOTS: Final = {
     STALE_READ: _SNAPSHOT_AND_DATA,
     EXECUTED_TWICE: f"{_SNAPSHOT_AND_CLIENTS} {_SNAPSHOT_AND_DATA}",
     WRONG_ANSWER: f"{_SNAPSHOT_AND_DATA} {_SNAPSHOT_AND_CLIENTS}",
-    TWO_LEADERS: "Is the term of a message with a snapshot compared like that of any other message?",
+    RESULT_CHANGES: f"{_SNAPSHOT_AND_CLIENTS} {_SNAPSHOT_AND_DATA}",
+    TWO_LEADERS: _SNAPSHOT_AND_TERM,
+    TERM_FALLS: _SNAPSHOT_AND_TERM,
+    ENTRIES_ARE_LOST: "Is a snapshot saved before the shorter log, or together with it?",
     NO_LEADER: f"{_SNAPSHOT_AS_HEARTBEAT} Do the last index and the last term of a log include the snapshot?",
     UNSTABLE: _SNAPSHOT_AS_HEARTBEAT,
     NO_ANSWER: _SNAPSHOT_AND_PROGRESS,

@@ -56,15 +56,16 @@ class FailureSearch:
 
     def scenes(self) -> Iterator[NodeScene]:
         """The histories, then the faults with the shortest run first, and last the histories with copies."""
+        label = f"All scenes pass. {self._title.capitalize()}"
         for history in self._histories:
-            self.progress = f"{self._title}: history {history} of {len(self._histories)}"
+            self.progress = f"{label}: history {history} of {len(self._histories)}"
             yield self._plain(history)
         places = sorted(self._places.values())
         rest = [self._with_fault(place.history, place.call, fault) for place in places for fault in place.faults]
         del rest[MAX_FAULTS:]
         rest += map(self._with_copies, self._histories)
         for number, scene in enumerate(rest, 1):
-            self.progress = f"{self._title}: fault {number} of {len(rest)}"
+            self.progress = f"{label}: fault {number} of {len(rest)}"
             yield scene
 
     def _plain(self, history: int) -> NodeScene:

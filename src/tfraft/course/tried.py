@@ -1,0 +1,32 @@
+"""What a pass means: what the check has tried, what it has not, and what it could not judge."""
+
+from typing import Final
+
+from tfraft.course.check import Report, wrapped
+from tfraft.course.syllabus import NODE, AnyStep, FinalStep
+
+_WITHOUT: Final = {
+    "log": "Your node does not show its log, so lost and wrongly committed entries count only once a client sees them. "
+    "Show it with on_inspect() in Python, or `log` and `commit_index` in each answer.",
+    "vote": "Your node does not show its vote, so a second vote in one term counts only once there are two leaders. "
+    "Show it as me.voted_for in Python, or `voted_for` in each answer.",
+}
+
+
+def meaning_of_a_pass(step: AnyStep, report: Report, width: int = 100) -> list[str]:
+    """The lines that follow a check in which nothing has failed."""
+    tried = f"{len(report.passed)} scenes and {report.seeds} random clusters"
+    not_tried = "larger clusters, longer runs, and most orders of messages"
+    if isinstance(step, FinalStep):
+        tried += (
+            f". In {report.searched} more runs, each kind of event met one fault: its messages were lost, old ones "
+            "arrived, or the server crashed after a save or a send"
+        )
+        not_tried = "most combinations of several faults, more than five servers, and changes of membership"
+        if step is NODE:
+            not_tried = f"snapshots (add --snapshots), {not_tried}"
+    lines = wrapped("Tried:     ", f"{tried}.", width)
+    lines += wrapped("Not tried: ", f"{not_tried}. So this pass is no proof that your code is correct.", width)
+    for what in report.not_shown:
+        lines += wrapped("Not seen:  ", _WITHOUT[what], width)
+    return lines
