@@ -168,3 +168,21 @@ def test_new_carries_forward_the_file_that_has_passed_under_another_name(folder,
     assert learn("new", "persistence") == 0
     assert "Your code of mine.py is copied into it.\nThere is no log.py here" in capsys.readouterr().out
     assert "# Zoë\n" in (folder / "persistence.py").read_text()
+
+
+def test_pass_says_what_was_tried_and_that_it_is_no_proof(folder, capsys):
+    (folder / "election.py").write_text(STEPS["election"].answer)
+    learn("check", "election", "--seeds", "2")
+    words = " ".join(capsys.readouterr().out.split())
+    assert "scenes and 2 random clusters. Not tried: " in words
+    assert "no proof" in words
+
+
+@pytest.mark.slow
+def test_pass_of_a_whole_node_shows_the_search_and_names_what_it_could_not_judge(folder, capsys):
+    (folder / "node.py").write_text(ANSWER)
+    assert learn("check", "node", "--seeds", "0") == 0
+    output = capsys.readouterr().out
+    assert "runs of the search for failures" in output
+    assert "Not tried: snapshots (add --snapshots)" in output
+    assert "Not seen:  Your node does not show its log" in output

@@ -275,3 +275,25 @@ def test_rows_mark_what_was_changed_added_and_removed():
     rows = rows_of(b'{"same": [1], "changed": 2, "added": null}', b'{"same": [1], "changed": 1, "removed": 3}')
     changes = [ValueRow("changed", "2", "1"), ValueRow("added", "null", ""), ValueRow("removed", "", "3")]
     assert rows == [ValueRow("same", "[1]"), *changes]
+
+
+def test_run_of_the_search_begins_at_its_restart_and_can_show_older_messages(timeline_of):
+    timeline = timeline_of(WITH_SNAPSHOTS, "search-with-snapshots-history-1-call-1-old-messages")
+    view = TimelineView(timeline)
+    received = [view.details(number + 1)["received"] for number in range(20)]
+    assert (view.row(1)["title"], next(filter(None, received))["sent_in"]) == ("all servers crash", 1)
+
+
+def test_message_can_be_dropped_in_a_run_that_has_a_preparation(timeline_of):
+    timeline = timeline_of(WITH_SNAPSHOTS, "search-with-snapshots-history-1")
+    number = next(number for number, event in enumerate(timeline.events, 1) if event.in_flight)
+    timeline.move(OwnMove(number, "drop", number=timeline.event(number).in_flight[0][4]))
+    assert TimelineView(timeline).row(number + 1)["title"].endswith("is dropped")
+
+
+def test_actions_that_a_crash_has_prevented_are_marked(timeline_of):
+    timeline = timeline_of(ANSWER, "search-history-1-call-1-crash-1")
+    number = next(number for number, event in enumerate(timeline.events, 1) if event.servers["s3"].disk)
+    actions = TimelineView(timeline).details(number)["actions"]
+    prevented = [action["kind"] for action in actions if action["text"].startswith("prevented by the crash")]
+    assert prevented == ["send", "send"]

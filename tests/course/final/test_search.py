@@ -97,3 +97,12 @@ def test_name_of_no_run_is_refused(name):
 def test_fault_that_no_longer_fits_the_node_is_no_failure(path, name):
     path.write_text(WITH_SNAPSHOTS)
     assert not any(failures_in(FailureSearch.scene_named(name), FileProgram(path)))
+
+
+@pytest.mark.slow
+def test_search_reports_the_progress_of_each_run(path):
+    path.write_text(ANSWER)
+    lines = []
+    report = check_step(NODE, path, 0, on_progress=lines.append)
+    faults = report.searched - 60
+    assert (len(lines), lines[-1]) == (report.searched, f"All scenes pass. Search: fault {faults} of {faults}")

@@ -121,7 +121,7 @@ class RunTimeline:
     def _require_possible(self, move: OwnMove, event: RunEvent) -> None:
         if move.server not in event.servers:
             raise SettingError(f"there is no server {move.server!r:.20}")
-        sent = sum(len(one.what.sent) for one in self.events[: move.event] if isinstance(one.what, Handled))
+        sent = sum(len(one.sent) for one in self.world.events[: event.end] if isinstance(one, Handled))
         limits = dict.fromkeys(("deliver", "drop", "duplicate"), sent)
         limits["fire"] = len(event.servers[move.server].timers)
         limits["repeat"] = sum(call.sent_at[0] <= event.end for call in self.world.calls)

@@ -103,7 +103,7 @@ class TimelineView:
         if isinstance(call.result, Mistake):
             return "fails"
         if new.role == "down":
-            return "crashes after a send, before the save that follows it"
+            return "crashes before the end of this event"
         parts = [f"{new.role} in term {new.term}"] if (old.role, old.term) != (new.role, new.term) else []
         if old.shown and new.shown and old.role != "down":
             parts += [f"commits {new.shown.commit_index}"] * (new.shown.commit_index > old.shown.commit_index)
@@ -139,7 +139,7 @@ class TimelineView:
 
     def _message(self, packet: Packet) -> Document:
         source, target, value, _, number = packet
-        sent_in, label = self._sent_in[number], _label(value)
+        sent_in, label = self._sent_in.get(number, 1), _label(value)  # It may be older than this run.
         message = {"number": number, "from": source, "to": target, "kind": label.kind, "text": message_text(label)}
         term = self._timeline.event(sent_in).servers[source].term
         return message | {"term": term, "sent_in": sent_in, "arrives_in": self._arrives_in.get(number, [])[:5]}
@@ -148,9 +148,12 @@ class TimelineView:
         if event.call is None or isinstance(event.call.result, Mistake) or not isinstance(event.what, Handled):
             return
         packets = iter(event.what.sent)
-        for effect in event.call.result.effects[:_MAX_ACTIONS]:
+        for place, effect in enumerate(event.call.result.effects[:_MAX_ACTIONS]):
             packet = next(packets, None) if effect[0] == "send" else None
-            yield {"kind": effect[0], "text": _action_text(effect), "message": packet and self._message(packet)}
+            text = _action_text(effect)
+            if place >= event.what.done:
+                text = f"prevented by the crash: {text}"
+            yield {"kind": effect[0], "text": text, "message": packet and self._message(packet)}
 
     def _server(self, number: int, name: str) -> Document:
         old, new = self._before(number, name), self._timeline.event(number).servers[name]
@@ -193,7 +196,8 @@ class TimelineView:
             title, below = title_of(event), []
             if isinstance(event.what, Handled):
                 if packet := event.what.received:
-                    title += f" (sent in {self._sent_in[packet[4]]}): {text_of_json(json_of(packet[2]))}"
+                    sent = f"in {self._sent_in[packet[4]]}" if packet[4] in self._sent_in else "earlier"
+                    title += f" (sent {sent}): {text_of_json(json_of(packet[2]))}"
                 below = [f"| {line}" for line in event.what.printed.expandtabs().splitlines()]
             below += [action["text"] for action in self._actions(event)]
             below += [f"=> {text}" for text in [_error_of(event) or self._result(number)] if text]

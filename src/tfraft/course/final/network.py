@@ -130,6 +130,8 @@ class Handled:
     printed: str = ""
     timers: int = 0
     """The number of timers that the server has afterwards."""
+    done: int = 0
+    """The number of its effects that were carried out. A crash prevents the others."""
 
 
 Observer = Callable[[Any, Step | Handled], None]
@@ -429,16 +431,15 @@ class NodeNetwork:
         """If the server crashes before the end, returns the words that tell so."""
         name, has_sent = event.server, False
         host = self.hosts[name]
-        done: list[str] = []
-        for kind, subject, value in turn.effects:
+        actions: list[str] = []
+        for place, (kind, subject, value) in enumerate(turn.effects):
+            event.done = place
             if kind == "timer":
                 host.set_timer(subject, value)
                 continue
-            if len(done) == self.crash_after:
-                return (
-                    f"crashes within an event: after its {_action_text(done)}, before its {_action_text([*done, kind])}"
-                )
-            done.append(kind)
+            actions.append(kind)
+            if len(actions) - 1 == self.crash_after:
+                return f"crashes between its {_last_action(actions[:-1])} and its {_last_action(actions)} in one event"
             if kind == "save":
                 if has_sent and host.is_fragile:
                     return "crashes after a send, before the save that follows it"
@@ -453,6 +454,7 @@ class NodeNetwork:
                     event.sent.append(self._post((name, subject, value, host.knows, len(self.sent))))
                 else:
                     self._on_answer(name, turn.role, subject, *value)
+        event.done = len(turn.effects)
         return ""
 
     def _post(self, packet: Packet) -> Packet:
@@ -504,7 +506,7 @@ class NodeNetwork:
         return f" ({name} reaches only {' '.join(others)})" if others else f" ({name} is cut off)"
 
 
-def _action_text(kinds: Sequence[str]) -> str:
+def _last_action(kinds: Sequence[str]) -> str:
     """Names the last of the actions of a call, such as "second save"."""
     number = kinds.count(kinds[-1])
     return f"{_ORDINALS.get(number, 'next')} {kinds[-1]}"

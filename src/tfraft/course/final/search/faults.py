@@ -10,6 +10,7 @@ from tfraft.course.final.network import ClientCall, Handled
 from tfraft.course.final.program import Packet
 from tfraft.course.final.scenes import Play
 from tfraft.course.final.search.kinds import EventKind, EventSorter
+from tfraft.course.final.symptoms import NO_ANSWER
 from tfraft.course.final.values import size_of
 from tfraft.course.server import CANDIDATE
 
@@ -56,7 +57,11 @@ def with_fault(world: DirectedNetwork, history: Play, call: int, fault: str) -> 
         world.restart(name)
     if fault != LOSS:  # A loss leaves the same disks as the crash after the last action.
         world.checkpoint()
-    _audit(world, name, event.received[0] if event.received else None)
+    world.after_call = partial(_end_after_an_error, world)
+    try:
+        _audit(world, name, event.received[0] if event.received else None)
+    finally:
+        world.after_call = None
 
 
 def _played_until(world: DirectedNetwork, history: Play, call: int, fault: str) -> Handled | None:
@@ -102,6 +107,12 @@ def _audit(world: DirectedNetwork, name: str, sender: str | None) -> None:
     keys = dict.fromkeys(call.command[1] for call in reversed(world.calls))
     for key in list(keys)[:_READ_KEYS]:
         write(world, (name, partner), partial(_read, key=key))
+
+
+def _end_after_an_error(world: DirectedNetwork, event: Handled) -> None:
+    """A server whose code has failed stays down, and its partner could only wait for it."""
+    if None in world.findings:
+        raise world.stalled(NO_ANSWER, f"{event.server} has stopped")
 
 
 def _read(world: DirectedNetwork, leader: str, key: str) -> ClientCall:
