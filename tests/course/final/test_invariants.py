@@ -7,7 +7,7 @@ from tests.course.final.nodes import ANSWER, ASKS_BEFORE_IT_SAVES, SAFETY_MISTAK
 from tfraft.course.final.failures import NodeRun
 from tfraft.course.final.moves import ATTEMPT_MS
 from tfraft.course.final.scenes import SCENES
-from tfraft.course.final.symptoms import TWO_LEADERS, VOTE_CHANGES, VOTE_IS_LOST
+from tfraft.course.final.symptoms import TWO_LEADERS, VOTE_IS_LOST
 
 
 def flaw_in(tmp_path, changes, play):
@@ -52,4 +52,4 @@ def test_candidate_may_ask_for_votes_before_it_saves(tmp_path):
     ],
 )
 def test_server_that_has_led_must_keep_its_own_vote(tmp_path, changes, flaw):
-    assert flaw_in(tmp_path, changes, leader_restarts) == (flaw, [VOTE_IS_LOST, VOTE_CHANGES, TWO_LEADERS])
+    assert flaw_in(tmp_path, changes, leader_restarts) == (flaw, [VOTE_IS_LOST, TWO_LEADERS])

@@ -149,6 +149,7 @@ class NodePromises:
             if server.given and self._would_vote_again(name, clock_ms, server.given, started):
                 facts = f"{_told(name, server.given)}. After a restart, it could vote for another server in that term"
                 found.append(SeenSymptom(VOTE_IS_LOST, facts, origin=save.moment if save else 0))
+                server.given = None  # A second vote would be no further mistake.
         PRINTED.take()
         return found
 
