@@ -86,6 +86,13 @@ def test_each_function_of_a_starter_has_a_rule(step):
     assert re.fullmatch("(f-+)+", kinds)
 
 
+def test_task_of_a_step_needs_no_files_because_a_browser_has_none(monkeypatch):
+    step = STEPS["persistence"]
+    start = step.start_with({"election": "def with_an_error(:"})
+    monkeypatch.setattr("tfraft.course.steps._FILES", Path("missing"))
+    assert guidance_for(step, failing_from(Milestone.ELECTIONS), start, start).lines[1].startswith("on_restart(): ")
+
+
 @pytest.mark.process
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 def test_untouched_first_step_fails_with_its_rules_instead_of_a_story(capsys, encoding):

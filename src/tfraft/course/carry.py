@@ -5,6 +5,7 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
+_HEADING: Final = "# --- From "
 _FUTURE: Final = re.compile(r"^from __future__ import [\w, ]+(?:#.*)?\n", re.MULTILINE)
 
 
@@ -31,10 +32,15 @@ def carried(step: str, start: str, codes: Mapping[str, str], starts: Mapping[str
         code = _without_docstring(_renamed(code, different, f"_{name}"))
         taken = definitions | taken
         futures |= dict.fromkeys(_FUTURE.findall(code))
-        parts.append(f"# --- From {name}.py ---\n\n\n{_FUTURE.sub('', code).strip()}\n")
+        parts.append(f"{_HEADING}{name}.py ---\n\n\n{_FUTURE.sub('', code).strip()}\n")
     if futures:  # Python accepts them only at the beginning.
         parts[0] = start.replace('"""\n\n', f'"""\n\n{"".join(futures)}\n', 1)
     return "\n\n".join(parts)
+
+
+def without_carried(start: str) -> str:
+    """The beginning of a file that `carried` has made, up to the code of earlier steps."""
+    return start.partition(_HEADING)[0]
 
 
 def _parsed(code: str) -> ast.Module:

@@ -3,6 +3,7 @@
 import ast
 import re
 
+from tfraft.course.carry import without_carried
 from tfraft.course.check import Report, wrapped
 from tfraft.course.final.milestones import HINTS, TASKS
 from tfraft.course.final.symptoms import Milestone
@@ -27,7 +28,7 @@ def guidance_for(step: AnyStep, report: Report, text: str, starter: str, width: 
     if report.failure is None or report.failure.mistake.is_fatal:
         return None
     if not isinstance(step, FinalStep):
-        return Guidance(_step_task(step, width), is_begun=False) if is_untouched(text, starter) else None
+        return Guidance(_step_task(starter, width), is_begun=False) if is_untouched(text, starter) else None
     unfinished = [scene.milestone for scene in step.scenes if scene.title in report.failed]
     # A failure without a symptom is an error in the code, such as an exception, and has to be corrected first.
     if not unfinished or not report.failure.mistake.symptom:
@@ -52,10 +53,10 @@ def title_of(milestone: Milestone) -> str:
     return f"Milestone {milestone.value}, {milestone.name.lower()}"
 
 
-def _step_task(step: AnyStep, width: int) -> list[str]:
+def _step_task(starter: str, width: int) -> list[str]:
     """The rules are in the docstrings of the starter's functions, after the first paragraph."""
     lines = ["You have not written any code for this step yet. These are its functions, and their rules:"]
-    for function in ast.parse(step.new_part).body:
+    for function in ast.parse(without_carried(starter)).body:
         if isinstance(function, ast.FunctionDef):
             summary, *rules = re.split(r"\n+- ", ast.get_docstring(function) or "")
             lines += wrapped("", f"{function.name}(): {_in_one_line(summary)}", width)
