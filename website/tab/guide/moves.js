@@ -31,8 +31,10 @@ export const power = (end) => (now) => ({
   }),
 });
 
-/** @type {Offer} */
-export const snapshots = (now) => ({ moves: now.running.map((id) => actOn(id, "Snapshot", "snapshot")) });
+/** Without a leader, the cluster refuses snapshots. @type {Offer} */
+export const snapshots = ({ leader, running }) => ({
+  moves: leader ? running.map((id) => actOn(id, "Snapshot", "snapshot")) : [],
+});
 
 /** For each server, a button that cuts it off from all others, or connects it again. @type {Offer} */
 export const links = ({ voters }, turns) => ({
