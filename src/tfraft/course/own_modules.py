@@ -136,7 +136,9 @@ def _copied(value: Any, seen: dict[int, tuple[Any, Any]]) -> Any:
         return value
     if kind is dict:
         return {
-            key if type(key) is str else _copied(key, seen): item if type(item) in _ATOMS else _copied(item, seen)
+            key if type(key) in _ATOMS else _copied(key, seen): (
+                item if type(item) in _ATOMS or id(item) in _CONSTANTS else _copied(item, seen)
+            )
             for key, item in value.items()
         }
     if kind is tuple and _is_constant(value):

@@ -9,6 +9,7 @@ from tfraft.course.debugger.targets import DebugTarget
 from tfraft.course.final.failures import failures_in
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.search.faults import faults_for
+from tfraft.course.final.search.histories import HISTORIES
 from tfraft.course.final.search.plan import FailureSearch
 from tfraft.course.syllabus import NODE, NODE_WITH_SNAPSHOTS, check_step
 from tfraft.errors import SettingError
@@ -29,6 +30,10 @@ MISTAKES = {
     "the shorter log is saved before the snapshot": (
         *(TAKE_SNAPSHOT, ""),
         *(CUT_LOG, f"{CUT_LOG}    save(me)\n{TAKE_SNAPSHOT}"),
+    ),
+    "a snapshot has the term of the last entry in the log": (
+        "me.applied, term_at(me, me.applied), dict",
+        "me.applied, me.log[-1][0], dict",
     ),
     "the vote is cleared before the term is saved": (
         NEW_TERM,
@@ -104,5 +109,5 @@ def test_search_reports_the_progress_of_each_run(path):
     path.write_text(ANSWER)
     lines = []
     report = check_step(NODE, path, 0, on_progress=lines.append)
-    faults = report.searched - 60
+    faults = report.searched - len(HISTORIES)
     assert (len(lines), lines[-1]) == (report.searched, f"All scenes pass. Search: fault {faults} of {faults}")

@@ -40,12 +40,15 @@ _ROUNDS: Final = 3
 
 @record
 class Checkpoint:
-    """A moment of a run: its numbers of events and of messages, and the hosts as a crash could leave them."""
+    """A moment of a run: its numbers of events and of messages, and the hosts as a crash could leave them.
+
+    `majorities` are the groups of servers that restart from there, each in a run of its own."""
 
     now_ms: int
     events: int
     messages: int
     hosts: dict[str, NodeHost]
+    majorities: Sequence[Sequence[str]]
 
 
 class DirectedNetwork(NodeNetwork):
@@ -255,8 +258,10 @@ class DirectedNetwork(NodeNetwork):
             self.request(name, "GET", RETRY_MS)
             self.request(name, "APPEND", RETRY_MS)
 
-    def checkpoint(self) -> None:
-        """Remember this moment for `after_crashes`."""
+    def checkpoint(self, *majorities: Sequence[str]) -> None:
+        """Remember this moment for `after_crashes`. By default, one bare majority begins with each server."""
+        size = len(self.names)
+        majorities = majorities or tuple((self.names * 2)[first : first + size // 2 + 1] for first in range(size))
         hosts = {
             name: NodeHost(
                 disk=host.promised,
@@ -267,14 +272,14 @@ class DirectedNetwork(NodeNetwork):
             )
             for name, host in self.hosts.items()
         }
-        self.checkpoints.append(Checkpoint(self.now_ms, len(self.events), len(self.sent), hosts))
+        self.checkpoints.append(Checkpoint(self.now_ms, len(self.events), len(self.sent), hosts, majorities))
 
     def after_crashes(self) -> Iterator["DirectedNetwork"]:
         """For each checkpoint, the runs in which only a bare majority restarts, elects a leader, and is read."""
-        size = len(self.names)
-        for point, first in product(self.checkpoints, range(size)):
-            if any(call.answered_at <= point.events for call in self.calls):
-                group = (self.names * 2)[first : first + size // 2 + 1]
+        for point in self.checkpoints:
+            if not any(call.answered_at <= point.events for call in self.calls):
+                continue
+            for group in point.majorities:
                 world = self._crashed_at(point, group, self.observer)
                 for name in group:
                     world.elect(name, *group)

@@ -176,6 +176,8 @@ def _lost_by_save(
         yield SeenSymptom(VOTE_IS_LOST, facts, origin=save.moment)
     if earlier.shown is None or started.shown is None or save.log_after is None:
         return
+    if _replaces_the_log(save.log_after, earlier.shown, committed):
+        return
     for index in count(1):
         term = _term_at(index, earlier.shown, committed)
         if term is None or term != _term_at(index, save.log_after, committed):
@@ -184,6 +186,12 @@ def _lost_by_save(
             facts = f"{name} had saved entry {index}, and still needs it. After its next save, it restarts without it"
             yield SeenSymptom(ENTRIES_ARE_LOST, facts, origin=save.moment)
             return
+
+
+def _replaces_the_log(after: ShownLog, before: ShownLog, committed: Sequence[int]) -> bool:
+    """Whether a snapshot ends with an entry that the log lacked. Then a majority of others has all its entries."""
+    end = after.snapshot_index
+    return before.snapshot_index < end <= len(committed) and _term_at(end, before, committed) != committed[end - 1]
 
 
 def _term_at(index: int, log: ShownLog, committed: Sequence[int]) -> int | None:

@@ -387,8 +387,8 @@ _SNAPSHOT_AS_HEARTBEAT: Final = (
 )
 _SNAPSHOT_AND_PROGRESS: Final = (
     "Does the leader send its snapshot if it has discarded the next entry? Does a follower reply to every snapshot, "
-    "also to one that it does not need? Does the leader then go on with the entry after the snapshot? Does every use "
-    "of an index subtract the number of discarded entries?"
+    "also to one that it does not need? Does the leader then go on with the entry after the snapshot? Does a snapshot "
+    "have the term of its own last entry? Does every use of an index subtract the number of discarded entries?"
 )
 _SNAPSHOT_AND_TERM: Final = "Is the term of a message with a snapshot compared like that of any other message?"
 ABOUT_SNAPSHOTS: Final = {

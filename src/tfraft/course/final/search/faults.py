@@ -1,6 +1,7 @@
 """Plays a history with faults, and audits the damage before later messages can repair it."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from functools import partial
 from typing import Final
 
@@ -45,8 +46,12 @@ def with_fault(world: DirectedNetwork, history: Play, call: int, fault: str) -> 
     if event is None:  # The node has been changed since the search, or does not repeat itself.
         return
     name = event.server
+    sender = event.received[0] if event.received else None
+    others = [one for one in world.names if one != name]
+    partner, third = sorted(others, key=lambda one: (one != sender, one not in world.leaders))
     if fault == OLD_MESSAGES:
         _deliver_old_messages(world, name)
+        world.checkpoint()
     elif fault == LOSS:
         for packet in event.sent:
             world.drop(packet)
@@ -55,13 +60,10 @@ def with_fault(world: DirectedNetwork, history: Play, call: int, fault: str) -> 
         for packet in [packet for packet in world.in_flight() if packet[1] == name]:
             world.drop(packet)
         world.restart(name)
-    if fault != LOSS:  # A loss leaves the same disks as the crash after the last action.
-        world.checkpoint()
-    world.after_call = partial(_end_after_an_error, world)
-    try:
-        _audit(world, name, event.received[0] if event.received else None)
-    finally:
-        world.after_call = None
+        world.checkpoint((name, third))  # The partner could make up for what the crash has lost.
+    with _ending_at_an_error(world):
+        _let_rivals_ask(world, name, sender)
+        _audit(world, name, partner, third)
 
 
 def _played_until(world: DirectedNetwork, history: Play, call: int, fault: str) -> Handled | None:
@@ -91,11 +93,8 @@ def _played_until(world: DirectedNetwork, history: Play, call: int, fault: str) 
     return None
 
 
-def _audit(world: DirectedNetwork, name: str, sender: str | None) -> None:
-    """The server and one partner must go on as they are. Then the server must have all data, and all results."""
-    _let_rivals_ask(world, name, sender)
-    partner = next(one for one in (sender, *world.leaders, *world.names) if one not in (None, name))
-    assert partner is not None
+def _audit(world: DirectedNetwork, name: str, partner: str, third: str) -> None:
+    """The server and its partner must go on as they are. Then it must lead the third server, and have all data."""
     answered = world.repeatable_writes
     world.retired.update(call.client for call in answered)
     world.connect([name, partner])
@@ -106,13 +105,22 @@ def _audit(world: DirectedNetwork, name: str, sender: str | None) -> None:
         world.ask_again(name, call)
     keys = dict.fromkeys(call.command[1] for call in reversed(world.calls))
     for key in list(keys)[:_READ_KEYS]:
-        write(world, (name, partner), partial(_read, key=key))
+        write(world, (name, third), partial(_read, key=key))
 
 
-def _end_after_an_error(world: DirectedNetwork, event: Handled) -> None:
-    """A server whose code has failed stays down, and its partner could only wait for it."""
-    if None in world.findings:
-        raise world.stalled(NO_ANSWER, f"{event.server} has stopped")
+@contextmanager
+def _ending_at_an_error(world: DirectedNetwork) -> Iterator[None]:
+    """A server whose code has failed stays down, and its only partner could do nothing but wait for it."""
+
+    def end(event: Handled) -> None:
+        if None in world.findings:
+            raise world.stalled(NO_ANSWER, f"{event.server} has stopped")
+
+    world.after_call = end
+    try:
+        yield
+    finally:
+        world.after_call = None
 
 
 def _read(world: DirectedNetwork, leader: str, key: str) -> ClientCall:
@@ -150,18 +158,20 @@ def _some_of(packets: Iterable[Packet]) -> list[Packet]:
 def with_copies(world: DirectedNetwork, history: Play) -> None:
     """Play a whole history. After each new kind of event in a term, the server gets copies of its old messages.
 
-    At the end, each server gets them once more in a later term."""
+    Then the servers go on without their leader, and each gets old messages once more, now in a later term."""
     copier = _Copier(world)
     world.after_call = copier.after_own_call
     try:
         history(world)
     finally:
         world.after_call = None
-    latest = max(world.names, key=lambda name: (world.hosts[name].term, name not in world.leaders))
-    world.elect(latest, *world.names, role=CANDIDATE)
-    world.settle()
-    for name in world.names:
-        _deliver_old_messages(world, name)
+    leader, *others = sorted(world.names, key=lambda name: (name not in world.leaders, -world.hosts[name].term))
+    with _ending_at_an_error(world):
+        _audit(world, others[0], others[1], leader)
+        for name in world.names:
+            _deliver_old_messages(world, name)
+        world.checkpoint()
+        _audit(world, others[1], leader, others[0])
 
 
 class _Copier:

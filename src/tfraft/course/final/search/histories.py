@@ -12,7 +12,7 @@ from tfraft.course.final.scenes import Play
 from tfraft.course.server import CANDIDATE
 from tfraft.record import record
 
-_SEEDS: Final = range(3001, 3025)
+_SEEDS: Final = range(3001, 3021)
 _LEADERS: Final = 4
 _MAX_WAITING: Final = 8
 _REPAIRS: Final[dict[str, tuple[Any, Any]]] = {
@@ -81,6 +81,19 @@ def _rival(world: DirectedNetwork, writes: int, successor: str) -> None:
     _reach(world, successor, *world.names)
 
 
+def _handover(world: DirectedNetwork, writes: int, successor: str) -> None:
+    """s2 hears of the last commit of s1 only in the next term, together with a new entry. s3 hears of nothing."""
+    _commit(world, "s1", "s2", writes=writes)
+    for _ in range(2):  # Its second election has a term that ends that of s1.
+        world.elect("s3", role=CANDIDATE)
+    world.connect(one_way=[("s3", "s1")])
+    world.settle()
+    world.elect(successor, "s1", "s2")
+    world.connect()
+    world.settle()
+    _commit(world, successor, "s1", "s2", writes=1)
+
+
 def _random(world: DirectedNetwork, seed: int) -> None:
     """Leaders commit some requests, get others while they are cut off, and then reach some of the servers."""
     rng = random.Random(seed)
@@ -107,7 +120,7 @@ def _ask(world: DirectedNetwork, rng: random.Random, leader: str, requests: int,
 def _before_a_snapshot(world: DirectedNetwork) -> None:
     """All servers have a snapshot, and will soon take the next."""
     _commit(world, *world.names, writes=1)
-    approach_snapshot(world, _WRITES_BEFORE_A_SNAPSHOT)
+    approach_snapshot(world, _WRITES_BEFORE_A_SNAPSHOT - 1)  # It does not count the write above.
 
 
 def _far_behind(world: DirectedNetwork) -> None:
@@ -130,6 +143,8 @@ def _plays() -> list[Play]:
     plays: list[Play] = []
     for writes, successor in product((0, 1), ("s1", "s2")):
         plays.append(partial(_rival, writes=writes, successor=successor))
+    for writes, successor in product(range(_WRITES_BEFORE_A_SNAPSHOT + 1), ("s1", "s2")):
+        plays.append(partial(_handover, writes=writes, successor=successor))
     for choices in product((0, 1), repeat=len(_REPAIRS)):
         if sum(choices) % 2 == 0:  # This half still has every combination of any five of the six choices.
             arguments = {name: _REPAIRS[name][choice] for name, choice in zip(_REPAIRS, choices, strict=True)}

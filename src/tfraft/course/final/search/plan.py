@@ -69,20 +69,20 @@ class FailureSearch:
             yield scene
 
     def _plain(self, history: int) -> NodeScene:
-        return self._scene(history, "", partial(self._watch, history=history), needs_audit=False)
+        return self._scene(history, "", partial(self._watch, history=history))
 
     def _with_fault(self, history: int, call: int, fault: str) -> NodeScene:
         play = partial(with_fault, history=self._histories[history].play, call=call, fault=fault)
-        return self._scene(history, f", call {call}, {fault}", play, needs_audit=False)
+        return self._scene(history, f", call {call}, {fault}", play)
 
     def _with_copies(self, history: int) -> NodeScene:
         play = partial(with_copies, history=self._histories[history].play)
-        return self._scene(history, ", copies", play, needs_audit=True)
+        return self._scene(history, ", copies", play)
 
-    def _scene(self, history: int, faults: str, play: Play, *, needs_audit: bool) -> NodeScene:
+    def _scene(self, history: int, faults: str, play: Play) -> NodeScene:
         title = f"{self._title}: history {history}{faults}"
         preparation = self._histories[history].preparation
-        return NodeScene(self._milestone, title, [play], preparation=preparation, needs_audit=needs_audit)
+        return NodeScene(self._milestone, title, [play], preparation=preparation, needs_audit=False)
 
     def _watch(self, world: DirectedNetwork, history: int) -> None:
         """Play a history, and note where it has a kind of event earlier than all others."""
