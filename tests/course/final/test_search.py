@@ -35,6 +35,10 @@ MISTAKES = {
         "me.applied, term_at(me, me.applied), dict",
         "me.applied, me.log[-1][0], dict",
     ),
+    "a snapshot is saved before the entries that follow it": (
+        CUT_LOG,
+        f"{CUT_LOG}    me.save((me.current_term, me.voted_for, me.base, me.log[:1], me.snapshot))\n",
+    ),
     "the vote is cleared before the term is saved": (
         NEW_TERM,
         f"        me.voted_for = None\n        save(me)\n{NEW_TERM}",

@@ -1,6 +1,7 @@
 """Short runs of three servers, with several leaders and logs of several lengths."""
 
 import random
+from collections.abc import Sequence
 from functools import partial
 from itertools import product
 from typing import Any, Final
@@ -12,7 +13,7 @@ from tfraft.course.final.scenes import Play
 from tfraft.course.server import CANDIDATE
 from tfraft.record import record
 
-_SEEDS: Final = range(3001, 3021)
+_SEEDS: Final = range(3001, 3019)
 _LEADERS: Final = 4
 _MAX_WAITING: Final = 8
 _REPAIRS: Final[dict[str, tuple[Any, Any]]] = {
@@ -94,6 +95,14 @@ def _handover(world: DirectedNetwork, writes: int, successor: str) -> None:
     _commit(world, successor, "s1", "s2", writes=1)
 
 
+def _burst(world: DirectedNetwork, followers: Sequence[str]) -> None:
+    """A write arrives in each tick, so that every commit leaves entries that are saved and not yet committed."""
+    _commit(world, "s1", *followers, writes=1)
+    for _ in range(_MAX_WAITING):
+        world.request("s1", ms=TICK_MS)
+    _reach(world, "s1", *world.names)
+
+
 def _random(world: DirectedNetwork, seed: int) -> None:
     """Leaders commit some requests, get others while they are cut off, and then reach some of the servers."""
     rng = random.Random(seed)
@@ -145,6 +154,7 @@ def _plays() -> list[Play]:
         plays.append(partial(_rival, writes=writes, successor=successor))
     for writes, successor in product(range(_WRITES_BEFORE_A_SNAPSHOT + 1), ("s1", "s2")):
         plays.append(partial(_handover, writes=writes, successor=successor))
+    plays += [partial(_burst, followers=followers) for followers in (["s2"], ["s2", "s3"])]
     for choices in product((0, 1), repeat=len(_REPAIRS)):
         if sum(choices) % 2 == 0:  # This half still has every combination of any five of the six choices.
             arguments = {name: _REPAIRS[name][choice] for name, choice in zip(_REPAIRS, choices, strict=True)}

@@ -4,13 +4,15 @@ A kind depends only on the sizes of messages and saves, because grading plays th
 """
 
 from itertools import groupby
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from tfraft.course.final.long_logs import MIN_ENTRY_BYTES
 from tfraft.course.final.moves import DirectedNetwork
 from tfraft.course.final.network import Handled
 from tfraft.course.final.values import size_of
 from tfraft.course.server import CANDIDATE, LEADER
+
+_SHRINKING_SAVE: Final = "save -1"
 
 
 class EventKind(NamedTuple):
@@ -20,7 +22,8 @@ class EventKind(NamedTuple):
     role_before: str
     role_after: str
     has_new_term: bool
-    has_waiting_clients: bool
+    waiting_clients: int
+    """Counted up to 1 at a leader. Where a save shrinks, up to 2, which means that entries remain in the log."""
     has_rival: bool
     actions: tuple[str, ...]
     """The saves, sends and replies. Equal ones in a row count once."""
@@ -58,12 +61,13 @@ class EventSorter:
             message = size_of(received[2]).bit_length(), _sign(term - before.term)
             involved.append(received[0])
         others = [host for name, host in self._world.hosts.items() if name not in involved]
+        most_counted = 2 if _SHRINKING_SAVE in self.actions else int(before.role == LEADER)
         return EventKind(
             message=message,
             role_before=before.role,
             role_after=event.turn.role,
             has_new_term=event.turn.term > before.term,
-            has_waiting_clients=before.role == LEADER and bool(self._world.waiting),
+            waiting_clients=min(len(self._world.waiting), most_counted),
             has_rival=any(host.role == CANDIDATE and host.term == before.term for host in others),
             actions=tuple(action for action, _ in groupby(self.actions)),
         )
