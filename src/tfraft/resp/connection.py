@@ -3,7 +3,7 @@
 All requests from one read of the socket are dispatched together, and all replies that are ready in one iteration of the
 event loop are sent with one write. A client that waits for a single reply gets it at once. The server stops reading
 from a client that does not read its replies or has too many requests waiting, and disconnects one with too much unread
-output.
+output. Large requests are read only as far as the server has memory for them (see `request_budget`).
 
 A request that ends without a reply ends the connection, and no later one is executed (see `reply_queue`).
 """
@@ -13,6 +13,7 @@ from itertools import chain
 from math import inf
 from typing import Final, cast
 
+from tfraft.adapters.network.request_budget import SMALL_BYTES, Share
 from tfraft.resp.blocking_command import BlockingCommand
 from tfraft.resp.dispatch import dispatch
 from tfraft.resp.limits import MAX_OPEN_COMMANDS, OUTPUT_HIGH_WATER_BYTES
@@ -56,6 +57,9 @@ class Connection(asyncio.Protocol):
         """Whether the client has so much unread output that the server does not read from it."""
         self._unread_bytes = 0  # The unread output at the last check.
         self._waiting_bytes = 0
+        """The size of the requests that are incomplete or unanswered. It falls only when all others are answered."""
+        self._share: Share | None = None
+        """Its share of the server's budget, while it needs one."""
         self._incomplete_since_s: float | None = None
         self._lingers_until_s = inf
 
@@ -89,6 +93,7 @@ class Connection(asyncio.Protocol):
             self._client.replies.has_left = True
             self._server.blocked_clients.reports.on_disconnected(self._client)
         self._transport = self._client = None
+        self._release_share()
 
     def data_received(self, data: bytes) -> None:
         """Execute all requests that are complete now."""
@@ -99,6 +104,8 @@ class Connection(asyncio.Protocol):
         client.last_received_s = server.loop.time()
         server.statistics.input_bytes += size
         self._waiting_bytes += size
+        if self._share is not None:
+            self._share.count_received(size)
         self._is_scheduled = True  # All replies that are ready after dispatching are sent below, in one write.
         requests = reader.feed(data)
         slots = queue.slots
@@ -107,7 +114,7 @@ class Connection(asyncio.Protocol):
             self._dispatch_unprocessed(client)
         if reader.is_between_requests:
             self._incomplete_since_s = None
-            is_alone = queue.pending == 1 and not client.unprocessed
+            is_alone = queue.pending == 1 and not client.unprocessed and self._waiting_bytes <= SMALL_BYTES
             if is_alone and slots[0].reply is None and reader.failure is None and not queue.dropped:
                 self._is_scheduled = False  # The usual case: there is nothing to do until the reply comes.
                 return
@@ -177,13 +184,13 @@ class Connection(asyncio.Protocol):
             elif now_s > self._lingers_until_s:
                 self._transport.close()
         self._resume_if_stuck()
-        if self._is_paused and (wait := _wait_of(client)):
+        if (self._is_paused or self._share is not None) and (wait := _wait_of(client)):
             self._read_during(wait, client)
 
     def _read_during(self, wait: BlockingCommand, client: ClientState) -> None:
         """Read on while the client waits for an item, or end the wait. Otherwise, the end of the connection would go
         unnoticed behind its other requests, and an item would be taken for a client that has left."""
-        self._waiting_bytes = sum(map(len, chain.from_iterable(client.unprocessed)))
+        self._waiting_bytes = sum(map(len, chain.from_iterable(client.unprocessed))) + self._reader.incomplete_bytes
         self._pause_or_resume_reading()
         if self._is_paused and not self.is_full:
             wait.end(_TOO_MUCH_BEHIND_WAIT)
@@ -246,6 +253,7 @@ class Connection(asyncio.Protocol):
             or self._is_finishing
             or self.is_sent_away
             or self._is_paused
+            or self._share is not None
             or self._reader.failure is not None
             or client.subscriptions.are_any
         ):
@@ -302,10 +310,9 @@ class Connection(asyncio.Protocol):
         self._send_replies(transport)
         if was_full and client.unprocessed and not queue.is_full:
             self._process_soon()  # No open request would trigger the next iteration.
-        if queue.is_done:
-            self._waiting_bytes = 0
-            if not client.unprocessed:
-                self._close_if_done(client, transport)
+        if queue.is_done and not client.unprocessed:
+            self._waiting_bytes = 0 if self._reader.is_between_requests else self._reader.incomplete_bytes
+            self._close_if_done(client, transport)
         self._pause_or_resume_reading()
 
     def _close_if_done(self, client: ClientState, transport: asyncio.Transport) -> None:
@@ -338,9 +345,11 @@ class Connection(asyncio.Protocol):
         return burst_factor * self._server.limits.max_output_bytes + self._replies.largest_bytes
 
     def _pause_or_resume_reading(self) -> None:
-        """Read from the socket only while the client reads its replies and does not have too many requests waiting."""
+        """Read from the socket only while the client reads its replies, does not have too many requests waiting, and
+        there is memory for more."""
         limits, client = self._server.limits, self._client
         if client is None or self._transport is None or self._transport.is_closing():
+            self._release_share()
             return
         waiting = self._replies.pending + len(client.unprocessed)
         # Resume at half the limit, so that reading is not paused and resumed for each command.
@@ -348,12 +357,37 @@ class Connection(asyncio.Protocol):
         if waiting > most and _wait_of(client):
             most = (limits.max_waiting_bytes - self._waiting_bytes) // _REQUEST_BYTES
         is_busy = self.is_full or waiting > most or (bool(waiting) and self._waiting_bytes > limits.max_waiting_bytes)
+        if self._waiting_bytes > SMALL_BYTES or self._share is not None or client.transaction is not None:
+            is_busy |= self._waits_for_budget(client)
         if is_busy and not self._is_paused:
             self._transport.pause_reading()
         elif self._is_paused and not is_busy:
             self._transport.resume_reading()
             self._incomplete_since_s = None if self._reader.is_between_requests else self._server.loop.time()
         self._is_paused = is_busy
+
+    def _waits_for_budget(self, client: ClientState) -> bool:
+        """Report the memory for the client's requests to the budget. Returns whether reading has to pause."""
+        queued_bytes = 0 if client.transaction is None else client.transaction.size_bytes
+        held_bytes = self._waiting_bytes + queued_bytes
+        if held_bytes <= SMALL_BYTES:
+            self._release_share()
+            return False
+        if self._share is None:
+            self._share = Share(self._pause_or_resume_reading, self._abort)
+        self._server.budget.update(self._share, held_bytes, is_executing=self._is_executing(client))
+        return self._share.is_waiting
+
+    def _is_executing(self, client: ClientState) -> bool:
+        """Whether requests are in progress that end without the help of this or another client."""
+        if self.is_full or client.delay is not None or (client.blocking is not None and client.blocking.is_blocked):
+            return False
+        return bool(self._replies.open_writes or self._replies.open_reads or client.unprocessed)
+
+    def _release_share(self) -> None:
+        if self._share is not None:
+            self._server.budget.release(self._share)
+            self._share = None
 
     def _disconnect_slow_client(self) -> None:
         """Disconnect a client that has too much unread output, and discard the output."""

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.adapters.network.access.handshake_limit import HandshakeLimit
+from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.adapters.network.sockets import Listener, enable_keepalive, listen
 from tfraft.node.counters import Sample
 from tfraft.resp.commands.sentinel import LeaderWatch
@@ -31,7 +32,7 @@ class RespServer:
 
     `durable` says whether the state of this node outlives the process; clients can query it. `redis_addresses`
     finds the addresses of the other servers for Redis clients. `guard` has the users, the access rules and the TLS
-    settings. `advertised` is what clients are told about this server."""
+    settings. `advertised` is what clients are told about this server. Large requests wait for the `budget`."""
 
     def __init__(
         self,
@@ -44,6 +45,7 @@ class RespServer:
         redis_addresses: RedisAddresses | None = None,
         guard: Guard = NO_GUARD,
         advertised: Advertised | None = None,
+        budget: RequestBudget | None = None,
     ) -> None:
         self.host = host
         self.port = port
@@ -55,6 +57,7 @@ class RespServer:
         self.subscribers = Subscribers()
         """The subscriptions of its clients."""
         self._guard = guard
+        self._budget = budget
         self._login_limit = HandshakeLimit(self._limits.max_clients // 2)
         self._server: Listener | None = None
         self._state: ServerState | None = None
@@ -74,6 +77,7 @@ class RespServer:
             durable=self._durable,
             users=self._guard.users,
             subscribers=self.subscribers,
+            budget=self._budget,
         )
         self._server, self.port = await listen(
             lambda: self._new_protocol(state), self.host, self.port, self._guard, TLS_CLOSING_S

@@ -11,6 +11,7 @@ from enum import Enum
 from typing import Final
 
 from tfraft.adapters.network.access.log_limit import LogLimit
+from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.core.requests import ClientCall, ClientQuery, ClientRequest, Consistency
 from tfraft.record import record
 from tfraft.resp.authentication import DEFAULT_USER, Authentication
@@ -54,6 +55,7 @@ class ServerState:
         "_log_limit",
         "advertised",
         "blocked_clients",
+        "budget",
         "clients",
         "durable",
         "gateway",
@@ -85,10 +87,12 @@ class ServerState:
         durable: bool,
         users: Users | None = None,
         subscribers: Subscribers | None = None,
+        budget: RequestBudget | None = None,
     ) -> None:
         self.gateway = gateway
         self.leader_contact = LeaderContact(gateway)
         self.limits = limits
+        self.budget = budget or RequestBudget()
         self.remembered: dict[str, str] = {}
         """Settings that were changed with CONFIG SET but have no effect here."""
         self.loop = loop

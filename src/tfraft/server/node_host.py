@@ -14,6 +14,7 @@ from tfraft.adapters.network.connector import Connector
 from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.grpc.server import identify
 from tfraft.adapters.network.links import Links
+from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.adapters.network.tcp.server import MAX_CONNECTIONS, TcpServer, connector
 from tfraft.adapters.network.wire.identity import LeaderInfo, Versions
 from tfraft.adapters.state.slow_disk import SlowDisk
@@ -105,13 +106,14 @@ async def start_node(
         observe(event)
 
     connect = connector_of(host.transport, host.cluster_id, host.server_id, host.guards.credentials)
-    server = _create_server(host, admin)
+    budget = RequestBudget()
+    server = _create_server(host, admin, budget)
     peers = links.wrap(host.moved_members.wrap(partial(_connect_to_known_address, host, connect)))
     node, redis_listener = await build_node(
         host.server_id,
         Adapters(server, peers, state, snapshots, durable),
         replace(host.equipment, cluster_id=host.cluster_id),
-        _redis_port(host) if host.redis else None,
+        _redis_port(host, budget) if host.redis else None,
         founders=founders,
         config=host.config,
         settings=host.settings,
@@ -163,7 +165,7 @@ def _refuse_older_nodes(node: RaftNode, server: TcpServer, *connectors: Connecto
     update()
 
 
-def _redis_port(host: HostSettings) -> RedisPort:
+def _redis_port(host: HostSettings, budget: RequestBudget) -> RedisPort:
     return RedisPort(
         host.redis,
         ask=partial(_find_redis_address, host),
@@ -176,6 +178,7 @@ def _redis_port(host: HostSettings) -> RedisPort:
         at_most_once_keys=host.at_most_once_keys,
         notify_keyspace_events=host.notify_keyspace_events,
         disconnect_on_outage=host.disconnect_on_outage,
+        budget=budget,
     )
 
 
@@ -200,7 +203,7 @@ async def _find_redis_address(host: HostSettings, server_id: ServerId, address: 
     return f"{address.rpartition(':')[0]}:{port_of(redis)}" if redis and is_everywhere(host_of(redis)) else redis
 
 
-def _create_server(host: HostSettings, admin: AdminServer) -> TcpServer:
+def _create_server(host: HostSettings, admin: AdminServer, budget: RequestBudget) -> TcpServer:
     return TcpServer(
         host_of(host.listen),
         port_of(host.listen),
@@ -210,6 +213,7 @@ def _create_server(host: HostSettings, admin: AdminServer) -> TcpServer:
         admin=admin,
         max_connections=within_file_limit(MAX_CONNECTIONS, 12),
         guard=host.guards.servers,
+        budget=budget,
     )
 
 

@@ -5,6 +5,7 @@ from typing import Final
 
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.adapters.network.access.handshake_limit import within_file_limit
+from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.core.config import RaftConfig
 from tfraft.core.requests import NodeRequest, PubSub
 from tfraft.node.node import RaftNode
@@ -29,7 +30,8 @@ class RedisPort:
     """A port for Redis clients at `listen`; port 0 means any free port.
 
     CLUSTER reports the addresses of other nodes for Redis clients, which `ask` queries. `guard` authenticates clients.
-    `advertised` is what they are told about this server. `RespLimits` describes the other fields."""
+    `advertised` is what they are told about this server. The `budget` is shared with the port for servers.
+    `RespLimits` describes the other fields."""
 
     listen: str
     ask: GetAddress
@@ -38,6 +40,7 @@ class RedisPort:
     at_most_once_keys: tuple[str, ...] = ()
     notify_keyspace_events: str = ""
     disconnect_on_outage: bool = False
+    budget: RequestBudget | None = None
 
 
 class RedisListener:
@@ -93,6 +96,7 @@ class RedisListener:
             redis_addresses=RedisAddresses(self._port.ask),
             guard=self._port.guard,
             advertised=self._port.advertised,
+            budget=self._port.budget,
         )
         await self._server.start(_PubSubHandler(handler, redis.subscribers))
         try:

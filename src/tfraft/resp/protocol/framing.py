@@ -14,6 +14,8 @@ _NUMBER = re.compile(rb"0|-?[1-9][0-9]{0,18}")
 _ARRAY: Final = ord("*")
 _BULK: Final = ord("$")
 _TLS_HANDSHAKE: Final = 0x16
+_WORD_BYTES: Final = 48
+"""The approximate memory for an argument, in addition to its text."""
 
 _SPACE: Final = b" \t\r\n\v\f\0"
 _PLAIN = re.compile(rb"[^ \t\r\n\v\f\0\"']+")
@@ -55,6 +57,11 @@ class StrictReader:
         """Whether no request is incomplete."""
         return not self._words_left and self._at == len(self._buffer)
 
+    @property
+    def incomplete_bytes(self) -> int:
+        """The approximate memory for the incomplete request."""
+        return len(self._buffer) + self._request_bytes + len(self._args) * _WORD_BYTES
+
     def feed(self, data: bytes, requests: list[list[bytes]]) -> None:
         """Append each request that is complete now to `requests`, starting with the command name.
 
@@ -90,8 +97,6 @@ class StrictReader:
         if count > self.max_words:
             raise ProtocolError("Protocol error: unauthenticated multibulk length")
         self._words_left = max(count, 0)  # An empty array is ignored.
-        self._args = []
-        self._request_bytes = 0
         return True
 
     def _read_words(self, requests: list[list[bytes]]) -> bool:
@@ -117,6 +122,7 @@ class StrictReader:
         self._words_left -= 1
         if not self._words_left:
             requests.append(self._args)
+            self._args = []  # An incomplete header may follow, and would keep this request in memory.
             self._request_bytes = 0
         return True
 

@@ -58,6 +58,11 @@ class RequestReader:
         self.is_between_requests = True
         """Whether no request is incomplete."""
 
+    @property
+    def incomplete_bytes(self) -> int:
+        """The approximate memory for the incomplete request. hiredis has its own copy."""
+        return 2 * len(self._began) if self._strict is None else self._strict.incomplete_bytes
+
     def feed(self, data: bytes) -> list[list[bytes]]:
         """The requests that `data` completes, each starting with the command name. Includes those before a
         `failure`."""

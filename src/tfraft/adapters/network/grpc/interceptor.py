@@ -1,5 +1,6 @@
 """Access control for gRPC calls: identifies the caller, and ends calls that are not permitted."""
 
+from contextlib import AbstractContextManager, nullcontext
 from typing import NoReturn, Protocol
 
 from grpc import StatusCode
@@ -22,6 +23,9 @@ class CallerLookup(Protocol):
     def on_authenticated(self, peer: str, claim: Claim | None) -> None:
         """The client was authenticated."""
 
+    def executing(self, peer: str) -> AbstractContextManager[None]:
+        """A context in which a call of this client counts in the request budget."""
+
 
 class AddressOnly:
     """The `CallerLookup` of a gRPC server with its own port."""
@@ -32,6 +36,10 @@ class AddressOnly:
 
     def on_authenticated(self, peer: str, claim: Claim | None) -> None:
         """Nothing to do."""
+
+    def executing(self, peer: str) -> AbstractContextManager[None]:
+        """Such a server has no budget."""
+        return nullcontext()
 
 
 class GrpcGate:
@@ -62,6 +70,10 @@ class GrpcGate:
         if refusal := why_forbidden(admission.rank, MINIMUM_RANKS[call]):
             await _abort(context, StatusCode.PERMISSION_DENIED, refusal)
         return admission
+
+    def executing(self, context: Context) -> AbstractContextManager[None]:
+        """A context in which this call counts in the request budget."""
+        return self._callers.executing(context.peer())
 
     async def check_claim(self, claim: Claim | None, context: Context) -> None:
         """Return if a call with this claim is for this server; otherwise end the call."""

@@ -17,6 +17,7 @@ class RelayEnd(asyncio.Protocol):
         self._other: RelayEnd | None = None
         self._has_ended = False
         """Whether this side has sent its last byte."""
+        self._pause_reasons: set[str] = set()
 
     def join(self, other: "RelayEnd") -> None:
         """Connect the two ends."""
@@ -27,6 +28,20 @@ class RelayEnd(asyncio.Protocol):
         # A TLS connection of asyncio that is closed twice cannot be aborted, and may take half a minute to end.
         if self._transport is not None and not self._transport.is_closing():
             self._transport.close()
+
+    def set_paused(self, reason: str, is_paused: bool) -> None:
+        """Add or remove a reason not to read from this side."""
+        was_paused = bool(self._pause_reasons)
+        if is_paused:
+            self._pause_reasons.add(reason)
+        else:
+            self._pause_reasons.discard(reason)
+        if self._transport is None or self._transport.is_closing():
+            return
+        if self._pause_reasons and not was_paused:
+            self._transport.pause_reading()
+        elif was_paused and not self._pause_reasons:
+            self._transport.resume_reading()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
@@ -49,12 +64,12 @@ class RelayEnd(asyncio.Protocol):
         return may_continue and (self._other is None or not self._other._has_ended)
 
     def pause_writing(self) -> None:
-        if self._other_transport is not None:
-            self._other_transport.pause_reading()
+        if self._other is not None:
+            self._other.set_paused("full", True)
 
     def resume_writing(self) -> None:
-        if self._other_transport is not None:
-            self._other_transport.resume_reading()
+        if self._other is not None:
+            self._other.set_paused("full", False)
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._transport = None

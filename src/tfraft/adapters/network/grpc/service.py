@@ -128,11 +128,12 @@ class Service(RaftNodeServicer):
     async def _call_context(self, context: Context, call: str) -> AsyncIterator[Admission]:
         """A context for one call: checks access, and reports malformed messages to the client."""
         async with self._calls.finite(context):
-            admission = await self._gate.admit(context, call)
-            try:
-                yield admission
-            except wire.MalformedMessage as error:
-                await context.abort(StatusCode.INVALID_ARGUMENT, str(error))
+            with self._gate.executing(context):
+                admission = await self._gate.admit(context, call)
+                try:
+                    yield admission
+                except wire.MalformedMessage as error:
+                    await context.abort(StatusCode.INVALID_ARGUMENT, str(error))
 
     async def _reply(self, message: Message) -> Reply:
         reply: asyncio.Future[Reply] = asyncio.get_running_loop().create_future()

@@ -11,12 +11,13 @@ its own: gRPC reports it as the peer's name, and calls from other addresses are 
 
 import asyncio
 import socket
-from contextlib import ExitStack
+from contextlib import AbstractContextManager, ExitStack, nullcontext
 from functools import partial
 from secrets import token_hex
 
 from tfraft.adapters.network.access.guard import Remote
 from tfraft.adapters.network.grpc.admin import AdminServer
+from tfraft.adapters.network.grpc.budgeted_relay import BudgetedRelayEnd
 from tfraft.adapters.network.grpc.interceptor import GrpcGate
 from tfraft.adapters.network.grpc.relay import RelayEnd
 from tfraft.adapters.network.grpc.running_server import RunningGrpc
@@ -35,7 +36,7 @@ class EmbeddedGrpcServer:
         self._context = context
         self._name = f"tf-raft-{token_hex(16)}" if has_abstract_sockets() else ""
         self._callers: dict[str, ProtocolDetector] = {}
-        self._outer_ends: dict[ProtocolDetector, RelayEnd] = {}
+        self._outer_ends: dict[ProtocolDetector, BudgetedRelayEnd] = {}
         self._relay_tasks: set[asyncio.Task[None]] = set()
         self._server: RunningGrpc | None = None
 
@@ -59,7 +60,8 @@ class EmbeddedGrpcServer:
 
     def relay(self, detector: ProtocolDetector, received: bytes) -> None:
         """Relay the connection to gRPC; `received` is what was already received from it."""
-        outer = self._outer_ends[detector] = RelayEnd(detector.transport, partial(self._on_lost, detector))
+        outer = BudgetedRelayEnd(detector.transport, partial(self._on_lost, detector), self._context.budget)
+        self._outer_ends[detector] = outer
         detector.transport.pause_reading()
         detector.transport.set_protocol(outer)
         if not self._context.guard.is_needed:
@@ -79,6 +81,12 @@ class EmbeddedGrpcServer:
         """See `ProtocolDetector.on_authenticated`."""
         if (detector := self._callers.get(peer)) in self._outer_ends:
             detector.on_authenticated(claim)
+            self._outer_ends[detector].is_peer = claim is not None and bool(claim.caller)
+
+    def executing(self, peer: str) -> AbstractContextManager[None]:
+        """See `BudgetedRelayEnd.executing`."""
+        detector = self._callers.get(peer)
+        return self._outer_ends[detector].executing() if detector in self._outer_ends else nullcontext()
 
     # --- Relaying ---
 

@@ -75,6 +75,19 @@ class FrameReader:
         self._kind = self._missing = 0
         """The kind of an incomplete frame, and the number of bytes that it lacks."""
         self._body = BytesIO()  # Unlike a bytearray, it becomes bytes without a copy.
+        self._is_discarding = False
+
+    @property
+    def request_bytes(self) -> int:
+        """The number of bytes that it holds of an incomplete REQUEST."""
+        return self._body.tell() if self._missing and self._kind == FrameKind.REQUEST else 0
+
+    def discard(self) -> bytes:
+        """Skip the rest of the incomplete frame. Returns what has arrived of its body."""
+        beginning = self._body.getvalue()
+        self._body = BytesIO()
+        self._is_discarding = True
+        return beginning
 
     def feed(self, data: bytes) -> list[Frame]:
         """The frames completed by `data`. Raises `MalformedMessage` for an invalid length."""
@@ -82,10 +95,14 @@ class FrameReader:
         at, end = 0, len(data)
         if self._missing:
             at = min(self._missing, end)
-            self._missing -= self._body.write(memoryview(data)[:at])
+            self._missing -= at
+            if not self._is_discarding:
+                self._body.write(memoryview(data)[:at])
             if self._missing:
                 return frames
-            frames.append((self._kind, self._body.getvalue()))
+            if not self._is_discarding:
+                frames.append((self._kind, self._body.getvalue()))
+            self._is_discarding = False
             self._body = BytesIO()
         elif self._header:
             data = self._header + data

@@ -23,6 +23,7 @@ from tfraft.adapters.network.connector import Connector
 from tfraft.adapters.network.futures import settle
 from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.outbox import MAX_WAITING_BYTES, MAX_WAITING_MESSAGES
+from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.adapters.network.sockets import Listener, listen
 from tfraft.adapters.network.tcp.announcements import Announcements
 from tfraft.adapters.network.tcp.embedded_grpc import EmbeddedGrpcServer
@@ -65,7 +66,8 @@ class TcpServer(BaseServer):
     """The Server of a node. Accepts frames and gRPC on one port, with access control by `guard`; see `BaseServer`.
 
     It has at most `max_connections`. Clients can keep only three quarters of them: further clients are served, but are
-    disconnected when their place is needed. So peers and operators can always connect."""
+    disconnected when their place is needed. So peers and operators can always connect. Large requests of clients
+    wait for the `budget`."""
 
     def __init__(
         self,
@@ -78,6 +80,7 @@ class TcpServer(BaseServer):
         admin: AdminServer | None = None,
         max_connections: int = MAX_CONNECTIONS,
         guard: Guard = NO_GUARD,
+        budget: RequestBudget | None = None,
     ) -> None:
         super().__init__(host, port, advertise, cluster_id, server_id)
         self._admin = admin
@@ -85,6 +88,7 @@ class TcpServer(BaseServer):
         self._displaceable = HandshakeLimit(max(1, max_connections // 2))
         """The connections that are not identified yet, and the clients beyond their share."""
         self._guard = guard
+        self._budget = budget or RequestBudget()
         self._announcements = Announcements(self._identity.identification)
         self._running: tuple[Listener, EmbeddedGrpcServer] | None = None
         self._is_open = False
@@ -96,7 +100,13 @@ class TcpServer(BaseServer):
         use."""
         assert self._running is None, "the server is already running"
         context = ServerContext(
-            handler, self._identity, self._guard, self._displaceable, self._has_place_for_client, self._announcements
+            handler,
+            self._identity,
+            self._guard,
+            self._displaceable,
+            self._has_place_for_client,
+            self._announcements,
+            self._budget,
         )
         grpc = EmbeddedGrpcServer(context)
         await grpc.start(self._admin, 2 * self._max_connections)  # gRPC notices only later that one has ended.

@@ -4,6 +4,9 @@ A new connection starts as a `ProtocolDetector`, which reads the greeting. If it
 checks the HELLO and LOGIN, then passes messages and requests to the node. gRPC connections are handed to the
 `EmbeddedGrpcServer`; clients of other protocols get an error message. Until a client is authenticated,
 `HandshakeTimeout` limits its time.
+
+Large requests of clients are read only as far as the server has memory for them (see `request_budget` and
+`patience`). Peers never wait: their messages share the connection, and they count the requests that they forward.
 """
 
 import asyncio
@@ -20,6 +23,7 @@ from tfraft.adapters.network.access.handshake_limit import (
     HandshakeTimeout,
     address_of,
 )
+from tfraft.adapters.network.request_budget import SMALL_BYTES, RequestBudget
 from tfraft.adapters.network.sockets import enable_keepalive
 from tfraft.adapters.network.tcp.announcements import Announcements
 from tfraft.adapters.network.tcp.frames import (
@@ -33,6 +37,7 @@ from tfraft.adapters.network.tcp.frames import (
     read_hello,
     read_login,
 )
+from tfraft.adapters.network.tcp.patience import NO_ROOM, TINY_BYTES, Patience
 from tfraft.adapters.network.tcp.requests import is_identify, read_identify, read_number, read_request, write_answer
 from tfraft.adapters.network.wire import messages as wire
 from tfraft.adapters.network.wire.entries import MalformedMessage
@@ -67,7 +72,7 @@ GRPC_GREETING: Final = b"PRI * HTTP/2.0\r\n"[: len(GREETING)]
 @record
 class ServerContext:
     """What the connections of a server share: the message handler, the identity, access control, handshake
-    limits, and the clients that wait for news."""
+    limits, the clients that wait for news, and the budget for large requests."""
 
     handler: Handler
     identity: Identity
@@ -75,6 +80,7 @@ class ServerContext:
     handshake_limit: HandshakeLimit
     has_place_for_client: Callable[[], bool]
     announcements: Announcements
+    budget: RequestBudget
 
 
 class ProtocolDetector(asyncio.Protocol):
@@ -173,9 +179,12 @@ class PeerSession(asyncio.Protocol):
         self._admission: Admission | None = None
         self._is_node = self._is_refused = False
         self._open_requests = 0
+        self._open_bytes = 0
+        """The size of the open requests."""
+        self._patience = Patience(context.budget, self._check_budget, self._on_stalled)
         self._waiting_requests = 0
-        self._postponed: list[tuple[int, NodeRequest]] = []
-        """Open reads that wait until the client has read earlier answers, with their numbers."""
+        self._postponed: list[tuple[int, int, NodeRequest]] = []
+        """Open reads that wait until the client has read earlier answers, with their numbers and sizes."""
         self._is_buffer_full = False
         self._is_paused = False
         self._report_at: float | None = None
@@ -200,6 +209,10 @@ class PeerSession(asyncio.Protocol):
                 self._handle_frame(kind, body)
         except MalformedMessage as error:
             self._refuse(str(error))
+        if (share := self._patience.share) is not None:
+            share.count_received(len(data))
+        if share is not None or self._open_bytes + self._reader.request_bytes > SMALL_BYTES:
+            self._check_budget()
 
     def pause_writing(self) -> None:
         self._is_buffer_full = True
@@ -208,8 +221,8 @@ class PeerSession(asyncio.Protocol):
     def resume_writing(self) -> None:
         self._is_buffer_full = False
         postponed, self._postponed = self._postponed, []
-        for number, request in postponed:
-            asyncio.get_running_loop().call_soon(self._read, number, request)
+        for number, size, request in postponed:
+            asyncio.get_running_loop().call_soon(self._read, number, size, request)
         self._pause_or_resume()
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -217,6 +230,7 @@ class PeerSession(asyncio.Protocol):
             self._login_task.cancel()
         self._detector.handshake_timeout.end()
         self._context.announcements.forget(self)
+        self._patience.release()
         self._on_lost()
 
     # --- Frames ---
@@ -285,6 +299,9 @@ class PeerSession(asyncio.Protocol):
         if is_identify(body):
             self._context.announcements.ask(self, read_identify(body), partial(self._send, number))
             return
+        if len(body) > TINY_BYTES and self._patience.must_discard:
+            self._send(number, NO_ROOM)
+            return
         try:
             request = read_request(body)
         except UnfitRequest as error:
@@ -300,26 +317,28 @@ class PeerSession(asyncio.Protocol):
             self._context.handler.request(request, WaitingAnswer(on_answer, self._transport.is_closing))
         else:
             self._open_requests += 1
+            self._open_bytes += len(body)
             if self._open_requests >= MAX_OPEN_REQUESTS:
                 self._pause_or_resume()
             if only_reads(request):
-                self._read(number, request)
+                self._read(number, len(body), request)
             else:
-                self._context.handler.request(request, partial(self._answer, number))
+                self._context.handler.request(request, partial(self._answer, number, len(body)))
 
-    def _read(self, number: int, request: NodeRequest) -> None:
-        self._context.handler.request(request, Postponable(partial(self._answer_read, number, request), self._is_full))
+    def _read(self, number: int, size: int, request: NodeRequest) -> None:
+        on_answer = partial(self._answer_read, number, size, request)
+        self._context.handler.request(request, Postponable(on_answer, self._is_full))
 
     def _is_full(self) -> bool:
         """Whether no read is executed now. If so, `resume_writing` or `connection_lost` will be called."""
         transport = self._transport
         return transport.is_closing() or (self._is_buffer_full and transport.get_write_buffer_size() > MAX_UNSENT_BYTES)
 
-    def _answer_read(self, number: int, request: NodeRequest, answer: Answer) -> None:
+    def _answer_read(self, number: int, size: int, request: NodeRequest, answer: Answer) -> None:
         if answer is POSTPONED and self._is_full():
-            self._postponed.append((number, request))
+            self._postponed.append((number, size, request))
         else:
-            self._answer(number, answer)
+            self._answer(number, size, answer)
 
     def _answer_waiting(self, number: int, admission: Admission, request: NodeRequest, answer: Answer) -> None:
         self._waiting_requests -= 1
@@ -327,7 +346,8 @@ class PeerSession(asyncio.Protocol):
             answer = Answer(AnswerStatus.REFUSED, reason=refusal)
         self._send(number, answer)
 
-    def _answer(self, number: int, answer: Answer) -> None:
+    def _answer(self, number: int, size: int, answer: Answer) -> None:
+        self._open_bytes -= size
         self._open_requests -= 1
         self._send(number, answer)
 
@@ -337,19 +357,45 @@ class PeerSession(asyncio.Protocol):
             return
         for body in write_answer(number, answer):
             transport.writelines((header(FrameKind.ANSWER, len(body)), body))
-        if self._is_paused:
+        if self._is_paused or self._patience.share is not None:
             self._pause_or_resume()
 
     def _pause_or_resume(self) -> None:
-        """Pause reading while the write buffer is full, or while too many requests are open."""
+        """Pause reading while the write buffer is full, too many requests are open, or there is no memory for more."""
         if self._transport.is_closing():
+            self._patience.release()
             return
-        is_busy = self._is_buffer_full or self._open_requests >= MAX_OPEN_REQUESTS
+        is_busy = self._waits_for_budget() or self._is_buffer_full or self._open_requests >= MAX_OPEN_REQUESTS
         if is_busy and not self._is_paused:
             self._transport.pause_reading()
         elif self._is_paused and not is_busy:
             self._transport.resume_reading()
         self._is_paused = is_busy
+
+    def _waits_for_budget(self) -> bool:
+        """Report the memory for the client's requests to the budget. Returns whether reading has to pause."""
+        held_bytes = self._open_bytes + self._reader.request_bytes
+        if held_bytes <= SMALL_BYTES or (self._claim is not None and self._claim.caller):
+            self._patience.release()
+            return False
+        is_executing = self._open_bytes > 0 and not self._is_buffer_full
+        return self._patience.must_pause(held_bytes, is_executing=is_executing)
+
+    def _check_budget(self) -> None:
+        """Pause or resume reading, and discard the incomplete request if it may neither continue nor wait."""
+        self._pause_or_resume()
+        if self._patience.must_discard and self._reader.request_bytes > TINY_BYTES:
+            self._discard_request()
+
+    def _on_stalled(self) -> None:
+        """Give up the incomplete request, or the connection if the client does not read its answers."""
+        if self._reader.request_bytes > TINY_BYTES and not self._is_buffer_full:
+            self._discard_request()
+        else:
+            self._transport.abort()
+
+    def _discard_request(self) -> None:
+        self._send(read_number(self._reader.discard()), NO_ROOM)
 
     def _refuse(self, reason: str) -> None:
         """Send the reason and close the connection."""

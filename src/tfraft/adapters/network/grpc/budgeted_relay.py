@@ -1,0 +1,65 @@
+"""Applies the request budget to a relayed gRPC connection.
+
+gRPC passes on a call only when all of it has arrived, and the relay does not parse HTTP/2. So each call is taken to
+consist of the bytes that were relayed since the previous one began.
+"""
+
+import asyncio
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Final
+
+from tfraft.adapters.network.grpc.relay import RelayEnd
+from tfraft.adapters.network.request_budget import SMALL_BYTES, RequestBudget, Share
+
+CONTROL_BYTES: Final = 1024
+"""Shorter reads are not counted. The pings of an idle connection would add up to a request that never ends."""
+
+
+class BudgetedRelayEnd(RelayEnd):
+    """The end of a relay that reads from the caller."""
+
+    def __init__(self, transport: asyncio.Transport, on_lost: Callable[[], None], budget: RequestBudget) -> None:
+        super().__init__(transport, on_lost)
+        self._budget = budget
+        self._abort = transport.abort
+        self._share: Share | None = None
+        self._arriving_bytes = 0
+        self._open_bytes = 0
+        self.is_peer = False
+        """Whether the caller is another server, which never waits."""
+
+    def data_received(self, data: bytes) -> None:
+        super().data_received(data)
+        if len(data) >= CONTROL_BYTES:
+            self._arriving_bytes += len(data)
+            if self._share is not None:
+                self._share.count_received(len(data))
+            self._update()
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        super().connection_lost(exc)
+        self._update()
+
+    @contextmanager
+    def executing(self) -> Iterator[None]:
+        """A context in which the call that has just arrived is executed."""
+        size_bytes = self._arriving_bytes
+        self._arriving_bytes = 0
+        self._open_bytes += size_bytes
+        self._update()
+        try:
+            yield
+        finally:
+            self._open_bytes -= size_bytes
+            self._update()
+
+    def _update(self) -> None:
+        held_bytes = self._arriving_bytes + self._open_bytes
+        if held_bytes > SMALL_BYTES and not self.is_peer and self._transport is not None:
+            self._share = self._share or Share(self._update, self._abort)
+            self._budget.update(self._share, held_bytes, is_executing=self._open_bytes > SMALL_BYTES)
+        elif self._share is not None:
+            self._budget.release(self._share)
+            self._share = None
+        self.set_paused("budget", self._share is not None and self._share.is_waiting)

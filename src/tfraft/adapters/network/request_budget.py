@@ -1,0 +1,142 @@
+"""Bounds the memory for the requests that are arriving or unanswered, for all clients of a server together.
+
+A connection with at most `SMALL_BYTES` of them is not counted, and never waits. Beyond that it needs a `Share` of the
+budget, and is read in *steps*. The rest of its data waits in the socket and at the client.
+
+1. Steps go to the oldest share that waits, as long as the shares hold less than `BUDGET_BYTES`. A share that has got an
+   answer counts as new, so that an endless pipeline cannot keep the first place.
+2. A request frees its memory only after it has arrived completely. So if nothing is arriving or being executed, the
+   oldest share gets a step beyond the budget.
+3. A client may be slow, or stop in the middle of a request or transaction. A share that does not use its step in time
+   is *slow*: the first two rules ignore it, until all shares together hold `MAX_BYTES`.
+4. From there on, a client that keeps others waiting and sends nothing loses its requests.
+
+Time is counted in checks. A server that was held up itself thus does not blame its clients.
+"""
+
+import asyncio
+import logging
+from collections.abc import Callable
+from typing import Final
+
+logger = logging.getLogger(__name__)
+
+SMALL_BYTES: Final = 128 * 1024
+STEP_BYTES: Final = 512 * 1024
+BUDGET_BYTES: Final = 16 * 1024 * 1024
+"""Four times what a leader sends to a follower in one round trip. On its way to the log, a request is copied several
+times."""
+MAX_BYTES: Final = 48 * 1024 * 1024
+
+CHECK_INTERVAL_S: Final = 0.1
+SLOW_CHECKS: Final = 2
+"""A share is slow if its step lasts for this many checks."""
+STALLED_CHECKS: Final = 30
+"""A client counts as stalled if it has sent nothing for this many checks."""
+
+
+class Share:
+    """The part of a `RequestBudget` that one connection holds. `on_step` is called when it no longer `is_waiting`, and
+    `on_stalled` must free its memory, for example by closing the connection."""
+
+    def __init__(self, on_step: Callable[[], None], on_stalled: Callable[[], None]) -> None:
+        self.on_step = on_step
+        self.on_stalled = on_stalled
+        self.held_bytes = 0
+        self.step_bytes = 0
+        """What is left of the current step."""
+        self.is_executing = False
+        """Whether it has requests that will be answered without the help of the client."""
+        self.has_begun = False
+        """Whether it has had a step. The first reads of a crowd would otherwise leave no room for any step."""
+        self.checks_in_step = 0
+        self.silent_checks = 0
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether the connection must not be read."""
+        return self.step_bytes == 0
+
+    @property
+    def depends_on_client(self) -> bool:
+        """Whether it is up to the client to continue."""
+        return not (self.is_waiting or self.is_executing)
+
+    def count_received(self, size_bytes: int) -> None:
+        """Record a read from the connection. `RequestBudget.update` must follow."""
+        self.step_bytes = max(self.step_bytes - size_bytes, 0)
+        self.silent_checks = 0
+
+
+class RequestBudget:
+    """The budget of one server, for all its ports."""
+
+    def __init__(self) -> None:
+        self._shares: dict[Share, None] = {}
+        """The oldest comes first."""
+        self._is_scheduled = False
+        self._timer: asyncio.TimerHandle | None = None
+
+    def update(self, share: Share, held_bytes: int, *, is_executing: bool) -> None:
+        """Add `share`, or record its new state. Afterwards, `is_waiting` says whether its connection must pause."""
+        if held_bytes < share.held_bytes:
+            self._shares.pop(share, None)
+        self._shares[share] = None
+        share.held_bytes = held_bytes
+        share.is_executing = is_executing
+        if share.is_waiting and self._next_share() is share:
+            _give_step(share)
+        if share.is_waiting or self._timer is not None:
+            self._distribute_soon()
+
+    def release(self, share: Share) -> None:
+        """Remove `share`, because its connection has become small again or has ended."""
+        self._shares.pop(share, None)
+        if self._timer is not None:
+            self._distribute_soon()
+
+    def _next_share(self) -> Share | None:
+        """The share that may have a step now, if any."""
+        oldest = next((share for share in self._shares if share.is_waiting), None)
+        counted = [share for share in self._shares if share.has_begun]
+        if sum(share.held_bytes for share in counted) < MAX_BYTES:
+            counted = [share for share in counted if share.checks_in_step < SLOW_CHECKS]
+        has_room = sum(share.held_bytes + share.step_bytes for share in counted) < BUDGET_BYTES
+        is_stuck = all(share.is_waiting and not share.is_executing for share in counted)
+        return oldest if has_room or is_stuck else None
+
+    def _distribute_soon(self) -> None:
+        if not self._is_scheduled:
+            self._is_scheduled = True
+            asyncio.get_running_loop().call_soon(self._distribute)
+
+    def _distribute(self) -> None:
+        """Give out all steps that are possible. The checks run as long as a share is left waiting."""
+        self._is_scheduled = False
+        while (share := self._next_share()) is not None:
+            _give_step(share)
+            share.on_step()
+        if any(share.is_waiting for share in self._shares):
+            self._timer = self._timer or asyncio.get_running_loop().call_later(CHECK_INTERVAL_S, self._check)
+        elif self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
+
+    def _check(self) -> None:
+        self._timer = None
+        counted = [share for share in self._shares if share.has_begun]
+        total_bytes = sum(share.held_bytes for share in counted)
+        for share in counted:
+            share.checks_in_step = share.checks_in_step + 1 if share.depends_on_client else 0
+            share.silent_checks = share.silent_checks + 1 if share.depends_on_client else 0
+            if total_bytes >= MAX_BYTES and share.silent_checks >= STALLED_CHECKS:
+                logger.warning("dropped the unfinished requests of a stalled client, because others need the memory")
+                self.release(share)
+                share.on_stalled()
+        self._distribute()
+
+
+def _give_step(share: Share) -> None:
+    share.step_bytes = STEP_BYTES
+    share.has_begun = True
+    share.checks_in_step = 0
