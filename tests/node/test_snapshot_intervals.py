@@ -17,11 +17,13 @@ OTHERS = ["yz", "0z", "01"]
 """The other servers of a cluster in which `a` is the first, the second, or the third."""
 
 
-def indexes_of_snapshots(others: str, size_bytes: int, last: int = 12_000, **options) -> list[int]:
+def indexes_of_snapshots(others: str, size_bytes: int, last: int = 12_000, room=None, **options) -> list[int]:
     """The indexes at which `a` takes snapshots while it applies entries of this size, up to the index `last`."""
     voters = Configuration.of({server: f"{server}:1" for server in f"a{others}"})
     settings = NodeSettings(snapshot_log_entries=3000, snapshot_log_bytes=3 << 20)
     lab = Lab(voters, snapshots=in_memory(), settings=settings, **options)
+    if room is not None:
+        lab.node.snapshot_taker.note_room(room)
     run = Entries.of(*[Entry(1, EntryKind.COMMAND, bytes(size_bytes))] * STEP)
     taken = [0]
     for index in range(0, last, STEP):
@@ -58,8 +60,8 @@ def test_large_entries_shorten_the_interval_between_snapshots() -> None:
 @pytest.mark.parametrize(
     ("is_default", "state_bytes", "taken"),
     [
-        (True, 1 << 20, [1500, 3000, 4500, 6000]),
-        (True, 8 << 20, [1500, 3000, 6000]),
+        (True, 1 << 19, [1500, 3000, 4500, 6000]),
+        (True, 2 << 20, [1500, 3000, 6000]),
         (False, 8 << 20, [1500, 3000, 4500, 6000]),
     ],
 )
@@ -70,6 +72,21 @@ def test_only_the_default_interval_grows_with_the_state(monkeypatch, is_default,
     machine = ThreePieceMachine()
     machine.snapshot = lambda: iter([bytes(state_bytes)])
     assert indexes_of_snapshots("yz", 2000, last=6000, machine=machine) == taken
+
+
+@pytest.mark.parametrize(
+    ("state_bytes", "room", "taken"),
+    [
+        (2 << 20, 32 << 20, [1500, 3000, 6000]),
+        (2 << 20, 12 << 20, [1500, 3000, 4500, 6000]),
+        (8 << 20, 0, [1500, 3000, 6000]),
+    ],
+)
+def test_the_log_outgrows_the_snapshot_only_within_a_quarter_of_the_room(monkeypatch, state_bytes, room, taken):
+    monkeypatch.setattr(snapshots, "DEFAULT_SNAPSHOT_LOG_BYTES", 3 << 20)
+    machine = ThreePieceMachine()
+    machine.snapshot = lambda: iter([bytes(state_bytes)])
+    assert indexes_of_snapshots("yz", 2000, last=6000, room=room, machine=machine) == taken
 
 
 def test_the_interval_stops_growing_at_a_limit(monkeypatch):

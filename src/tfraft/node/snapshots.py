@@ -12,6 +12,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
+from math import inf
 from time import monotonic, time
 from typing import Final
 
@@ -35,9 +36,13 @@ MIN_SPREAD_ENTRIES: Final = 1_000
 MIN_SPREAD_BYTES: Final = 1 << 20
 """Below these limits, snapshots are frequent and small, and are taken exactly as configured."""
 
+EXPANSION: Final = 4
 MAX_LOG_BYTES: Final = 256 << 20
-"""By default, the log grows as large as the last snapshot (§5.1.2), so that a large state is not written again and
-again. But the log is also in memory, so it stops at this size."""
+"""By default, the log grows to this multiple of the last snapshot (§5.1.2), so that a large state is not written again
+and again. But the log is also in memory, so it stops at this size."""
+ROOM_SHARE: Final = 0.25
+"""The log grows beyond the size of the last snapshot only within this share of the room below the server's limits. The
+rest is for the data that its commands add, and for the growth of both during the next snapshot."""
 
 LATEST_START: Final = 1.25
 LATEST_END: Final = 1.5
@@ -98,6 +103,7 @@ class SnapshotTaker:
         self._bytes = 0
         self.unsaved_bytes = 0
         """The size of the applied commands that no durable snapshot contains."""
+        self._room_bytes = inf
         self.failure: SnapshotNotWritten | None = None
         """Why the last snapshot has failed, if it has."""
         self._began_at = 0.0
@@ -124,6 +130,10 @@ class SnapshotTaker:
     def note_installed(self) -> None:
         """Note that the state is that of a durable snapshot from the leader."""
         self.last_save = LastSave(time(), self._machine.changes, self.last_save.count)
+
+    def note_room(self, spare_bytes: int) -> None:
+        """Note how much more the log could grow before the server reaches a limit."""
+        self._room_bytes = spare_bytes + self.unsaved_bytes
 
     def applied(self, committed: Committed) -> None:
         """Count the applied entries, and start a snapshot if one is due."""
@@ -166,7 +176,8 @@ class SnapshotTaker:
         configured, latest = self._settings.snapshot_log_bytes, self._raft.state.snapshot
         if latest is None or configured != DEFAULT_SNAPSHOT_LOG_BYTES:
             return configured
-        return min(max(latest.size_bytes, configured), MAX_LOG_BYTES)
+        expanded = int(min(EXPANSION * latest.size_bytes, ROOM_SHARE * self._room_bytes))
+        return min(max(expanded, latest.size_bytes, configured), MAX_LOG_BYTES)
 
     def take(self) -> None:
         """Start a snapshot of the current state, unless one is in progress.

@@ -175,6 +175,8 @@ class Limits:
         raft, before = self._raft, self.shortage
         memory_bytes = self.gauge.spare_memory_bytes(self.max_memory_bytes)
         self._room = Room(memory_bytes, self._disk_room(self.gauge), raft.last_applied)
+        if self._taker is not None:
+            self._taker.note_room(self._room_for_log())
         self.shortage = self._own_shortage = self._shortage_of(raft.server_id, self._room)
         self.is_reserve_used = self._lacks_reserve(self._room)
         for server in self._other_voters():
@@ -192,6 +194,12 @@ class Limits:
         """The room of this server, as of now."""
         self.check()
         return self._room
+
+    def _room_for_log(self) -> int:
+        """How much more the log may grow. If only the system limits the memory, that is unknown, so none is assumed."""
+        if self.is_near_system_limit is not None and not self.max_memory_bytes:
+            return 0
+        return min(self._room.memory_bytes, self._room.disk_bytes // 2)
 
     def _disk_room(self, gauge: Gauge) -> int:
         spare_bytes, taker, latest = gauge.spare_disk_bytes(), self._taker, self._raft.snapshot
