@@ -21,7 +21,7 @@ from bench import (
 
 MEASUREMENTS = {
     "throughput": lambda: asyncio.run(throughput.main(2.0)),
-    "failover": lambda: asyncio.run(failover.main(20)),
+    "failover": lambda: asyncio.run(failover.main(20, [])),
     "transfer": lambda: asyncio.run(transfer.main(20)),
     "round_trips": lambda: asyncio.run(round_trips.main(4.0)),
     "startup": lambda: startup.main(5),

@@ -1,9 +1,10 @@
 """The time from killing the leader to the next successful write.
 
-    python -m bench.failover [times]
+    python -m bench.failover [times] [words]      only the rows with all these words, such as: 20 TCP 5
 
-Goal: within 1 s in one process, where election timeouts are 150 to 300 ms, and a median within 1 s with processes,
-where they are 500 to 1,000 ms. A cluster notifies its own client when a node ends; other clients have to detect it.
+Goal: with processes, a median of at most a tenth of the election timeout of 500 ms, since followers notice that the
+leader's connections end. Nodes in one process wait for their timeouts of 150 to 300 ms. A cluster notifies its own
+client when a node ends, so processes get a client that knows only their addresses.
 """
 
 import asyncio
@@ -11,25 +12,33 @@ import os
 import signal
 import sys
 from collections.abc import Awaitable, Callable
+from functools import partial
 from time import perf_counter
 
 from bench.tables import show, summary
-from tfraft import Event, EventKind, MemoryCluster, TcpCluster
-from tfraft.adapters.network.grpc.server import connect
+from tfraft import Event, EventKind, GrpcCluster, MemoryCluster, TcpCluster
 from tfraft.client.sending.routing import ClusterClient
+from tfraft.server.transports import client_of
 
 Write = Callable[[list[bytes]], Awaitable[bytes]]
+Processes = TcpCluster | GrpcCluster
+
+SETTLE_S = 1.0
+"""The pause before each kill, in which all nodes reconnect to the one that was restarted."""
 
 
-async def kill_9(cluster: TcpCluster, leader: str) -> None:
+async def kill_9(cluster: Processes, leader: str) -> None:
     """Kill the leader's process without notifying the cluster."""
     os.kill(cluster.pids[leader], signal.SIGKILL)
 
 
 async def seconds_to_next_write(
-    cluster: MemoryCluster | TcpCluster, write: Write, kill: Callable[[str], Awaitable[None]]
+    cluster: MemoryCluster | Processes, write: Write, kill: Callable[[str], Awaitable[None]]
 ) -> float:
     """Kill the leader and write. Returns after another server leads and the old leader follows it."""
+    await asyncio.sleep(SETTLE_S)
+    # Afterwards, the client is connected to the leader.
+    await write([b"SET", b"before", b"1"])
     follows = asyncio.Event()
     ended = asyncio.Event()
     assert cluster.leader is not None
@@ -42,8 +51,6 @@ async def seconds_to_next_write(
             follows.set()
 
     cluster.observe(observe)
-    # The client is already connected to this leader.
-    await write([b"SET", b"before", b"1"])
     began = perf_counter()
     await kill(leader)
     await write([b"SET", b"after", b"1"])
@@ -60,40 +67,36 @@ async def in_one_process(times: int) -> list[float]:
         return [await seconds_to_next_write(cluster, cluster.execute, cluster.kill_node) for _ in range(times)]
 
 
-async def between_processes(times: int) -> list[float]:
-    """Nodes in separate processes, with the client of their cluster."""
-    async with TcpCluster(3) as cluster:
-        return [
-            await seconds_to_next_write(cluster, cluster.execute, lambda leader: kill_9(cluster, leader))
-            for _ in range(times)
-        ]
-
-
-async def from_elsewhere(times: int) -> list[float]:
+async def between_processes(kind: type[Processes], servers: int, times: int) -> list[float]:
     """Nodes in separate processes, with a client that only knows their addresses."""
-    async with TcpCluster(3) as cluster:
-        client = ClusterClient(connect, {member.server_id: member.address for member in cluster.members})
+    async with kind(servers) as cluster:
+        addresses = {member.server_id: member.address for member in cluster.members}
+        client = ClusterClient(client_of(kind.transport), addresses)
         try:
-            return [
-                await seconds_to_next_write(cluster, client.execute, lambda leader: kill_9(cluster, leader))
-                for _ in range(times)
-            ]
+            kill = partial(kill_9, cluster)
+            return [await seconds_to_next_write(cluster, client.execute, kill) for _ in range(times)]
         finally:
             await client.close()
 
 
 CLUSTERS: dict[str, Callable[[int], Awaitable[list[float]]]] = {
     "one process": in_one_process,
-    "three processes": between_processes,
-    "three processes, a client from elsewhere": from_elsewhere,
+    "3 processes, TCP": partial(between_processes, TcpCluster, 3),
+    "5 processes, TCP": partial(between_processes, TcpCluster, 5),
+    "3 processes, gRPC": partial(between_processes, GrpcCluster, 3),
+    "5 processes, gRPC": partial(between_processes, GrpcCluster, 5),
 }
 
 
-async def main(times: int) -> None:
-    """Measure each kind of cluster and print a table."""
-    rows = [[name, *summary(await measure(times), " s")] for name, measure in CLUSTERS.items()]
+async def main(times: int, words: list[str]) -> None:
+    """Measure each kind of cluster whose name has all these words, and print a table."""
+    rows = []
+    for name, measure in CLUSTERS.items():
+        if all(word in name for word in words):
+            pauses_s = await measure(times)
+            rows.append([name, *summary(pauses_s, " s")])
     show(f"From kill -9 of the leader to the next answered write, {times} times", ["", "median", "90 %", "most"], rows)
 
 
 if __name__ == "__main__":
-    asyncio.run(main(int(sys.argv[1]) if len(sys.argv) > 1 else 20))
+    asyncio.run(main(int(sys.argv[1]) if len(sys.argv) > 1 else 20, sys.argv[2:]))

@@ -8,8 +8,8 @@
     Scheduler       tells the time and runs callbacks
 
 Methods that may block, such as `load` and `close`, are called on any thread, and all others on the node's event loop.
-All callbacks must be called on that loop, exactly once. That may be before the method that accepts the callback
-returns.
+All callbacks must be called on that loop, and those for a result exactly once. That may be before the method that
+accepts the callback returns.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -84,7 +84,11 @@ class Server(Protocol):
 
 
 class PeerConnection(Protocol):
-    """A connection to another node. Connects automatically, and reconnects when the connection is lost."""
+    """A connection to another node. Connects automatically, and reconnects when the connection is lost.
+
+    It may also have a method `notify_when_gone(on_gone)`, which the node calls once. Call `on_gone()` whenever an
+    established connection has ended and a new one is refused, but not after a timeout. Followers then replace a crashed
+    leader without waiting for an election timeout. A wrong call cannot cause a loss of data or a stale read."""
 
     def send(self, message: Message) -> None:
         """Send a message without waiting. It may be lost, for example if the queue is full, but never altered.
@@ -106,6 +110,12 @@ def partial_reads_of(connection: PeerConnection | None) -> int:
 
     That tells a slow network from a server that is silent."""
     return getattr(connection, "partial_reads", 0)
+
+
+def notify_when_gone(connection: PeerConnection, on_gone: Callable[[], None]) -> None:
+    """Have `on_gone` called when the process of the server seems to have ended, if the connection can tell."""
+    if hasattr(connection, "notify_when_gone"):
+        connection.notify_when_gone(on_gone)
 
 
 PeerFactory = Callable[[ServerId, str], PeerConnection]

@@ -26,6 +26,7 @@ from tests.support.servers import (
     tick,
     vote,
 )
+from tfraft.core.config import RaftConfig
 from tfraft.core.effects import Save
 from tfraft.core.state import Role
 
@@ -83,6 +84,20 @@ def test_the_first_server_of_a_new_cluster_does_not_wait_for_an_election_timeout
     for other in (server("b"), server(term=1), server(entries=log(1)), server(voters="")):
         other.lead_off()
         assert other.deadline >= CONFIG.election_timeout_s
+
+
+def test_a_sole_voter_does_not_wait_for_an_election_timeout() -> None:
+    """§3.4: there is no other leader to wait for, not even after a restart."""
+    raft = server(voters="a", term=1, entries=log(1), config=PRE_VOTE)
+    raft.lead_off()
+    assert raft.deadline == 0.0
+
+
+def test_a_sole_voter_waits_out_a_lease() -> None:
+    """§6.4.1: a leader that is removing itself may have a lease that rests on the last remaining voter."""
+    raft = server(voters="a", term=1, entries=log(1), config=RaftConfig(lease_reads=True))
+    raft.lead_off()
+    assert raft.deadline == RaftConfig().election_timeout_s
 
 
 def test_a_server_without_a_configuration_never_starts_an_election() -> None:

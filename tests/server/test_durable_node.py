@@ -4,7 +4,7 @@ import asyncio
 import os
 import subprocess
 import sys
-from contextlib import ExitStack
+from contextlib import AsyncExitStack, ExitStack
 
 import pytest
 
@@ -16,6 +16,7 @@ from tfraft import (
     AnswerStatus,
     ClusterClient,
     ForeignData,
+    RaftConfig,
     SettingError,
     Store,
     peer_factory,
@@ -130,3 +131,28 @@ def test_the_example_survives_kill_9_of_all_processes_with_snapshots(members, tm
         assert asyncio.run(scenario()) == b"125"
     finally:
         kill_all()
+
+
+def test_a_leader_that_ends_is_replaced_without_an_election_timeout(members, tmp_path):
+    async def story():
+        config = RaftConfig(election_timeout_s=2 * DEADLINE_S, heartbeat_interval_s=0.02)
+        async with AsyncExitStack() as stack:
+            nodes = []
+            for name in members:
+                nodes.append(await start_node(name, members, tmp_path / name, Store(), config=config))
+                stack.push_async_callback(nodes[-1].stop, hand_over=False)
+            await eventually(lambda: all(node.raft.state.commit_index for node in nodes))
+            await nodes[0].stop(hand_over=False)
+            await eventually(lambda: nodes[2].raft.state.leader_id in ("n2", "n3"))
+
+    run(story())
+
+
+def test_a_sole_voter_leads_at_once_after_a_restart(members, tmp_path):
+    async def story():
+        config = RaftConfig(election_timeout_s=2 * DEADLINE_S)
+        for _ in range(2):
+            async with await start_node("n1", {"n1": members["n1"]}, tmp_path, Store(), config=config) as node:
+                await eventually(lambda: node.raft.state.leader_id == "n1")
+
+    run(story())

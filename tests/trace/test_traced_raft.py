@@ -3,10 +3,11 @@
 import pytest
 
 from tests.support.node_lab import Lab, asks_vote, heartbeat
+from tests.support.servers import PRE_VOTE, server
 from tfraft.clusters.trace.history import state_after
 from tfraft.core.configuration import ServerId
 from tfraft.core.entry import Entries, Entry, EntryKind
-from tfraft.core.messages import AppendEntries, AppendEntriesReply, RequestVoteReply
+from tfraft.core.messages import AppendEntries, AppendEntriesReply, PreVote, RequestVoteReply
 from tfraft.core.raft import Raft
 from tfraft.core.requests import ClientRequest
 from tfraft.node.node import RaftNode
@@ -34,6 +35,23 @@ def steps_of(lab: Lab) -> list[Step]:
 
 def actions_and_texts(steps: list[Step]) -> list[tuple[str, str]]:
     return [(step.action, step.text) for step in steps]
+
+
+def test_an_election_after_a_report_is_not_explained_by_a_timeout():
+    raft = server(config=PRE_VOTE)
+    steps: list[Step] = []
+    traced = TracedRaft(raft, lambda: 0.0, steps.append, StepRateLimit(1000))
+    traced.receive(AppendEntries(1, "c", 0, 0, Entries.of(), leader_commit=0), 0.0)
+    steps.clear()
+    traced.server_gone("b", 0.0)
+    traced.server_gone("c", 0.0)
+    traced.tick(traced.deadline)
+    traced.receive(PreVote(2, "b", 0, 0), traced.state.now)
+    assert actions_and_texts(steps) == [
+        ("LeaderGone", "a can no longer connect to its leader c, and shortens its election timer"),
+        ("BecomePreCandidate", "a finds its leader gone → requests pre-votes"),
+        ("HandlePreVoteRequest", "a would not vote for b: a asks too, with a better log or a lower id"),
+    ]
 
 
 class Reader(Trace):

@@ -32,6 +32,7 @@ def on_busy(raft: RaftState, notice: Busy) -> None:
     elif notice.server_id == raft.leader_id:
         raft.leader_busy_until = valid_until(raft.now, raft.leader_heard_at)
         raft.leader_busy_sent_at = notice.sent_at
+        raft.vacancy = None
 
 
 def valid_until(now: float, heard_at: float) -> float:

@@ -6,6 +6,7 @@ from tfraft.core.busy import leader_is_busy
 from tfraft.core.messages import PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from tfraft.core.roles import become_candidate, become_follower, become_leader, become_pre_candidate
 from tfraft.core.state import RaftState, Role
+from tfraft.core.vacancy import better_rival, leader_is_gone, take_side
 
 
 def on_election_timeout(raft: RaftState) -> None:
@@ -49,7 +50,9 @@ def on_pre_vote(raft: RaftState, request: PreVote) -> None:
         and may_vote(raft)
         and not hears_leader(raft)
         and raft.log.is_up_to_date(request.last_log_index, request.last_log_term)
+        and better_rival(raft, request) is None
     )
+    take_side(raft, request, granted)
     term, name = raft.current_term, raft.server_id
     reply = PreVoteReply(term, name, granted, pre_vote_term=request.term, incarnation=raft.incarnation)
     raft.messages.append((request.candidate_id, reply))
@@ -96,10 +99,12 @@ def on_request_vote(raft: RaftState, request: RequestVote) -> None:
 
 
 def hears_leader(raft: RaftState) -> bool:
-    """Whether we had contact with a leader within the minimum election timeout; always true for a leader (§4.2.3)."""
-    if leader_is_busy(raft):
+    """Whether we had contact with a leader within the minimum election timeout; always true for a leader (§4.2.3).
+
+    The contact does not count if that leader is gone (see `vacancy`)."""
+    if raft.role is Role.LEADER or leader_is_busy(raft):
         return True
-    return raft.role is Role.LEADER or raft.now - raft.leader_heard_at < raft.config.election_timeout_s
+    return raft.now - raft.leader_heard_at < raft.config.election_timeout_s and not leader_is_gone(raft)
 
 
 def on_request_vote_reply(raft: RaftState, reply: RequestVoteReply) -> None:

@@ -14,7 +14,7 @@ from itertools import repeat
 from random import Random
 from typing import Final, assert_never
 
-from tfraft.core import busy, election, membership, reads, repair, replication, snapshot, transfer
+from tfraft.core import busy, election, membership, reads, repair, replication, snapshot, transfer, vacancy
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.config import MAX_ENTRY_BYTES, RaftConfig
 from tfraft.core.configuration import ServerId
@@ -121,10 +121,14 @@ class Raft:
 
     def lead_off(self) -> None:
         """Let the first server of a new cluster start elections at once and keep retrying, so that the cluster gets its
-        first leader as soon as a majority is running (§3.4). Call this before the first tick."""
+        first leader as soon as a majority is running (§3.4). A sole voter elects itself at once, also after a restart.
+        Call this before the first tick."""
         raft = self.state
         raft.leads_off = not raft.log.last_index and raft.configuration.ids[:1] == (raft.server_id,)
         raft.reset_election_timer()
+        if raft.configuration.has_quorum((raft.server_id,)):
+            # A leader that is removing itself may still have a lease that rests on our promise (§6.4.1).
+            raft.election_deadline = max(raft.now, raft.leader_heard_at + raft.config.election_timeout_s)
 
     def tick(self, now: float) -> None:
         """Advance the time. Pass in all received messages first: one of them may be a heartbeat (§3.4)."""
@@ -176,6 +180,11 @@ class Raft:
         """Report that a long command has kept this server from sending and receiving for `busy_s` seconds."""
         self.state.time_is(now)
         busy.was_busy(self.state, busy_s)
+
+    def server_gone(self, server: ServerId, now: float) -> None:
+        """Report that the process of `server` seems to have ended. The report may be wrong (see `vacancy`)."""
+        self.state.time_is(now)
+        vacancy.on_server_gone(self.state, server)
 
     def disk_responded(self, now: float) -> None:
         """Report that the disk has finished a sync, although the save in progress needs more. It does not hang then."""

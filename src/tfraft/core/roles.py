@@ -91,6 +91,7 @@ def hear_leader(raft: RaftState, term: int, leader_id: ServerId) -> None:
         assert raft.role is not Role.LEADER or term > raft.current_term, "two leaders in one term"
         become_follower(raft, term, leader_id)
     raft.leader_heard_at = raft.now
+    raft.vacancy = None
     raft.reset_election_timer()
 
 
@@ -103,9 +104,14 @@ def become_pre_candidate(raft: RaftState) -> None:
     raft.leader_id = None
     raft.votes_granted = {raft.server_id}
     raft.reset_election_timer()
-    log, address = raft.log, raft.address_of(raft.server_id)
-    request = PreVote(raft.current_term + 1, raft.server_id, log.last_index, log.last_term, address)
+    request = pre_vote_of(raft)
     raft.messages.extend((server, request) for server in raft.others)
+
+
+def pre_vote_of(raft: RaftState) -> PreVote:
+    """Our question whether a server would vote for us in the next term."""
+    address = raft.address_of(raft.server_id)
+    return PreVote(raft.current_term + 1, raft.server_id, raft.log.last_index, raft.log.last_term, address)
 
 
 def become_candidate(raft: RaftState, leadership_transfer: bool = False) -> None:

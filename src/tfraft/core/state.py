@@ -10,6 +10,7 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.effects import Envelope, Piece, Save, Settled, Token
 from tfraft.core.entry import Entries, EntryKind
 from tfraft.core.log import Log
+from tfraft.core.messages import PreVote
 from tfraft.core.overlap import Overlap
 from tfraft.core.progress import Progress
 from tfraft.core.requests import Answer, AnswerStatus, MembershipChange
@@ -95,6 +96,16 @@ class Transfer:
 
 
 @dataclass(slots=True)
+class Vacancy:
+    """The leader of `term` was reported gone, and counts as gone from `begins_at` on (see `vacancy`)."""
+
+    term: int
+    begins_at: float
+    favourite: PreVote | None = None
+    """The request of the best server that has got our pre-vote since."""
+
+
+@dataclass(slots=True)
 class Receiving:
     """A snapshot from the leader. `offset` bytes have been received, and `written` bytes are in a file."""
 
@@ -139,6 +150,8 @@ class RaftState:
     """The cluster version that this server records instead of its no-op if it starts the log; 0 for none."""
     leader_heard_at: float = float("-inf")
     """The last contact with a current leader (§4.2.3)."""
+    vacancy: Vacancy | None = None
+    """Set if our leader was reported gone since that contact."""
     leader_busy_until: float = float("-inf")
     """Until when the leader's latest `Busy` notice is valid."""
     leader_busy_sent_at: float = float("-inf")

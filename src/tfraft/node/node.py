@@ -132,7 +132,7 @@ class RaftNode:
         self._loop = loop
         self._server: Server | None = None
         self._turn_due = self._leads = self._running = False
-        self._peers = Peers(peers, self.raft.state.address_of, snapshots, loop.time)
+        self._peers = Peers(peers, self.raft.state.address_of, snapshots, loop.time, self._on_server_gone)
         self._timer = DeadlineTimer(loop, config.heartbeat_interval_s, self._tick)
         self._clock = LogClock(wall_clock, loop.time, machine.time_ms, warn)
         self._log_time = LogTime(machine, self._clock, loop, self.request)
@@ -287,6 +287,10 @@ class RaftNode:
             self._fail_after_exception(error)
             raise
         self._schedule_turn_unless_idle()
+
+    def _on_server_gone(self, server: ServerId) -> None:
+        self.raft.server_gone(server, self._loop.time())
+        self._schedule_turn()
 
     def request(self, request: NodeRequest, on_answer: OnAnswer) -> None:
         """Process a request from a client or an operator (see `ports.Handler`)."""

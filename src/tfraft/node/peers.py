@@ -9,13 +9,15 @@ from tfraft.core.effects import Envelope
 from tfraft.core.messages import InstallSnapshot, Message, Reply, address_in, sender_of
 from tfraft.node.counters import HasMetrics, Sample
 from tfraft.node.snapshots import send_piece
-from tfraft.ports import OnReply, PeerConnection, PeerFactory, SnapshotStore
+from tfraft.ports import OnReply, PeerConnection, PeerFactory, SnapshotStore, notify_when_gone
 
 REPLIES = get_args(Reply)
 
 
 class Peers:
-    """Sends messages to peers. `address_of` returns the address from the configuration; empty if unknown."""
+    """Sends messages to peers. `address_of` returns the address from the configuration; empty if unknown.
+
+    `on_gone` is called with a server whose process seems to have ended."""
 
     def __init__(
         self,
@@ -23,7 +25,9 @@ class Peers:
         address_of: Callable[[ServerId], str],
         snapshots: SnapshotStore | None,
         time: Callable[[], float],
+        on_gone: Callable[[ServerId], None],
     ) -> None:
+        self._on_gone = on_gone
         self._time = time
         self._connect = connect
         self._address_of = address_of
@@ -68,6 +72,7 @@ class Peers:
             if known is not None:
                 self._retired.append(known[1])
             known = self._peers[server] = address, self._connect(server, address)
+            notify_when_gone(known[1], partial(self._report_gone, server, address))
         return known[1]
 
     def samples(self) -> Iterator[Sample]:
@@ -84,6 +89,10 @@ class Peers:
         """Close all connections."""
         for peer in [*self._retired, *(peer for _, peer in self._peers.values())]:
             await peer.close()
+
+    def _report_gone(self, server: ServerId, address: str) -> None:
+        if self._open and self._peers[server][0] == address:  # A server that has moved is gone from its old address.
+            self._on_gone(server)
 
     def _send_one(self, server: ServerId, message: Message) -> None:
         if self._open:

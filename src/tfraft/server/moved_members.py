@@ -7,8 +7,9 @@ its cluster answers there, and not at its known address, messages go there until
 
 import asyncio
 import logging
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
@@ -20,7 +21,7 @@ from tfraft.core.requests import Answer, NodeRequest
 from tfraft.core.state import RaftState, Role
 from tfraft.errors import Unavailable
 from tfraft.node.counters import HasMetrics, Sample
-from tfraft.ports import PeerConnection, PeerFactory, partial_reads_of
+from tfraft.ports import PeerConnection, PeerFactory, notify_when_gone, partial_reads_of
 
 logger = logging.getLogger(__name__)
 
@@ -86,10 +87,20 @@ class _RedirectedPeer:
         self._connect = connect
         self._open_peers = open_peers
         self._connections: list[PeerConnection] = []
+        self._on_gone: Callable[[], None] | None = None
 
     def redirect_to(self, new_address: str) -> None:
         """Send to `new_address` from now on. Pending requests still get their answers."""
-        self._connections.append(self._connect(self.server_id, new_address))
+        connection = self._connect(self.server_id, new_address)
+        self._connections.append(connection)
+        notify_when_gone(connection, partial(self._report_gone, connection))
+
+    def notify_when_gone(self, on_gone: Callable[[], None]) -> None:
+        self._on_gone = on_gone
+
+    def _report_gone(self, connection: PeerConnection) -> None:
+        if self._on_gone is not None and connection is self._connections[-1]:
+            self._on_gone()
 
     def send(self, message: Message) -> None:
         self._connections[-1].send(message)

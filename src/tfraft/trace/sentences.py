@@ -7,6 +7,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.election import hears_leader, may_vote
 from tfraft.core.messages import PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from tfraft.core.state import RaftState, Role
+from tfraft.core.vacancy import better_rival, is_in_contest
 
 Sentence = tuple[str, str]
 """The text and the section. Either may be empty."""
@@ -18,6 +19,8 @@ def on_role(raft: RaftState, role_before: Role, term_before: int) -> Sentence:
     """Why the server has a new role or term; empty if it just remains a follower."""
     name, term = raft.server_id, raft.current_term
     match raft.role:
+        case Role.PRE_CANDIDATE if is_in_contest(raft):
+            return f"{name} finds its leader gone → requests pre-votes", "§9.6"
         case Role.PRE_CANDIDATE:
             return f"{name} election timeout → requests pre-votes", "§9.6"
         case Role.CANDIDATE:
@@ -39,6 +42,14 @@ def on_step_down(raft: RaftState, term_before: int) -> Sentence:
     if name not in raft.configuration:
         return f"{name} steps down: it is no longer in the cluster", "§4.2.2"
     return f"{name} steps down: no quorum for an election timeout, or its disk hangs", "§6.2"
+
+
+def on_leader_gone(raft: RaftState) -> Sentence:
+    """What a follower does when its leader is reported gone."""
+    fact = f"{raft.server_id} can no longer connect to its leader {raft.leader_id}"
+    if raft.config.lease_reads:
+        return f"{fact}, and waits only until the lease has ended", "§6.4.1"
+    return f"{fact}, and shortens its election timer", "§9.6"
 
 
 def on_new_leader(raft: RaftState) -> Sentence:
@@ -82,6 +93,8 @@ def on_pre_vote(raft: RaftState, request: PreVote, reply: PreVoteReply) -> Sente
         return f"{name} would not vote for {candidate}: its own term is already {raft.current_term}", "§3.3"
     if not raft.log.is_up_to_date(request.last_log_index, request.last_log_term):
         return on_refused_log(raft, request)
+    if rival := better_rival(raft, request):
+        return f"{name} would not vote for {candidate}: {rival} asks too, with a better log or a lower id", "§9.6"
     return f"{name} would not vote for {candidate}: it has no vote itself", "§3.8"
 
 

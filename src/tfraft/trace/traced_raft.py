@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Effects, Envelope
 from tfraft.core.messages import (
     AppendEntries,
@@ -96,6 +97,12 @@ class TracedRaft(Raft):
         self._step(action, sentence, message, sender_of(message), raft.server_id, with_state=ends_here)
         if not ends_here:
             self._report_role(role, term)
+
+    def server_gone(self, server: ServerId, now: float) -> None:
+        before = self.state.vacancy
+        super().server_gone(server, now)
+        if self.state.vacancy is not before:
+            self._step("LeaderGone", sentences.on_leader_gone(self.state))
 
     def saved(self, term: int, last_index: int) -> None:
         role, current_term = self.state.role, self.state.current_term

@@ -4,7 +4,7 @@ import { done, produce, report, require, secure, sentinelConnection, url } from 
 
 const { Queue, Worker } = require("bullmq");
 
-const connection = sentinelConnection || { url, socketTimeout: 12000, ...secure };
+const connection = sentinelConnection || { url, socketTimeout: 12000, retryStrategy: () => 50, ...secure };
 if (process.argv[2] === "work") {
   new Worker("bullmq", done, { connection }).on("error", report);
 } else {

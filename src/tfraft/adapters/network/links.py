@@ -6,7 +6,7 @@ same `Network`, and `link_faults` computes its effect on each link.
 
 import asyncio
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from math import prod
 from random import Random, SystemRandom
@@ -15,7 +15,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
 from tfraft.node.counters import HasMetrics, Sample
-from tfraft.ports import PeerConnection, PeerFactory, partial_reads_of
+from tfraft.ports import PeerConnection, PeerFactory, notify_when_gone, partial_reads_of
 from tfraft.record import record
 from tfraft.trace.step import Network
 
@@ -125,6 +125,13 @@ class _Link:
     @property
     def partial_reads(self) -> int:
         return partial_reads_of(self._connection)
+
+    def notify_when_gone(self, on_gone: Callable[[], None]) -> None:
+        def report_unless_blocked() -> None:
+            if not self._faults.blocked:  # A refusal would not get through a real partition either.
+                on_gone()
+
+        notify_when_gone(self._connection, report_unless_blocked)
 
     def samples(self) -> Iterable[Sample]:
         return self._connection.samples() if isinstance(self._connection, HasMetrics) else ()

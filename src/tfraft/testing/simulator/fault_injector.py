@@ -1,6 +1,7 @@
 """The nemesis: injects faults, often at the moments when they do the most harm, and repairs each after a while."""
 
 from collections.abc import Callable, Iterable, Mapping
+from itertools import product
 from typing import Final
 
 from tfraft.core.configuration import ServerId
@@ -24,6 +25,14 @@ TRIGGERED_FAULTS: Final = (
     FaultKind.STALL_DISK,
 )
 """The faults that can be triggered by events."""
+ENDING_FAULTS: Final = (FaultKind.CRASH, FaultKind.CRASH_MAJORITY, FaultKind.LOSE_DISK, FaultKind.DISK_ERROR)
+"""The faults that end the process of some servers."""
+TRUE_REPORTS: Final = 0.7
+FALSE_REPORTS: Final = 0.4
+"""The shares of these faults, and of all others, whose targets are reported gone (see `core/vacancy.py`)."""
+MISSING_REPORTS: Final = 0.15
+LATE_REPORTS: Final = 0.15
+"""The shares of the servers that get no such report, or get it up to two election timeouts late."""
 DURATION: Final = (0.3, 8.0)
 """The range of the duration of a fault, in election timeouts."""
 MAX_DURATION_S: Final = 4.0
@@ -117,6 +126,8 @@ class FaultInjector:
         self.injected.append((self._loop.now, fault))
         self._on_fault(fault)
         hosts = [self._hosts[target] for target in fault.targets]
+        if self._plan.has_whole_servers:
+            self._plan_reports(fault)
         match fault.kind:
             case FaultKind.CRASH | FaultKind.CRASH_MAJORITY | FaultKind.CRASH_ALL:
                 for host in hosts:
@@ -142,6 +153,26 @@ class FaultInjector:
                     self._repair_later(fault, host.step_clock, -step_s)
             case _:
                 self._inject_link_fault(fault)
+
+    # --- Reports that a server is gone ---
+
+    def _plan_reports(self, fault: PlannedFault) -> None:
+        """Sometimes tell the other servers that the targets of `fault` are gone, whether that is true or not."""
+        draw = self._streams.stream("reports", fault.kind)
+        if draw() >= (TRUE_REPORTS if fault.kind in ENDING_FAULTS else FALSE_REPORTS):
+            return
+        for host, target in product(self._hosts.values(), fault.targets):
+            if host.server_id == target or draw() < MISSING_REPORTS:
+                continue
+            if draw() < LATE_REPORTS:
+                delay_s = between(draw, 0.0, 2 * self._plan.config.election_timeout_s)
+            else:
+                delay_s = about(draw, 3 * self._plan.latency_s)
+            self._loop.call_later(delay_s, self._report, host, target)
+
+    def _report(self, host: SimulatedHost, target: ServerId) -> None:
+        if not self._stopped:
+            host.report_gone(target)
 
     # --- Faults at random times ---
 

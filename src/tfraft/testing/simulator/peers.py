@@ -28,13 +28,18 @@ HeardAnswers = dict[tuple[ServerId, NodeRequest], HeardAnswer]
 class Peer:
     """A connection to another node, for messages and questions. Client requests are sent by other means."""
 
-    __slots__ = ("_heard", "_network", "_source", "_target")
+    __slots__ = ("_heard", "_network", "_source", "_target", "on_gone")
 
     def __init__(self, network: SimulatedNetwork, source: ServerId, target: ServerId, heard: HeardAnswers) -> None:
         self._network = network
         self._heard = heard
         self._source = source
         self._target = target
+        self.on_gone: Callable[[], None] = lambda: None
+
+    def notify_when_gone(self, on_gone: Callable[[], None]) -> None:
+        """See `PeerConnection`. The fault injector makes the calls."""
+        self.on_gone = on_gone
 
     def send(self, message: Message) -> None:
         """Send `message` over the network."""

@@ -208,6 +208,8 @@ class SimulatedHost:
         self.awake_since = self._loop.now
         self._watch(self.node)
         self.node.start("the disk" if self.disk.repairing else "")
+        if self._plan.has_whole_servers and self.raft.current_term:
+            self.node.raft.lead_off()
         self._after_event(self, "start", ())
         if self._plan.long_command_every_s is not None or self._plan.has_drills:
             self.node.busy.start(lambda: self.processor_s)
@@ -420,6 +422,12 @@ class SimulatedHost:
         """Pass a request of another node to the node, if there is one."""
         if self.node is not None:
             self._run(self.life, "question", self.node.request, request, on_answer)
+
+    def report_gone(self, server: ServerId) -> None:
+        """Let the connection of the node to `server`, if it can have one, report that this server is gone."""
+        if self.node is not None and self.raft.address_of(server):
+            peer = cast(Peer, self.node.connection_to(server))
+            self._run(self.life, "gone", lambda _: peer.on_gone(), server)
 
     def call(self, kind: str, callback: Callback, *args: Any) -> None:
         """Run `callback`, which uses the node, as one of its events: delayed in a pause, ignored after a crash."""

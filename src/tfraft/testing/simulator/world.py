@@ -316,6 +316,7 @@ class World:
         """Run all checks after an event of a node."""
         raft = host.raft
         self.trace.event(self.loop.now, host.server_id, kind, raft.current_term, raft.log.last_index, raft.commit_index)
+        self.message_checker.observe(raft, kind, args)
         match kind:
             case "turn":
                 self.oracle.observe(raft)

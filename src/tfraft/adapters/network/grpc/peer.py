@@ -17,6 +17,7 @@ from grpc import StatusCode
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.connector import Connector
+from tfraft.adapters.network.gone_watch import GoneWatch
 from tfraft.adapters.network.grpc.channel import (
     BUSY_PING_TIMEOUT_MS,
     MAX_MESSAGE_BYTES,
@@ -44,6 +45,10 @@ _PAUSE_S: Final = 0.1
 """Minimum pause between two streams: a server may accept connections and still refuse streams."""
 _REFUSED_PAUSE_S: Final = 5.0
 """The pause after a refusal, which ends only when a setting is changed."""
+_QUICK_ATTEMPTS: Final = 2
+"""Streams without that pause after a stable one has ended. The first may still be given the broken connection."""
+_QUICK_FAILURE_S: Final = 1.0
+"""gRPC does not say why an attempt to connect has failed. One that fails sooner than this has not timed out."""
 _REFUSALS_OF_CALLS: Final = (
     StatusCode.FAILED_PRECONDITION,
     StatusCode.UNAUTHENTICATED,
@@ -108,6 +113,7 @@ class GrpcPeerConnection:
         """The channel for requests until the first Raft message is sent. Each channel connects on first use."""
         self._patient_requests = 0
         self._outbox = Outbox()
+        self._gone_watch = GoneWatch()
         self._wake = asyncio.Event()
         self._sender: asyncio.Task[None] | None = None
         self._is_unreachable = False
@@ -124,6 +130,10 @@ class GrpcPeerConnection:
         self._wake.set()
         if self._sender is None:
             self._sender = asyncio.create_task(self._keep_sending(), name=f"messages to {self.server_id}")
+
+    def notify_when_gone(self, on_gone: Callable[[], None]) -> None:
+        """See `PeerConnection`."""
+        self._gone_watch.on_gone = on_gone
 
     def samples(self) -> Iterable[Sample]:
         """The number of dropped messages."""
@@ -171,6 +181,7 @@ class GrpcPeerConnection:
     async def close(self) -> None:
         """Close the connection. `send` then does nothing, and open requests end with an unknown outcome."""
         self._closed = True
+        self._gone_watch.stop()
         self.refusal = ""
         if self._sender is not None:
             self._sender.cancel()
@@ -192,23 +203,40 @@ class GrpcPeerConnection:
     async def _keep_sending(self) -> None:
         """Open a stream to the server when there is a first message, and a new one whenever it ends."""
         await self._close_replaced_channel()
+        quick_attempts = 0
         while True:
             await self._wake.wait()
-            while not await self._connection.connect():
-                self._drop_all()
-                await self._connection.wait_for_retry()
-            self._is_unreachable = False
-            await self._send_until_it_ends()
+            await self._wait_until_connected()
+            was_accepted = await self._send_until_it_ends()
             if cancelled_from_outside():  # gRPC swallows a cancellation if the stream is refused meanwhile.
                 return
-            await asyncio.sleep(_REFUSED_PAUSE_S if self.refusal else _PAUSE_S)
+            if was_accepted and self._gone_watch.may_skip_pause():
+                quick_attempts = _QUICK_ATTEMPTS
+            if quick_attempts and not self.refusal:
+                quick_attempts -= 1
+            else:
+                await asyncio.sleep(_REFUSED_PAUSE_S if self.refusal else _PAUSE_S)
 
-    async def _send_until_it_ends(self) -> None:
+    async def _wait_until_connected(self) -> None:
+        loop = asyncio.get_running_loop()
+        began_at = loop.time()
+        while not await self._connection.connect():
+            self._drop_all()
+            if loop.time() - began_at < _QUICK_FAILURE_S:
+                self._gone_watch.note_refused()
+            await self._connection.wait_for_retry()
+        self._is_unreachable = False
+
+    async def _send_until_it_ends(self) -> bool:
+        """Send the messages over one stream. Returns whether the server had accepted it."""
+        was_accepted = False
         stream = self._connection.stub.exchange(metadata=self._metadata())
         stream.add_done_callback(lambda _: self._wake.set())
         try:
             await stream.read()
             self.refusal = ""
+            was_accepted = True
+            self._gone_watch.note_opened()
             while not stream.done():
                 if messages := self._outbox.take(_WRITE_BYTES):
                     await stream.write(pb.Batch(messages=messages))
@@ -219,6 +247,7 @@ class GrpcPeerConnection:
             pass
         if stream.done() and await stream.code() in _REFUSALS:
             self._refused(await stream.details())
+        return was_accepted
 
     def _refused(self, why: str) -> None:
         """Store and log the reason for a refusal, and drop messages until the next attempt."""

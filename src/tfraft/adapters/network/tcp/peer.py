@@ -10,12 +10,14 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
+from tfraft.adapters.network.gone_watch import GoneWatch
 from tfraft.adapters.network.outbox import Outbox, encode_once
 from tfraft.adapters.network.tcp.requester import FIRST_PAUSE_S, TcpRequester
 from tfraft.adapters.network.wire.identity import Claim
 from tfraft.backoff import Backoff
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
+from tfraft.errors import Unavailable
 from tfraft.node.counters import Sample
 
 logger = logging.getLogger(__name__)
@@ -38,6 +40,7 @@ class TcpPeerConnection(TcpRequester):
     ) -> None:
         super().__init__(server_id, address, claim, credentials)
         self._outbox = Outbox()
+        self._gone_watch = GoneWatch()
 
     def send(self, message: Message) -> None:
         """Send or queue `message`. It is dropped if the queue is full or the server is unreachable."""
@@ -62,13 +65,29 @@ class TcpPeerConnection(TcpRequester):
         """The number of dropped messages."""
         return self._outbox.samples(self.server_id)
 
+    def notify_when_gone(self, on_gone: Callable[[], None]) -> None:
+        """See `PeerConnection`."""
+        self._gone_watch.on_gone = on_gone
+
+    async def close(self) -> None:
+        """Close the connection. Open requests end with an unknown outcome, and no later ones are delivered."""
+        self._gone_watch.stop()
+        await super().close()
+
     async def _run(self) -> None:
         """Keep a link to the server, and reconnect when it ends."""
         backoff = Backoff(FIRST_PAUSE_S, _LONGEST_PAUSE_S)
         while True:
             if await self._connect():
                 backoff.reset()
+                if self._gone_watch.may_skip_pause():
+                    continue
+            elif isinstance(self.failure, ConnectionError | Unavailable):
+                self._gone_watch.note_refused()
             await self._pause(backoff.next_s())
+
+    def _on_link_opened(self) -> None:
+        self._gone_watch.note_opened()
 
     def _on_room(self) -> None:
         """Write queued messages as long as there is room."""

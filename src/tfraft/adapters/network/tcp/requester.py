@@ -182,6 +182,7 @@ class TcpRequester:
                 await link.welcomed
             self._link, self._is_pausing = link, False
             self.refusal, self.failure = "", None
+            self._on_link_opened()
             if link.is_open:
                 self._send_unsent(link)
             self._on_room()
@@ -210,6 +211,9 @@ class TcpRequester:
     def _end_unsent(self) -> None:
         for number in list(self._unsent):
             self._give_up(number)
+
+    def _on_link_opened(self) -> None:
+        """Called when the server has accepted a link."""
 
     def _on_room(self) -> None:
         """Called when the link can be written to."""

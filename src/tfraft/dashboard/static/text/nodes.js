@@ -66,11 +66,14 @@ function doing(node) {
       ];
     case "candidate":
       return [
-        `It had no leader for an election timeout, and requests votes: it ${shows(node, "votes") ? `has ${node.votes.length} of` : "needs"} ${quorum}.`,
+        `It has no leader, and requests votes: it ${shows(node, "votes") ? `has ${node.votes.length} of` : "needs"} ${quorum}.`,
         "§3.4",
       ];
     case "pre-candidate":
-      return ["It had no leader for an election timeout, and requests pre-votes before it increases its term.", "§9.6"];
+      return [
+        "It had no leader for an election timeout, or found that its leader's process has ended. It requests pre-votes before it increases its term.",
+        "§9.6",
+      ];
     case "down":
       return ["It is not running. It keeps the data on its disk, and continues from there.", "§3.8"];
     default:

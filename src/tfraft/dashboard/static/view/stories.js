@@ -10,7 +10,8 @@ import { byId, make } from "./dom.js";
 const EXPERIMENTS = [
   [
     "Stop the leader.",
-    "Choose it in the picture, then Kill. The first of the others whose election timer expires requests votes.",
+    "Choose it in the picture, then Kill. The first of the others whose election timer expires requests votes. " +
+      "Nodes in separate processes notice that their connections to the leader end, and shorten their timers.",
   ],
   [
     "Write without a majority.",

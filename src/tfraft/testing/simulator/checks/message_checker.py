@@ -5,6 +5,8 @@ the log of its sender matches the leader's up to the last entry of the request.
 """
 
 from collections.abc import Callable, Mapping
+from math import inf
+from typing import Final
 
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.messages import (
@@ -21,12 +23,14 @@ from tfraft.core.messages import (
     RequestVoteReply,
     TimeoutNow,
 )
-from tfraft.core.state import RaftState
+from tfraft.core.state import RaftState, Role
 from tfraft.testing.simulator.checks.oracle import Oracle
 from tfraft.testing.simulator.checks.quorum import is_quorum
 from tfraft.testing.simulator.disk import VirtualDisk
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation, listed
+
+ROUNDING_S: Final = 1e-9
 
 
 class MessageChecker:
@@ -54,6 +58,10 @@ class MessageChecker:
         self._oracle = oracle
         self._hosts = hosts
         self._time = time
+        self._heard_at: dict[ServerId, float] = {}
+        """When each server last heard a leader, on its own clock. Kept here, as a faulty server might forget it."""
+        self._reported_at: dict[ServerId, float] = {}
+        """When each server was first told since then that its leader is gone; infinity if it was not."""
         self._rounds: dict[tuple[int, int], float] = {}
         self._requests: dict[tuple[int, int], int] = {}
         """The term of the last entry of each request, by the leader's term and the entry's index."""
@@ -106,12 +114,32 @@ class MessageChecker:
                 return
         if granted:
             self._check_granted_vote(raft, message)
-            heard_s = raft.now - raft.leader_heard_at
-            if protects_leader and heard_s < raft.config.election_timeout_s:
-                raise Violation(
-                    "a server with a leader ignores vote requests",
-                    f"{raft.server_id}, which heard from a leader {heard_s:.3f} s ago, grants {message} (§4.2.3)",
-                )
+            if protects_leader:
+                self._check_leader_is_lost(raft, f"grants {message}")
+
+    # --- The promise not to replace a leader ---
+
+    def observe(self, raft: RaftState, kind: str, args: tuple[object, ...]) -> None:
+        """Record contacts with leaders after each event. Raise Violation if the server asks for pre-votes too early."""
+        server = raft.server_id
+        if kind == "start" or raft.leader_heard_at > self._heard_at[server]:
+            self._heard_at[server] = raft.leader_heard_at
+            self._reported_at[server] = inf
+        if kind == "gone" and args == (raft.leader_id,):
+            self._reported_at[server] = min(self._reported_at[server], raft.now)
+        if raft.role is Role.PRE_CANDIDATE:
+            self._check_leader_is_lost(raft, "requests pre-votes")
+
+    def _check_leader_is_lost(self, raft: RaftState, action: str) -> None:
+        """An election timeout has passed since the last contact. Only without leases, a report can end that sooner."""
+        heard_s = raft.now - self._heard_at[raft.server_id]
+        if heard_s + ROUNDING_S >= raft.config.election_timeout_s:
+            return
+        facts = f"{raft.server_id}, which heard from a leader {heard_s:.3f} s ago, {action}"
+        if raft.now <= self._reported_at[raft.server_id]:
+            raise Violation("a server with a leader ignores vote requests", f"{facts} (§4.2.3)")
+        if raft.config.lease_reads:
+            raise Violation("a lease is waited out", f"{facts} after a report that the leader is gone (§6.4.1)")
 
     # --- Messages by type ---
 

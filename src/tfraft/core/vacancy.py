@@ -1,0 +1,80 @@
+"""An election without the timeout, when the network reports that the leader is gone. An addition to the dissertation.
+
+When a process ends, its machine closes its connections and refuses new ones. A follower that sees this asks its leader
+for a heartbeat. If none arrives within a short grace period, the leadership is *vacant* for this follower: it starts
+PreVote (§9.6), and no longer refuses other servers on behalf of its leader (§4.2.3). With leases, it first keeps its
+promise not to vote for an election timeout (§6.4.1).
+
+A report may be wrong. Then the heartbeat cancels it. If the heartbeat is late, the servers that still hear the leader
+refuse the pre-vote, and no term changes. Without PreVote there would be no such protection, so reports are ignored.
+
+All followers get the report at the same moment, so no random timeout separates them. Instead, each supports only the
+best server that it knows of, including itself: the one with the most up-to-date log, and among equals the one with the
+lowest id. This *contest* lasts for one election timeout, since the best server may be unable to reach a majority.
+"""
+
+from math import inf
+from typing import Final
+
+from tfraft.core.configuration import ServerId
+from tfraft.core.messages import PreVote
+from tfraft.core.reads import ping_leader
+from tfraft.core.roles import become_follower, pre_vote_of
+from tfraft.core.state import RaftState, Role, Vacancy
+
+GRACE_TIMEOUTS: Final = 0.01
+"""The time in which a leader can disprove a report, in election timeouts: 5 ms by default."""
+
+
+def on_server_gone(raft: RaftState, server: ServerId) -> None:
+    """If `server` is our leader, ask it for a heartbeat, and let the election timer expire soon."""
+    is_our_leader = raft.role is Role.FOLLOWER and server == raft.leader_id
+    if not is_our_leader or not raft.config.pre_vote or raft.vacancy is not None:
+        return
+    timeout_s = raft.config.election_timeout_s
+    begins_at = raft.now + GRACE_TIMEOUTS * timeout_s
+    if raft.config.lease_reads:
+        begins_at = max(begins_at, raft.leader_heard_at + timeout_s)
+    raft.vacancy = Vacancy(raft.current_term, begins_at)
+    raft.election_deadline = begins_at
+    raft.leader_busy_until = -inf
+    ping_leader(raft)  # The leader confirms a read index with a round of heartbeats.
+
+
+def leader_is_gone(raft: RaftState) -> bool:
+    """Whether our last leader was reported gone, and its time to disprove that is over."""
+    return raft.vacancy is not None and raft.now >= raft.vacancy.begins_at
+
+
+def is_in_contest(raft: RaftState) -> bool:
+    """Whether this is the first attempt to replace a leader that is gone."""
+    vacancy = raft.vacancy
+    if vacancy is None or vacancy.term != raft.current_term:
+        return False
+    return vacancy.begins_at <= raft.now < vacancy.begins_at + raft.config.election_timeout_s
+
+
+def better_rival(raft: RaftState, request: PreVote) -> ServerId | None:
+    """The server that we prefer to the sender of `request` in a contest, possibly this one; otherwise None."""
+    if raft.vacancy is None or not is_in_contest(raft) or request.term != raft.current_term + 1:
+        return None
+    best = pre_vote_of(raft) if raft.role is Role.PRE_CANDIDATE else raft.vacancy.favourite
+    return best.candidate_id if best is not None and rank_of(best) < rank_of(request) else None
+
+
+def rank_of(request: PreVote) -> tuple[int, int, ServerId]:
+    """The place of a server in a contest; the lowest is the best."""
+    return -request.last_log_term, -request.last_log_index, request.candidate_id
+
+
+def take_side(raft: RaftState, request: PreVote, granted: bool) -> None:
+    """In a contest, give up our own attempt for a server that gets our pre-vote, or ask a worse one for its own."""
+    if raft.vacancy is None or not is_in_contest(raft):
+        return
+    if granted:
+        raft.vacancy.favourite = request
+        become_follower(raft, raft.current_term)
+        raft.reset_election_timer()
+    elif better_rival(raft, request) == raft.server_id:
+        # It may have refused our first request, because it got its report later than we did.
+        raft.messages.append((request.candidate_id, pre_vote_of(raft)))
