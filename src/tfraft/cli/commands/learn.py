@@ -130,7 +130,7 @@ TimeLimit = Annotated[
 ]
 MemoryLimit = Annotated[int, _option("--memory-limit", "MB", "For grade: memory for each submission.")]
 Solution = Annotated[
-    str | None, _option("--solution", "PATH", "For grade: a correct submission, which must get 100 before the class.")
+    str | None, _option("--solution", "SOURCE", "For grade: a correct submission, which must get 100 before the class.")
 ]
 RequireShown = Annotated[
     bool, _option("--require-log-and-vote", None, "For grade node: give 0 to a node that does not show both.")
