@@ -41,6 +41,8 @@ OTHER_CLUSTER = "this is a server of cluster"
 """The start of the reason with which a server refuses a call that is meant for another cluster."""
 REQUIRES_ROLE = "this requires the role"
 """The start of the reason with which it refuses a user who may not make the call."""
+TOO_LATE_TO_BEGIN = "the server is overloaded, and could not begin the request in time"
+"""The start of the reason with which it refuses a request whose caller is about to give up."""
 OVERTAKEN = "a later request of the session has been executed"
 """The reason with which it refuses a write that is `in_order`, and comes too late."""
 REFUSAL_REPLIES = (

@@ -4,7 +4,7 @@ from typing import Final
 
 __version__ = "0.4.0"
 
-CLUSTER_VERSION: Final = 5
+CLUSTER_VERSION: Final = 6
 """The newest cluster version that changes existing behaviour (see `node/service/cluster_version.py`). A version that
 only adds commands needs no change here: it follows from their `since`. docs/reference/versions.md lists them all."""
 
@@ -41,3 +41,6 @@ CHAINS_SINCE: Final = 4
 
 ABANDONED_DELIVERIES_SINCE: Final = 5
 """Items that were taken for a client are put back when a server gives them up, instead of after a fixed time."""
+
+TIME_SLICES_SINCE: Final = 6
+"""The leader cuts a batch of Redis clients short when its scripts take long, also between calls of methods."""

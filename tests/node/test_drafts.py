@@ -24,6 +24,7 @@ from tfraft.node.service.scripts import ScriptServer
 from tfraft.node.settings import NodeSettings
 from tfraft.store import Store, codec
 from tfraft.store.envelope import CommandEnvelope
+from tfraft.store.transactions import transaction
 
 pytestmark = pytest.mark.lua
 
@@ -290,15 +291,12 @@ def test_scripts_in_overlapping_rounds_get_the_replies_of_their_commands(seed):
         assert answer.response.split()[0] == store.apply(command).split()[0]
 
 
-def test_endless_scripts_among_the_reads_of_one_turn_share_a_time_limit():
+def test_endless_scripts_of_one_read_share_a_time_limit():
     lab = Lab(settings=NodeSettings(script_time_limit_s=1.0)).lead()
     lab.node.service.scripts.runner.clock = count(0.0, 0.01).__next__
-    for read_round, scripts in enumerate((10, 1), 1):
-        for _ in range(scripts):
-            lab.node.request(ClientQuery(encoded("EVAL_RO", "while true do end", 0)), lab.answers.append)
-        lab.loop.run()
-        lab.receive(AppendEntriesReply(1, "b", True, match_index=1, read_round=read_round))
-    assert [reply.split()[0] for reply in outcomes(lab)] == [b"-ERR"] * 3 + [b"-BUSY"] * 7 + [b"-ERR"]
+    lab.ask(ClientQuery(codec.encode(transaction([], [encoded("EVAL_RO", "while true do end", 0)] * 10))))
+    lab.receive(AppendEntriesReply(1, "b", True, match_index=1, read_round=1))
+    assert [line.split()[0] for line in outcomes(lab)[0].splitlines()[1:]] == [b"-ERR"] * 3 + [b"-BUSY"] * 7
 
 
 def test_a_time_to_live_behind_a_slow_script_starts_after_it(monkeypatch):

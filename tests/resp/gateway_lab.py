@@ -17,7 +17,6 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientCall, 
 from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
 from tfraft.resp.gateway.gateway import NodeGateway
-from tfraft.resp.gateway.write_session import NUMBER_STEP
 from tfraft.store import codec
 from tfraft.store.transactions import apart
 
@@ -181,10 +180,9 @@ class Follower:
         return ClientBatch(tuple(map(as_asked, await self.sent(leader, number))))
 
     async def numbers(self, leader: str, number: int = 0) -> list[tuple[int, int]]:
-        """The writes in a batch, each with the lowest unanswered one, counted from 1 in the order of their numbers."""
+        """The writes in a batch, by their numbers, each with the lowest unanswered one."""
         sent = [one for one in await self.sent(leader, number) if isinstance(one, ClientRequest)]
-        numbers = [(one.sequence_num, one.lowest_unanswered) for one in sent if one.client_id == OWN_SESSION]
-        return [(own // NUMBER_STEP + 1, lowest // NUMBER_STEP + 1) for own, lowest in numbers]
+        return [(one.sequence_num, one.lowest_unanswered) for one in sent if one.client_id == OWN_SESSION]
 
     async def sent(self, leader: str, number: int) -> tuple[ClientCall, ...]:
         """The requests in a batch as they were sent."""

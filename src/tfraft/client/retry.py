@@ -32,6 +32,7 @@ from tfraft.errors import (
     AFTER_WRITES,
     OVERTAKEN,
     REFUSAL_REPLIES,
+    TOO_LATE_TO_BEGIN,
     CommandError,
     ExecutionFailed,
     OutcomeUnknown,
@@ -166,6 +167,11 @@ def is_session_full(answer: Answer) -> bool:
 def is_overtaken(answer: Answer) -> bool:
     """Whether a write `in_order` came after a later one. No such attempt has been executed, or ever will be."""
     return answer.status is AnswerStatus.REFUSED and answer.reason == OVERTAKEN
+
+
+def is_late(answer: Answer) -> bool:
+    """Whether a request was refused because it could not begin within its timeout."""
+    return answer.status is AnswerStatus.OVERLOADED and answer.reason.startswith(TOO_LATE_TO_BEGIN)
 
 
 def needs_new_number(answer: Answer) -> bool:

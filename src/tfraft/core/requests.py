@@ -60,13 +60,16 @@ class ClientRequest:
     With the `client_id` of a session, a command is applied only once, even if it is sent several times with the same
     `sequence_num`; each time, the response is that of the first execution (§6.3). `lowest_unanswered` promises that
     lower numbers will not be sent again, so that their responses can be deleted. Without a session (0), a command is
-    applied each time it is sent. With `in_order`, it is refused once a higher number has been applied."""
+    applied each time it is sent. With `in_order`, it is refused once a higher number has been applied.
+
+    `timeout_s` is how long the caller still waits, or 0. An overloaded leader refuses what it cannot begin by then."""
 
     command: bytes
     client_id: int = 0
     sequence_num: int = 0
     lowest_unanswered: int = 0
     in_order: bool = False
+    timeout_s: float = field(default=0.0, compare=False, repr=False)
 
 
 class Consistency(IntEnum):
@@ -96,12 +99,13 @@ class ClientQuery:
     """Query the state machine without changing it.
 
     By default, the result includes every write that was answered before the query was sent (§6.4); `consistency` can
-    relax this. `max_staleness_s` is only used with STALE."""
+    relax this. `max_staleness_s` is only used with STALE. For `timeout_s`, see `ClientRequest`."""
 
     query: bytes
     consistency: Consistency = Consistency.LINEARIZABLE
     max_staleness_s: float = 0.0
     witness: Witness | None = None
+    timeout_s: float = field(default=0.0, compare=False, repr=False)
 
 
 ClientCall = RegisterClient | ClientRequest | ClientQuery
@@ -181,3 +185,10 @@ class TransferLeadership:
 MembershipChange = AddServer | RemoveServer | UpdateServer | ChangeServers
 NodeRequest = ClientCall | ClientBatch | PubSub | MembershipChange | TransferLeadership
 """A request from a client or an operator, which gets one `Answer`."""
+
+
+def states_timeout(request: NodeRequest) -> bool:
+    """Whether `request`, or the first one of a batch, says how long its caller waits."""
+    if isinstance(request, ClientBatch) and request.requests:
+        request = request.requests[0]
+    return isinstance(request, ClientRequest | ClientQuery) and request.timeout_s > 0

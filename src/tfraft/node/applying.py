@@ -43,6 +43,8 @@ _AT_A_LEADER: Final = (Consistency.LINEARIZABLE, Consistency.LEASE)
 
 
 QueryWithCallback = tuple[bytes, OnAnswer]
+ReadTimeout = tuple[float, float] | None
+"""When a read arrived, and how long its caller waits from then on; None if it has not said."""
 
 
 @record
@@ -55,12 +57,14 @@ class Read:
     query: bytes | None
     on_answer: OnAnswer
     timely: bool = False
+    timeout: ReadTimeout = None
 
     @classmethod
-    def of(cls, request: ClientQuery, on_answer: OnAnswer) -> "Read":
+    def of(cls, request: ClientQuery, on_answer: OnAnswer, now: float = 0.0) -> "Read":
         """The read for a client's request. It is timely if only the leader may answer it, as the leader's clock is
         decisive."""
-        return cls(request.query, on_answer, request.consistency in _AT_A_LEADER)
+        timeout = (now, request.timeout_s) if request.timeout_s else None
+        return cls(request.query, on_answer, request.consistency in _AT_A_LEADER, timeout)
 
     def __call__(self, answer: Answer) -> None:
         self.on_answer(answer)
@@ -99,6 +103,16 @@ class DurationLog:
         """Log the command in the data of a log entry."""
 
 
+class ReadHolder:
+    """May let confirmed reads wait, while it `is_active`. This one never does."""
+
+    is_active = False
+
+    def holds(self, query: bytes, on_answer: OnAnswer, timeout: ReadTimeout, execute: Callable[[int], None]) -> bool:
+        """Whether it takes over the read. It then refuses it, or calls `execute` with the last applied index."""
+        return False
+
+
 class Applier:
     """Adds timestamps to the requests of clients, and executes them once they are committed.
 
@@ -112,8 +126,10 @@ class Applier:
         request: Callable[[ClientRequest, OnAnswer], None],
         loop: Scheduler,
         slow_log: DurationLog,
+        holder: ReadHolder,
     ) -> None:
         self._slow_log = slow_log
+        self._holder = holder
         self.fingerprints = Fingerprints(sessions, loop, settings.mark_every)
         self._clock = clock
         self._times = Histogram()
@@ -192,7 +208,9 @@ class Applier:
             elif read.query is None:
                 read(DONE)
             else:
-                self._answer_each([(read.query, read.on_answer)], now_ms, index, may_wait=read.timely)
+                self._answer_each(
+                    [(read.query, read.on_answer)], now_ms, index, may_wait=read.timely, timeout=read.timeout
+                )
 
     def _on_time_advanced(self, reads: list[QueryWithCallback], answer: Answer) -> None:
         """Answer the reads that have waited for an empty entry. It is the last one that was applied."""
@@ -202,14 +220,27 @@ class Applier:
             for _, on_answer in reads:
                 on_answer(answer)
 
-    def _answer_each(self, reads: list[QueryWithCallback], now_ms: int, index: int, *, may_wait: bool = True) -> None:
+    def _answer_each(
+        self,
+        reads: list[QueryWithCallback],
+        now_ms: int,
+        index: int,
+        *,
+        may_wait: bool = True,
+        timeout: ReadTimeout = None,
+    ) -> None:
         """Answer these reads; if they `may_wait`, once log time is as good as `now_ms`. If the state machine raises an
         exception, its state is unchanged, and the node continues."""
         query_at = self._sessions.query_at if may_wait else self._sessions.query_locally
         threshold_s, began = self._slow_log.threshold_s, perf_counter()
         early: list[QueryWithCallback] = []
         has_large = False
+        holder = self._holder
         for query, on_answer in reads:
+            if holder.is_active:
+                execute = partial(self._answer_each, [(query, on_answer)], now_ms, may_wait=may_wait)
+                if holder.holds(query, on_answer, timeout, execute):
+                    continue
             if has_large and _is_discarded(on_answer):
                 continue
             if type(on_answer) is Postponable and on_answer.is_full():

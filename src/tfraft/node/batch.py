@@ -79,6 +79,11 @@ class AnswerCollector:
         self._on_answer = on_answer
         self._finish_if_complete()
 
+    @property
+    def sender(self) -> object:
+        """See `sender_of`."""
+        return self
+
     def add(self, position: int, answer: Answer) -> None:
         """Add the answer to the request at `position`."""
         is_too_much = self._bytes and self._bytes + len(answer.response) > MAX_ANSWERS_BYTES

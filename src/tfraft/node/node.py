@@ -146,7 +146,9 @@ class RaftNode:
         self._pace = LogPace(self.raft.state, loop)
         self._compaction = None if snapshots is None else self._create_compaction(snapshots, settings)
         self.service = service_for(self._parts(settings, work_clock or WorkClock()), equipment or Equipment())
-        self._applier = Applier(machine, settings, self._clock, self.request, loop, self.service.slow_log)
+        self._applier = Applier(
+            machine, settings, self._clock, self.request, loop, self.service.slow_log, self.service.slow_reads
+        )
         parts = state, machine.machine, self._peers, self._applier, self.service, self._compaction
         self.counters = Counters(loop.time, *parts, *metrics)
 
@@ -310,8 +312,8 @@ class RaftNode:
                         consistency = Consistency.FOLLOWER
                     if consistency is _STALE and self._stale_reads.holds(request, on_answer):
                         return
-                    read = Read.of(request, on_answer)
-                    self.raft.query(read, self._loop.time(), consistency, max_staleness_s, witness)
+                    now = self._loop.time()
+                    self.raft.query(Read.of(request, on_answer, now), now, consistency, max_staleness_s, witness)
                 case ClientBatch():
                     self.batches.request_all(request, self.request, on_answer)
                 case RegisterClient():

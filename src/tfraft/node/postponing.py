@@ -22,14 +22,15 @@ POSTPONED: Final = Answer(AnswerStatus.NOT_LEADER, reason="earlier replies have 
 class Postponable:
     """The callback of a read, or of a batch of reads, that accepts `POSTPONED` while `is_full` returns true."""
 
-    __slots__ = ("_on_answer", "is_full")
+    __slots__ = ("func", "is_full")
 
     def __init__(self, on_answer: OnAnswer, is_full: Callable[[], bool]) -> None:
-        self._on_answer = on_answer
+        self.func = on_answer
+        """Named as in `functools.partial`, for `sender_of`."""
         self.is_full = is_full
 
     def __call__(self, answer: Answer) -> None:
-        self._on_answer(answer)
+        self.func(answer)
 
 
 def only_reads(request: NodeRequest) -> bool:

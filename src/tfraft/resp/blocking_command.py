@@ -86,6 +86,7 @@ class BlockingCommand:
         self._ticket = ticket
         self._at_most_once = once
         self._slot = client.slot()
+        self.sender = self._slot.sender
         self._timer: asyncio.TimerHandle | None = None
         self._attempts = 0
         """How often the command was sent in a TF.BLOCK; 0 before cluster version 3."""

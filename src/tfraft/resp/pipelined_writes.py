@@ -34,11 +34,12 @@ _MAX_ARGS: Final = 20
 ORDINARY_WRITES: Final[dict[_Shape, str]] = {
     (name, count + 1): command.name
     for name, command in COMMANDS.items()
-    if command.writes and not (command.is_read or command.wait or "runs_lua" in command.flags) and b" " not in name
+    if command.writes and not (command.is_read or command.wait or command.needs_draft) and b" " not in name
     for count in range(command.min_args, _MAX_ARGS + 1)
     if command.takes(count) and (not command.in_resp2 or count < command.in_resp2_from)
 }
-"""The names of the writes that a run can contain. Those with more arguments are executed alone."""
+"""The names of the writes that a run can contain. Those with more arguments are executed alone, and so are
+scripts: the leader may cut a batch short before each of them."""
 RETURNING_SHAPES: Final = {
     shape: COUNTERS[name] for shape, name in ORDINARY_WRITES.items() if name in COUNTERS and shape != (b"SET", 3)
 }

@@ -26,6 +26,7 @@ from itertools import dropwhile
 from time import perf_counter
 from typing import Final
 
+from tfraft.adapters.network.reply_budget import LARGE_REPLY_BYTES
 from tfraft.client.sending.reading_scripts import is_refused_write
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.ports import OnAnswer
@@ -82,6 +83,7 @@ class ReplyQueue:
         "open_reads",
         "open_writes",
         "pending",
+        "postpones",
         "published_bytes",
         "read_index",
         "read_window",
@@ -99,6 +101,8 @@ class ReplyQueue:
         self.statistics = statistics
         self.on_change = on_change
         self.on_drop = on_change
+        self.postpones: Callable[[ReplySlot, int], bool] = lambda read, size_bytes: False
+        """Whether a read with a reply of this size is repeated later, for lack of memory (see `reply_budget`)."""
         self.dropped: set[ReplySlot] = set()
         """The first slot that was dropped, and those behind it."""
         self.waiting: ReplySlot | None = None
@@ -266,6 +270,11 @@ class ReplySlot:
         return self._queue.has_left
 
     @property
+    def sender(self) -> object:
+        """What identifies the connection (see `sender_of`)."""
+        return self._queue
+
+    @property
     def is_discarded(self) -> bool:
         """Whether this open slot was removed with all others. A leader then skips its read (see `node/applying.py`)."""
         return not self._queue.slots
@@ -304,6 +313,8 @@ class ReplySlot:
     def on_read(self, answer: Answer) -> None:
         """Handle the answer to a read that was counted as open."""
         queue = self._queue
+        if len(answer.response) >= LARGE_REPLY_BYTES and self._is_postponed(answer):
+            return
         reads = queue.open_reads
         if not reads or reads[0] is not self or answer.status is not _OK or answer.index < queue.read_index:
             queue.hold(self, answer)
@@ -313,6 +324,16 @@ class ReplySlot:
         self.fill(answer.response)
         if queue.held or (not reads and queue.slots):
             queue.release_reads()
+
+    def _is_postponed(self, answer: Answer) -> bool:
+        """A script is not postponed, since it might write when it is repeated."""
+        return (
+            bool(self.query) and self.command not in _SCRIPT_CALLS and self._queue.postpones(self, len(answer.response))
+        )
+
+    def on_repeated_read(self, answer: Answer) -> None:
+        """Like `on_read`, for a read that was postponed."""
+        self._queue.hold(self, answer)
 
     def on_script_read(self, answer: Answer) -> None:
         """Like `on_read`, for a script that only seems to read. It is repeated as a write if the leader refuses it."""

@@ -69,6 +69,11 @@ def replies_in(reply: bytes) -> list[bytes]:
     return codec.decode(reply)
 
 
+def is_marked_command(parts: list[bytes]) -> bool:
+    """Whether the parts of a TF.EACH are a lone command with its TF.CLIENT."""
+    return len(parts) == 2 and b"TF.CLIENT" in parts[0][:12]
+
+
 def cut_short(parts: list[bytes], count: int, reply_bytes: int) -> bytes:
     """A TF.EACH that executes only the first `count` of `parts`, and whose reply has at least `reply_bytes`.
 
@@ -76,6 +81,11 @@ def cut_short(parts: list[bytes], count: int, reply_bytes: int) -> bytes:
     even if some are `LEFT_OUT`."""
     refusals = [codec.encode([b"TF.REFUSE", _CUT_OFF])] * (2 * (len(parts) - count) - 1)
     return together([*parts[:count], *refusals, codec.encode([b"TF.REFUSE", bytes(reply_bytes)])])
+
+
+def replies_after_cut(count: int, reply_bytes: int) -> list[bytes]:
+    """What `cut_short` makes a TF.EACH reply in place of its last `count` parts."""
+    return [b"-%b\r\n" % _CUT_OFF] * (2 * count - 1) + [b"-%b\r\n" % bytes(reply_bytes)]
 
 
 def count_before_cut(replies: list[bytes], count: int) -> int:

@@ -11,10 +11,8 @@ from tests.support.recorder import eventually, run, run_virtually
 from tfraft import TcpCluster
 from tfraft.client.sending.session import IDLE_S, MAX_UNANSWERED
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, RegisterClient
-from tfraft.resp.gateway.leader_queue import BATCH_REQUESTS
-from tfraft.resp.gateway.write_session import NUMBER_STEP, STORED_BYTES, PendingRequest, WriteSession
+from tfraft.resp.gateway.write_session import STORED_BYTES, PendingRequest, WriteSession
 
-SECOND = 1 + NUMBER_STEP
 OK = Answer(AnswerStatus.OK)
 FULL = Answer(AnswerStatus.REFUSED, reason="3 responses of 1048576 bytes are stored for the session")
 
@@ -61,11 +59,11 @@ def test_the_lowest_unanswered_number_increases_only_without_a_request_in_progre
     session = OpenedSession().session
     second = write(b"b")
     first = session.request_for(write(b"a"))
-    assert session.request_for(second) == ClientRequest(b"b", 5, SECOND, 1, in_order=True)
+    assert session.request_for(second) == ClientRequest(b"b", 5, 2, 1, in_order=True)
     session.answered(first)
-    assert session.request_for(write(b"c")) == ClientRequest(b"c", 5, SECOND + NUMBER_STEP, 1, in_order=True)
+    assert session.request_for(write(b"c")) == ClientRequest(b"c", 5, 3, 1, in_order=True)
     session.renew()
-    assert session.request_for(second) == ClientRequest(b"b", 5, SECOND, SECOND, in_order=True)
+    assert session.request_for(second) == ClientRequest(b"b", 5, 2, 2, in_order=True)
 
 
 def test_a_session_pauses_before_too_many_responses_are_stored():
@@ -75,7 +73,7 @@ def test_a_session_pauses_before_too_many_responses_are_stored():
     for request in numbered:
         session.answered(request)
     assert session.renew()
-    assert session.request_for(write(b"")).lowest_unanswered == MAX_UNANSWERED * NUMBER_STEP + 1
+    assert session.request_for(write(b"")).lowest_unanswered == MAX_UNANSWERED + 1
     assert not session.must_pause
 
 
@@ -83,10 +81,6 @@ def test_a_session_pauses_before_the_stored_responses_are_too_large():
     session = OpenedSession().session
     session.answered(session.request_for(write(b"a")), bytes(STORED_BYTES))
     assert session.must_pause
-
-
-def test_each_command_of_a_batch_can_get_a_number_before_the_next_write():
-    assert BATCH_REQUESTS <= NUMBER_STEP
 
 
 def test_an_expired_session_is_replaced():

@@ -641,12 +641,15 @@ class ClientRequest(_message.Message):
     SEQUENCE_NUM_FIELD_NUMBER: _builtins.int
     LOWEST_UNANSWERED_FIELD_NUMBER: _builtins.int
     IN_ORDER_FIELD_NUMBER: _builtins.int
+    TIMEOUT_S_FIELD_NUMBER: _builtins.int
     command: _builtins.bytes
     client_id: _builtins.int
     sequence_num: _builtins.int
     lowest_unanswered: _builtins.int
     in_order: _builtins.bool
     """refuse it once a higher number has been applied; ignored before cluster version 4"""
+    timeout_s: _builtins.float
+    """how long the caller still waits, or 0; what cannot begin by then is refused as OVERLOADED"""
     def __init__(
         self,
         *,
@@ -655,10 +658,11 @@ class ClientRequest(_message.Message):
         sequence_num: _builtins.int = ...,
         lowest_unanswered: _builtins.int = ...,
         in_order: _builtins.bool = ...,
+        timeout_s: _builtins.float = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["client_id", b"client_id", "command", b"command", "in_order", b"in_order", "lowest_unanswered", b"lowest_unanswered", "sequence_num", b"sequence_num"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["client_id", b"client_id", "command", b"command", "in_order", b"in_order", "lowest_unanswered", b"lowest_unanswered", "sequence_num", b"sequence_num", "timeout_s", b"timeout_s"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -672,9 +676,12 @@ class ClientQuery(_message.Message):
     CONSISTENCY_FIELD_NUMBER: _builtins.int
     MAX_STALENESS_S_FIELD_NUMBER: _builtins.int
     WITNESS_FIELD_NUMBER: _builtins.int
+    TIMEOUT_S_FIELD_NUMBER: _builtins.int
     query: _builtins.bytes
     consistency: Global___Consistency.ValueType
     max_staleness_s: _builtins.float
+    timeout_s: _builtins.float
+    """as in ClientRequest"""
     @_builtins.property
     def witness(self) -> Global___Witness: ...
     def __init__(
@@ -684,10 +691,11 @@ class ClientQuery(_message.Message):
         consistency: Global___Consistency.ValueType = ...,
         max_staleness_s: _builtins.float = ...,
         witness: Global___Witness | None = ...,
+        timeout_s: _builtins.float = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["witness", b"witness"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["consistency", b"consistency", "max_staleness_s", b"max_staleness_s", "query", b"query", "witness", b"witness"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["consistency", b"consistency", "max_staleness_s", b"max_staleness_s", "query", b"query", "timeout_s", b"timeout_s", "witness", b"witness"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

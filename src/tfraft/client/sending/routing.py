@@ -1,14 +1,7 @@
-"""ClusterClient: sends each request to the leader, and follows changes of the leader (§6.2).
-
-**Routing.** A request is sent to the server that is believed to be the leader. A server that is not the leader names
-the one it knows. If no leader is known, the servers are asked in turn, with growing pauses (`leader_search.py`). Reads
-that any server may answer are distributed over all servers.
+"""ClusterClient: the writes and reads of a client. `router.py` takes each request to the leader.
 
 **Retries.** Every write is sent in a session (`session_writes.py`), so that it is executed only once even if it is sent
 repeatedly (§6.3). `retry.py` says what happens after each kind of answer.
-
-**Slow servers.** Each copy of a read is executed, however long that takes. So a read stays with a leader that was
-announced (`believe`) until another one is, and no server gets a third copy of a read that it has not answered.
 
 **Another cluster.** After `follow`, no request of an earlier session is sent: a restored cluster may have given its
 number to another client, and may have forgotten what it executed. Such requests end as with SESSION_EXPIRED. A write
@@ -18,7 +11,6 @@ that depends on what the old cluster said has a `Guard`, which refuses to send i
 import asyncio
 import os
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from random import Random, SystemRandom
 from typing import Any, Final, Self
@@ -27,25 +19,20 @@ from weakref import WeakValueDictionary
 from tfraft.client.encoded_command import EncodedCommand, prepare
 from tfraft.client.retry import (
     DEFINITE,
-    NO_ANSWER,
-    REPLACED,
-    RequestOutcome,
     Result,
-    answered_anywhere,
-    combined_answer,
-    is_read,
-    may_retry,
-    needs_new_number,
     own_answers,
     result_of_read,
     result_or_raise,
 )
+from tfraft.client.sending.attempts import (
+    runs_script,
+)
 from tfraft.client.sending.combined_writes import send_batch
 from tfraft.client.sending.combining import Batch, Combiner, Outcomes
-from tfraft.client.sending.leader_search import MIN_ATTEMPT_S, Deadline, LeaderSearch, ReadRotation, is_foreign
-from tfraft.client.sending.leavable_peer import LeavablePeer, leavable
+from tfraft.client.sending.leader_search import Deadline, is_foreign
 from tfraft.client.sending.reading_scripts import ReadingScripts
 from tfraft.client.sending.retry_unknown import Retries
+from tfraft.client.sending.router import Router
 from tfraft.client.sending.session import ClientSession, SessionLanes
 from tfraft.client.sending.session_writes import SessionWrites
 from tfraft.client.sending.write import Guard, Make, Revise, Write
@@ -54,7 +41,6 @@ from tfraft.core.requests import (
     Answer,
     AnswerStatus,
     ClientBatch,
-    ClientCall,
     ClientQuery,
     ClientRequest,
     Consistency,
@@ -63,7 +49,7 @@ from tfraft.core.requests import (
 )
 from tfraft.errors import REQUIRES_ROLE, OutcomeUnknown, Unavailable
 from tfraft.port_checks import check_peers
-from tfraft.ports import PeerConnection, PeerFactory
+from tfraft.ports import PeerFactory
 from tfraft.system import elapsed_s
 
 CONNECT_AGAIN: Final = "Connect again after a fork"
@@ -72,7 +58,6 @@ LAST_WRITES_S: Final = 1.0
 CLEAN_UP_S: Final = 4.0
 CLEAN_UP_PAUSE_S: Final = 0.2
 """The timeout of each attempt of `clean_up`, and the pause after it."""
-_PLAIN: Final = (ClientQuery, ClientRequest)
 _OK, _LINEARIZABLE, _STALE = AnswerStatus.OK, Consistency.LINEARIZABLE, Consistency.STALE
 """Looking up a member of an enum is slow."""
 
@@ -84,7 +69,7 @@ def _as_bytes(what: str, value: object) -> bytes:
     return bytes(value)
 
 
-class ClusterClient:
+class ClusterClient(Router):
     """A client of the servers in `members`, a mapping of id to address. Any number of requests may run concurrently.
 
     `reachability` returns a short text for errors: which servers are reachable."""
@@ -93,30 +78,19 @@ class ClusterClient:
         self, connect: PeerFactory, members: Mapping[ServerId, str], reachability: Callable[[], str] | None = None
     ) -> None:
         check_peers("connect", connect)
+        super().__init__(connect, members, reachability)
         self.clock: Callable[[], float] = elapsed_s
         self.random: Random = SystemRandom()
         """The simulator replaces these two. The clock also runs while the machine sleeps."""
-        self._connect = connect
-        self._members = dict(members)
-        self._reachability = reachability or (lambda: f"none of {' '.join(self._members)} is the leader")
-        self._leader: ServerId | None = None
-        self._leader_address = ""
-        self._announced: ServerId | None = None
-        self._leader_found = asyncio.Event()
-        self._peers: dict[ServerId, tuple[str, LeavablePeer]] = {}
-        self._retired: list[PeerConnection] = []
         self._lanes = SessionLanes(self._register, lambda: self.clock())
         self._sessions = SessionWrites(self._ask, self._ask_all, self._lanes, self._timeout_reason, self.new_retries)
-        self._rotation = ReadRotation()
-        self._closed = self._is_closing = False
+        self._is_closing = False
         self._process_id = os.getpid()
         self._background: set[asyncio.Task[object]] = set()
         self.on_close: set[Callable[[], None]] = set()
         """Called when `close` begins. They can still use `apply_in_background`."""
         self.on_replaced: dict[Callable[[], None], None] = {}
         """Called at the end of `follow`, in this order."""
-        self.cluster_id = ""
-        """Empty if this client never follows another cluster."""
         self.former_ids: frozenset[str] = frozenset()
         """The ids of the clusters that it has left."""
         self.lock_queues: dict[tuple[bytes, float], Any] = {}
@@ -142,45 +116,6 @@ class ClusterClient:
     def is_closed(self) -> bool:
         """Whether `close` was called."""
         return self._is_closing
-
-    @property
-    def addresses(self) -> list[str]:
-        """The addresses of the servers."""
-        return list(self._members.values())
-
-    def set_members(self, members: Mapping[ServerId, str]) -> None:
-        """Replace the list of servers and their addresses."""
-        self._members = dict(members)
-        if self._leader not in self._members:
-            self._leader = None
-
-    def believe(self, leader: ServerId, address: str = "") -> None:
-        """Announce the leader. Requests that wait for a leader, or at another server, are sent to it at once.
-
-        Its `address` is needed only if it is not one of the members."""
-        self._set_leader(leader, address)
-        if leader != self._announced:
-            self._announced = leader
-            for server, (_, peer) in self._peers.items():
-                if server != leader:
-                    peer.leave()
-
-    def _set_leader(self, leader: ServerId, address: str) -> None:
-        self._leader = leader
-        self._leader_address = address
-        self._leader_found.set()
-        self._leader_found = asyncio.Event()
-
-    def drop(self, server: ServerId) -> None:
-        """Record that this server has just stopped: it no longer leads, and needs a new connection.
-
-        The old connection may not have detected this yet, and requests sent over it would end with an unknown
-        outcome."""
-        if self._leader == server:
-            self._leader = None
-        _, peer = self._peers.pop(server, ("", None))
-        if peer is not None:
-            self._retired.append(peer)
 
     def follow(self, cluster_id: str) -> None:
         """Continue with a cluster that has replaced the current one. All connections from now on must lead there."""
@@ -361,7 +296,7 @@ class ClusterClient:
         request, deadline, leader = ClientQuery(query, consistency, max_staleness_s), Deadline(timeout_s), self._leader
         # The usual case of `_ask`, whose other cases would add a tenth to the cost of a call.
         is_usual = leader == self._announced and consistency is _LINEARIZABLE and timeout_s > 0 and not self._closed
-        if is_usual and leader is not None:
+        if is_usual and leader is not None and not runs_script(query):
             answer = await self._peer(leader).request(request, timeout_s)
             if answer.status is _OK:
                 return answer.response
@@ -420,93 +355,6 @@ class ClusterClient:
                 f"nothing was sent: this client was created in process {self._process_id}. {CONNECT_AGAIN}"
             )
 
-    async def _ask_all(
-        self, requests: Sequence[ClientCall], deadline: Deadline, cluster_id: str | None, revise: Revise | None = None
-    ) -> list[RequestOutcome]:
-        """Send `requests` together, and again in order while they have no definite answer. Returns their outcomes."""
-        outcomes = [RequestOutcome()] * len(requests)
-        remaining = list(range(len(requests)))
-        while remaining:
-            batch = tuple(requests[position] for position in remaining)
-            combined = batch[0] if len(batch) == 1 else ClientBatch(batch)
-            answer, maybe_executed = await self._ask(combined, deadline, cluster_id, revise)
-            for position, own in zip(remaining, own_answers(combined, answer), strict=True):
-                outcomes[position] = outcomes[position].after(own, maybe_executed)
-            if answer.status is not AnswerStatus.OK:
-                break
-            if any(own.status in DEFINITE and not needs_new_number(own) for own in own_answers(combined, answer)):
-                deadline.note_progress()
-            remaining = [position for position in remaining if outcomes[position].answer.status not in DEFINITE]
-        return outcomes
-
-    async def _ask(
-        self,
-        request: NodeRequest,
-        deadline: Deadline,
-        cluster_id: str | None = None,
-        revise: Revise | None = None,
-        is_idempotent: bool = False,
-    ) -> tuple[Answer, bool]:
-        """The answer, and whether an earlier attempt of the same request may have been executed.
-
-        With `cluster_id`, the request is sent to no other cluster."""
-        may_repeat = is_idempotent or may_retry(request)
-        maybe_executed = False
-        search, searched = LeaderSearch(), self.cluster_id if cluster_id is None else cluster_id
-        answer = NO_ANSWER
-        preferred = self._rotation.next(self._members) if answered_anywhere(request) else None
-        while (left_s := deadline.left_s) > 0 and not self._closed:
-            if searched != self.cluster_id:
-                if cluster_id is not None:
-                    return REPLACED, maybe_executed
-                search, searched, preferred = LeaderSearch(), self.cluster_id, None
-            server = search.next(preferred or self._leader, self._members)
-            if server is None:
-                await self._pause(min(search.pause_s(), left_s))
-                continue
-            if revise is not None and isinstance(request, ClientRequest):
-                request = replace(request, command=revise())
-            may_move_on = may_repeat and left_s > 2 * MIN_ATTEMPT_S and not self._stays_at(server, request)
-            answer = await self._peer(server).request(request, left_s / 2 if may_move_on else left_s)
-            if answer.status is _OK and server == self._leader and type(request) in _PLAIN:  # Nothing to learn.
-                return answer, maybe_executed
-            answer = combined_answer(request, search.without_foreign_refusal(server, answer, self._members))
-            if server == preferred and answer.status not in DEFINITE:
-                self._rotation.avoid(server)
-            preferred = None
-            self._update_leader(server, answer, request)
-            if answer.status in DEFINITE:
-                return answer, maybe_executed
-            if answer.status is AnswerStatus.TIMEOUT and is_read(request):
-                search.count_unanswered(server)
-            elif answer.status is AnswerStatus.TIMEOUT:
-                maybe_executed = True
-                if not may_repeat:
-                    break
-        if maybe_executed and not self._closed and (answer.reason or deadline.left_s > 0):
-            reason = answer.reason or "the connection to the leader was lost before it answered"
-            return replace(answer, status=AnswerStatus.TIMEOUT, reason=reason), maybe_executed
-        status = AnswerStatus.TIMEOUT if maybe_executed else answer.status
-        return Answer(status, reason=self._timeout_reason(deadline)), maybe_executed
-
-    def _stays_at(self, server: ServerId, request: NodeRequest) -> bool:
-        """Whether `request` is a read that only `server` can answer, until another leader is announced."""
-        return server == self._announced and is_read(request) and not answered_anywhere(request)
-
-    async def _pause(self, seconds: float) -> None:
-        """Sleep, or return early when a leader is found, by another request or by a notification."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self._leader_found.wait()
-
-    def _timeout_reason(self, deadline: Deadline) -> str:
-        """The reason when there was no answer in time."""
-        if self._closed:
-            return "the client is closed"
-        if deadline.timeout_s <= 0:
-            return "the deadline has passed"
-        return f"no answer in {deadline.timeout_s:g} s: {self._reachability()}"
-
     async def finish_background(self) -> None:
         """Wait briefly for the writes in the background."""
         if self._background:
@@ -533,27 +381,3 @@ class ClusterClient:
             await peer.close()
         if self._background:
             await asyncio.wait(self._background)
-
-    def _update_leader(self, server: ServerId, answer: Answer, request: NodeRequest) -> None:
-        """Update the leader from an answer: the server itself, if it did what only a leader can do, or the one it
-        names."""
-        hint = answer.leader_hint
-        if hint != server and (hint in self._members or (hint and answer.leader_address)):
-            # This is only a hint: followers name a leader that has failed until one of them becomes a candidate.
-            self._leader, self._leader_address = hint, answer.leader_address
-        elif answer.status in (AnswerStatus.OK, AnswerStatus.FAILED):
-            if not answered_anywhere(request) and self._leader != server:
-                self._set_leader(server, self._leader_address)
-        elif answer.status is not AnswerStatus.REFUSED and self._leader == server:
-            self._leader = None
-
-    def _peer(self, server: ServerId) -> LeavablePeer:
-        """The connection to a server; a new one if its address has changed."""
-        address = self._members.get(server, self._leader_address)
-        known_address, peer = self._peers.get(server, ("", None))
-        if peer is None or known_address != address:
-            if peer is not None:
-                self._retired.append(peer)
-            peer = leavable(self._connect(server, address))
-            self._peers[server] = (address, peer)
-        return peer

@@ -2,8 +2,8 @@
 
 1. All servers must understand it (`cluster_version`). While that is unknown, it waits, and so do all later writes.
 2. If it adds data, all voters must have room for them (`limits`, `shortage`).
-3. If it has a script, or a transaction with large replies, the leader runs that first (`drafts`). Later writes must not
-   overtake it.
+3. If it has a script, or a transaction with large replies, the leader runs that first (`drafts`). Later writes wait
+   behind it.
 """
 
 from dataclasses import replace
@@ -26,7 +26,7 @@ from tfraft.store.scripting.finding import contains_script, needs_draft
 from tfraft.store.scripting.runtime import NEEDS_LUPA, has_lua
 from tfraft.store.store import Store
 from tfraft.store.transactions import may_have_transaction
-from tfraft.version import IN_ORDER_SINCE, SCRIPT_EFFECTS_SINCE
+from tfraft.version import IN_ORDER_SINCE, SCRIPT_EFFECTS_SINCE, TIME_SLICES_SINCE
 
 MAX_SEARCHED_ENTRIES: Final = 1024
 """During a shortage, few entries wait to be applied: most writes are refused."""
@@ -92,7 +92,7 @@ class Admission:
     def _preparer_of(self, request: ClientRequest) -> Preparer:
         arrival = request.client_id, self._node.raft.state.now
         if arrival != self._shared.arrival or not (request.client_id and self._drafts.held):
-            self._shared = SharedTime(arrival)
+            self._shared = SharedTime(arrival, may_cut=self._version.logged >= TIME_SLICES_SINCE)
         return partial(prepare_or_refuse, partial(self._prepare, self._shared))
 
     def _prepare(self, shared: SharedTime, draft: Draft, entry: CommandEnvelope) -> Prepared:

@@ -18,17 +18,17 @@ from typing import Final
 import msgspec
 
 from tfraft.core.config import MAX_ENTRY_BYTES
-from tfraft.node.service.script_stops import FRAME_BYTES, TOO_LATE, report_stop, room_after
+from tfraft.node.service.script_stops import FRAME_BYTES, TOO_LATE, SharedTime, report_stop, room_after
 from tfraft.node.service.slow_log import SlowLog
 from tfraft.objects.fields.pending import PendingWrites, Writes
 from tfraft.objects.fields.state import ObjectState
 from tfraft.objects.runner import MethodRunner, effects_of
 from tfraft.record import record
-from tfraft.store import codec, registry
+from tfraft.store import codec, registry, session
 from tfraft.store.database import Database
 from tfraft.store.scripting import compressed
 from tfraft.store.scripting.effects import COMPRESSED_FROM_BYTES, ScriptEffects
-from tfraft.store.transactions import apart, together
+from tfraft.store.transactions import apart, replies_after_cut, together
 
 TOGETHER_BYTES: Final = 256 * 1024
 """Maximum size of the writes and replies of calls that share a TF.EFFECTS."""
@@ -55,7 +55,12 @@ def calls_in(command: bytes) -> list[list[bytes]]:
 class BatchRules:
     """What applies to each call. `shortage` returns the error for calls that add data, if any."""
 
-    is_too_late: Callable[[], bool]
+    clock: Callable[[], float]
+    ends_at: float
+    """No further call begins after this time of the `clock`."""
+    shared: SharedTime
+    may_cut: bool
+    """Whether the batch is that of Redis clients, whose server sends the rest again."""
     shortage: Callable[[], bytes]
     slow_log: SlowLog
     warn: Callable[[str], None]
@@ -74,6 +79,8 @@ class CallBatch:
         self._effects: dict[int, ScriptEffects] = {}
         """The writes that the draft has, by the place of the last call that has made them."""
         self._room_bytes = MAX_ENTRY_BYTES - FRAME_BYTES * len(calls)
+        if rules.may_cut:
+            self._room_bytes -= session.MAX_STORED_BYTES
 
     def run(self, database: Database, number: bytes) -> bytes:
         """Execute the TF.EVAL."""
@@ -84,7 +91,7 @@ class CallBatch:
             self._replies = [report_stop(self._methods, error, self._rules.warn)] * len(self._calls)
             self._effects, self.is_spoiled = {}, True
         reply, name, nothing = codec.encode(self._replies), self._methods.sha, ScriptEffects()
-        if [*self._effects] == [last := len(self._calls) - 1]:
+        if list(self._effects) == [last := len(self._replies) - 1]:
             self.command = codec.encode(self._effects[last].as_command(name, reply))
         else:
             each = (self._effects.get(at, nothing).as_command(name, one) for at, one in enumerate(self._replies))
@@ -96,6 +103,9 @@ class CallBatch:
         pending, states, rules = PendingWrites(database), dict[bytes, ObjectState](), self._rules
         left_bytes, replies = TOGETHER_BYTES, self._replies
         for args in self._calls[len(replies) :]:
+            if rules.may_cut and rules.shared.is_slice_over:
+                replies += replies_after_cut(len(self._calls) - len(replies), session.MAX_STORED_BYTES)
+                break
             began = perf_counter()
             reply, writes, size_bytes = self._outcome_of(args, pending, states)
             if (took_s := perf_counter() - began) >= rules.slow_log.threshold_s:
@@ -115,16 +125,20 @@ class CallBatch:
         self, args: list[bytes], pending: PendingWrites, states: dict[bytes, ObjectState]
     ) -> tuple[bytes, Writes, int]:
         """The reply to a call, its writes, and their size."""
-        if self._replies and self._rules.is_too_late():
+        rules = self._rules
+        began = rules.clock()
+        if self._replies and began > rules.ends_at:
             return TOO_LATE, [], 0
         try:
-            reply, writes, commands = self._methods.call(pending, args, self._rules.shortage(), states)
+            reply, writes, commands = self._methods.call(pending, args, rules.shortage(), states)
             size_bytes = sum(map(len, commands))
             logged = [compressed.compress(commands)] if size_bytes >= COMPRESSED_FROM_BYTES else commands
             self._room_bytes = room_after([_HEADER, reply, *logged], self._room_bytes)
         except Exception as error:
             states.clear()
-            return report_stop(self._methods, error, self._rules.warn), [], 0
+            rules.shared.stopped_s += rules.clock() - began
+            return report_stop(self._methods, error, rules.warn), [], 0
+        rules.shared.finished_s += rules.clock() - began
         return reply, writes, size_bytes
 
     def _execute(self, database: Database, writes: Writes) -> None:

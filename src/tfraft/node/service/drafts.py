@@ -2,7 +2,7 @@
 
 The effects are right only if the draft has the state in which they will be applied. So:
 
-1. When such a request arrives, the leader holds it and all later writes, until it has applied its whole log.
+1. When such a request arrives, the leader holds it and all later writes (`held_writes`), until it has applied its log.
 2. In one *round*, it executes the held requests in order on one draft, and appends an entry for each of them. Nothing
    else is appended in between, and all entries of the round have the same timestamp.
 3. While these entries are being committed, further rounds continue on the same draft, so that the leader is not idle.
@@ -13,16 +13,16 @@ By Log Matching (§3.5), an entry is committed only after exactly the entries th
 snapshots never see a draft, and a change of leaders needs no rollback. What needs a draft is up to a `Preparer`.
 """
 
-from collections import deque
 from collections.abc import Callable
 from functools import partial
 from typing import Final, Protocol
 
 from tfraft.core.entry import EntryKind
-from tfraft.core.raft import Raft
 from tfraft.core.replication import overload
-from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
+from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.core.state import Role
+from tfraft.node.service.held_writes import HeldWrite, HeldWrites
+from tfraft.node.service.plain import NodeParts
 from tfraft.ports import OnAnswer
 from tfraft.record import record
 from tfraft.store.envelope import CommandEnvelope
@@ -34,6 +34,8 @@ ROUND_S: Final = 0.05
 """The time for all rounds on one draft. The remaining requests wait for the next, so the node can do other work."""
 HALVED_FROM_S: Final = 0.002
 """A first round that takes this long leaves half of its requests to the second, which runs while it is committed."""
+SLOW_S: Final = 0.1
+"""While rounds take this long, the plain writes before a script are committed before it begins."""
 KEPT_BYTES: Final = 1024 * 1024
 """A larger draft is dropped after its round. Its values would count against the memory limit of later scripts."""
 _NEXT_TURN_MS: Final = 2
@@ -121,38 +123,35 @@ class Preparer(Protocol):
 
 
 class DraftStage:
-    """Holds the writes of a leader while one of them waits for a draft. `now_ms` returns the time for entries, and
-    `clock` measures how long the work takes, in seconds."""
+    """Holds the writes of a leader while one of them waits for a draft."""
 
-    def __init__(
-        self, raft: Raft, sessions: Sessions, store: Store, now_ms: Callable[[], int], clock: Callable[[], float]
-    ) -> None:
-        self._raft = raft
-        self._sessions = sessions
+    def __init__(self, node: NodeParts, store: Store) -> None:
+        self._raft = node.raft
+        self._sessions = node.sessions
         self._store = store
-        self._now_ms = now_ms
-        self._clock = clock
-        self.held: deque[tuple[ClientRequest, OnAnswer, Preparer | None]] = deque()
+        self._now_ms = node.clock.now_ms
+        self._clock = node.work_clock
+        self._time = node.loop.time
+        self._writes: HeldWrites[Preparer] = HeldWrites(node.raft.state, node.sessions, node.loop.time)
+        self.hold = self._writes.add
+        """Proposes a write after all that are held; with a preparer, its effects instead."""
+        self.backlog = self._writes.backlog
+        self.held = self.backlog.requests
         """While there are any, all writes must be passed to `hold`."""
         self._others: list[tuple[bytes, OnAnswer, EntryKind]] = []
-        self.held_bytes = 0
-        self._unprepared = 0
         self._draft: Draft | None = None
         """The draft of the last round, if another one may continue on it."""
         self._draft_position = (0, 0, 0)
         """The `_position` after that round."""
         self._left_s = 0.0
         """What is left of `ROUND_S`."""
+        self._had_script = True
+        """Whether the last round has got as far as a script."""
 
-    def hold(self, request: ClientRequest, on_answer: OnAnswer, prepare: Preparer | None) -> None:
-        """Propose `request` after all that are held; with `prepare`, its effects instead."""
-        raft = self._raft.state
-        if len(self.held) >= raft.config.max_waiting or self.held_bytes >= raft.config.max_uncommitted_bytes:
-            raft.settle(on_answer, AnswerStatus.OVERLOADED, f"{len(self.held)} proposals are already waiting")
-            return
-        self.held.append((request, on_answer, prepare))
-        self.held_bytes += len(request.command)
-        self._unprepared += prepare is not None
+    @property
+    def held_bytes(self) -> int:
+        """The size of the commands that are held."""
+        return self._writes.size_bytes
 
     def propose(self, data: bytes, on_answer: OnAnswer, kind: EntryKind) -> None:
         """Propose an entry that writes may overtake. It waits for the end of a round, so that the log stops growing."""
@@ -172,15 +171,17 @@ class DraftStage:
         """Run a round if that is possible, or refuse all requests if it never will be. Call this before each turn while
         there are `held` ones."""
         raft = self._raft.state
-        if not self.can_advance(is_stopping=is_stopping):
+        if raft.role is Role.LEADER:
+            self._writes.refuse_late()
+        if self.held and not self.can_advance(is_stopping=is_stopping):
             return
         if raft.role is not Role.LEADER or is_stopping:
             self.drop_draft()
             while self.held:
-                raft.settle(self._take()[1], AnswerStatus.NOT_LEADER)
+                raft.settle(self._writes.take().on_answer, AnswerStatus.NOT_LEADER)
             while self._others:
                 raft.settle(self._others.pop()[1], AnswerStatus.NOT_LEADER)
-        elif not self._run_round():
+        elif self.held and not self._run_round():
             return
         for proposal in self._others:
             self._raft.propose(*proposal)
@@ -196,33 +197,59 @@ class DraftStage:
 
     def _run_round(self) -> bool:
         """Returns False if the requests have to wait for a new draft after all."""
-        raft, time_ms, began, draft = self._raft.state, self._now_ms(), self._clock(), self._draft
+        time_ms = self._now_ms()
+        began = self._clock()
+        began_at = self._time()
         left_for_later = 0
         if self._is_applied():
             self.drop_draft()
-            draft = Draft(self._sessions, self._store, time_ms)
-            self._left_s, left_for_later = ROUND_S, len(self.held) // 2
-        elif draft is None or not draft.can_reach(time_ms):
+            self._draft = Draft(self._sessions, self._store, time_ms)
+            self._left_s = ROUND_S
+            left_for_later = len(self.held) // 2
+            self._writes.promote_copies()
+        elif self._draft is None or not self._draft.can_reach(time_ms):
             self.drop_draft()
             return False
-        self._draft, is_open = draft, True
-        while self.held and (is_open or not self._unprepared):
-            # Writes behind the end of a round need no draft. Their deadlines must not count from before a slow script.
-            is_open &= self._append(draft, time_ms if is_open else self._now_ms())
-            took_s = self._clock() - began
-            is_open &= took_s <= self._left_s and not overload(raft)
-            if self._unprepared and len(self.held) <= left_for_later and took_s >= HALVED_FROM_S:
-                if draft.is_small() and draft.can_reach(self._now_ms() + _NEXT_TURN_MS) and not self._others:
-                    break
-                left_for_later = 0  # The rest would have to wait for the commit.
-        self._draft_position, self._left_s = self._position(), self._left_s - (self._clock() - began)
+        draft = self._draft
+        is_open = self._append_some(draft, time_ms, began, left_for_later)
+        self._draft_position = self._position()
+        self._left_s -= self._clock() - began
+        if self._had_script:
+            self.backlog.note_slice(began_at)
         if not (is_open and draft.is_small()):
             self.drop_draft()
         return True
 
-    def _append(self, draft: Draft, time_ms: int) -> bool:
-        """Propose the first request. Returns False if that is refused: the draft then has what the log lacks."""
-        request, on_answer, prepare = self._take()
+    def _append_some(self, draft: Draft, time_ms: int, began: float, left_for_later: int) -> bool:
+        """Propose the writes of one round. Returns whether another round may continue on the draft."""
+        writes = self._writes
+        # Never twice in a row, or a stream of renewals would keep all scripts from running.
+        ends_at_script = self._had_script and self.backlog.recent_s >= SLOW_S and self.held[0].prepare is None
+        self._had_script = False
+        is_open = True
+        while self.held and (is_open or not writes.unprepared):
+            if self.held[0].prepare is not None:
+                if ends_at_script:
+                    return False
+                self._had_script = True
+            write = writes.take()
+            # Writes behind the end of a round need no draft. Their deadlines must not count from before a slow script.
+            is_open &= self._append(draft, write, time_ms if is_open else self._now_ms())
+            took_s = self._clock() - began
+            if is_open and took_s > self._left_s and writes.unprepared:
+                self.backlog.end_turn_of(write.client)
+            is_open &= took_s <= self._left_s and not overload(self._raft.state)
+            if writes.unprepared and len(self.held) <= left_for_later and took_s >= HALVED_FROM_S:
+                if draft.is_small() and draft.can_reach(self._now_ms() + _NEXT_TURN_MS) and not self._others:
+                    break
+                left_for_later = 0  # The rest would have to wait for the commit.
+        return is_open
+
+    def _append(self, draft: Draft, write: HeldWrite[Preparer], time_ms: int) -> bool:
+        """Propose a write. Returns False if that is refused: the draft then has what the log lacks."""
+        request = write.request
+        on_answer = write.on_answer
+        prepare = write.prepare
         numbers = request.client_id, request.sequence_num, request.lowest_unanswered, request.in_order
         entry = CommandEnvelope(time_ms, request.command, *numbers)
         if prepare is not None:
@@ -244,12 +271,6 @@ class DraftStage:
         if self._draft is not None:
             self._draft.store.drop_draft()
             self._draft = None
-
-    def _take(self) -> tuple[ClientRequest, OnAnswer, Preparer | None]:
-        request, _, prepare = taken = self.held.popleft()
-        self.held_bytes -= len(request.command)
-        self._unprepared -= prepare is not None
-        return taken
 
 
 def _answer(on_answer: OnAnswer, on_commit: Callable[[], None], answer: Answer) -> None:

@@ -9,7 +9,7 @@ from dataclasses import replace
 from tfraft.core.entry import Entries, EntryKind
 from tfraft.core.raft import Raft
 from tfraft.core.requests import ClientQuery, ClientRequest, NodeRequest
-from tfraft.node.applying import DurationLog
+from tfraft.node.applying import DurationLog, ReadHolder
 from tfraft.node.busy import BusyWatch
 from tfraft.node.clock import LogClock
 from tfraft.node.counters import Sample
@@ -53,6 +53,7 @@ class Service:
         self.node = node
         self._order = WriteOrder(node.raft.state, node.sessions)
         self.slow_log = DurationLog()
+        self.slow_reads = ReadHolder()
         self.own_queries: tuple[bytes, ...] = ()
         """How the queries begin that go to `query` instead of the state machine."""
         self.pending_writes: Sized = ()

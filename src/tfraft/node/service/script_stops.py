@@ -13,11 +13,13 @@ from tfraft.store.scripting.runner import ScriptRunner, ScriptStopped
 logger = logging.getLogger(__name__)
 
 LIMITS_PER_REQUEST: Final = 3
-"""No further script of a write, or of the reads of one turn, starts after this many time limits: a pipeline may have a
-thousand endless ones."""
+"""No further script of a request starts after this many time limits: it may have a thousand endless ones."""
 COMBINED_S: Final = 0.1
 """Of the calls that the Python client has combined, no further method starts after this time. They would share one
 timeout, and block the leader for all of it. The client sends the others again, one by one."""
+SLICE_S: Final = 0.5
+"""A batch of Redis clients is cut short when its scripts have taken this long. Their server then sends the rest again,
+behind the writes of other clients. Each cut adds 1 MiB to the log."""
 TOO_LATE: Final = b"-BUSY the script was not executed, because the scripts before it took too long\r\n"
 
 FRAME_BYTES: Final = 256
@@ -33,7 +35,16 @@ class SharedTime:
 
     arrival: tuple[int, float] = (0, 0.0)
     """The client that sent the writes, and when they arrived."""
-    spent_s: float = 0.0
+    may_cut: bool = False
+    """Whether the servers can continue a batch that was cut short after `SLICE_S`."""
+    finished_s: float = 0.0
+    stopped_s: float = 0.0
+    """The time of the scripts that were stopped. It causes no cut, so a pipeline of endless ones meets its limit."""
+
+    @property
+    def is_slice_over(self) -> bool:
+        """Whether the rest of a batch of Redis clients should be left for later."""
+        return self.may_cut and self.finished_s > SLICE_S
 
 
 def room_after(effects: list[bytes], room_bytes: int) -> int:

@@ -2,7 +2,7 @@
 
 `store/scripting/effects.py` explains what enters the log. A script that is stopped leaves only its error: the draft is
 rewound, and the request is executed again, with the recorded effects in place of the scripts that have already run.
-If the scripts of several Redis clients do not fit into one entry, their batch is cut short (see `write_session`).
+A batch of Redis clients is cut short if its scripts take long, or do not fit into one entry (see `write_session`).
 A request that has only calls of methods takes a shorter way (see `call_batch`).
 """
 
@@ -44,7 +44,7 @@ from tfraft.store.scripting.finding import has_script, is_repetitive, is_script,
 from tfraft.store.scripting.runner import ScriptLimits, ScriptResult, ScriptRunner
 from tfraft.store.selection import in_database
 from tfraft.store.store import Store
-from tfraft.store.transactions import apart, cut_short
+from tfraft.store.transactions import apart, cut_short, is_marked_command
 
 logger = logging.getLogger(__name__)
 
@@ -83,8 +83,8 @@ class Scripts:
         self._limits = limits
         self._slow_log = slow_log
         self.server = ScriptServer()
-        self.reads_end_at: float | None = None
-        """When no further script of a read may start. Reset this before each turn."""
+        self.after_read: Callable[[float], None] = lambda took_s: None
+        """Called with the time that the scripts of a read have taken."""
         self._first_draws = count(step=1 << 20)
         """Gives each script in a query other random numbers, even if neither the state nor log time has changed."""
         store.query_script = partial(self._answer, store)
@@ -97,15 +97,15 @@ class Scripts:
         self.runner.on_command = server.on_command
 
     def prepare(self, draft: Draft, entry: CommandEnvelope, shared: SharedTime | None = None) -> Prepared:
-        """See `Preparer`. The time that `shared` has spent counts against the limit of this request."""
+        """See `Preparer`. The time in `shared` counts against the limits of this request."""
+        shared = shared or SharedTime()
         if calls := calls_in(entry.command):
-            return self._prepare_calls(draft, entry, calls)
+            return self._prepare_calls(draft, entry, calls, shared)
         expansions = Expansions(self._limits.may_expand) if self._limits.has_memory_limit else None
         request = _Request(entry.command, self, self._shortage_error, expansions, _time_for_methods_s(entry))
+        request.share_time(shared)
         if entry.in_order:
             request.allow_cut()
-        shared = shared or SharedTime()
-        request.ends_at -= shared.spent_s
         while True:  # Each repetition has one more script whose outcome is known, or one more refused part.
             request.is_spoiled = False
             draft.store.run_scripts_with(partial(self._run_timed, request))
@@ -116,14 +116,22 @@ class Scripts:
             draft.rewind()
             if expansions is not None and expansions.refuses_all:
                 return Prepared(b"", refusal=NO_MEMORY.reason)
-        shared.spent_s += self.runner.clock() - request.began
         command = request.with_effects()
         return Prepared(command, partial(self._publish, request.messages) if request.messages else None)
 
-    def _prepare_calls(self, draft: Draft, entry: CommandEnvelope, calls: list[list[bytes]]) -> Prepared:
-        clock = self.runner.clock
-        ends_at = clock() + min(LIMITS_PER_REQUEST * self.runner.limits.time_s, _time_for_methods_s(entry))
-        rules = BatchRules(lambda: clock() > ends_at, self._shortage_error, self._slow_log, self.server.warn)
+    def _prepare_calls(
+        self, draft: Draft, entry: CommandEnvelope, calls: list[list[bytes]], shared: SharedTime
+    ) -> Prepared:
+        limit_s = LIMITS_PER_REQUEST * self.runner.limits.time_s - shared.stopped_s
+        rules = BatchRules(
+            clock=self.runner.clock,
+            ends_at=self.runner.clock() + min(limit_s, _time_for_methods_s(entry)),
+            shared=shared,
+            may_cut=entry.in_order,
+            shortage=self._shortage_error,
+            slow_log=self._slow_log,
+            warn=self.server.warn,
+        )
         batch = CallBatch(calls, self.methods, rules)
         draft.store.run_scripts_with(batch.run)
         draft.execute(replace(entry, command=batch.command))
@@ -149,7 +157,6 @@ class Scripts:
         """The reply to a query with scripts, which run at log time. None if that must advance to `now_ms` first, as it
         would for one of their commands alone."""
         request, draft, is_early = _Request(query, self, bytes, is_query=True), store.draft(0), False
-        request.ends_at = self.reads_end_at = self.reads_end_at or request.ends_at
 
         def on_read(database: Database, words: list[bytes]) -> None:
             nonlocal is_early
@@ -167,6 +174,7 @@ class Scripts:
         finally:
             self.runner.on_read = None
             draft.drop_draft()
+        self.after_read(self.runner.clock() - request.began)
         return None if is_early and not request.has_stopped_script else reply
 
     def _publish(self, messages: list[list[bytes]]) -> None:
@@ -211,14 +219,24 @@ class _Request:
         """What is left of `SHARED_BYTES`."""
         self._in_first_part: set[bytes] = set()
         """The scripts that are known to allow no cut. A transaction may have thousands."""
+        self._shared_time = SharedTime()
+        self._may_cut = False
+        self._uncuttable: set[bytes] = set()
+        """The scripts that are known not to be the first of their part."""
         if expansions is not None:
             self.command = expansions.take_out(self.command)
         self.began = began = runner.clock()
         self.ends_at = began + LIMITS_PER_REQUEST * runner.limits.time_s
         self._methods_end_at = began + methods_s
 
+    def share_time(self, shared: SharedTime) -> None:
+        """Count the time of this request together with that of the requests that arrived with it."""
+        self._shared_time = shared
+        self.ends_at -= shared.stopped_s
+
     def allow_cut(self) -> None:
-        """Leave the parts of a TF.EACH unexecuted from the first whose scripts do not fit beside the earlier ones."""
+        """Leave the parts of a TF.EACH unexecuted from the first for whose scripts there is no time or no room."""
+        self._may_cut = True
         if len(self.scripts) > 1:
             self._shared_bytes = SHARED_BYTES
             self._room_bytes -= session.MAX_STORED_BYTES
@@ -254,15 +272,22 @@ class _Request:
         if number in self._effects:
             return apply_effects(database, self._effects[number])
         runner = self._methods if self.scripts[number][0].upper().startswith(b"EVALMETHOD") else self._runner
+        shared = self._shared_time
+        if self._may_cut and shared.is_slice_over and self._end_slice_before(number):
+            return None
         now = self._runner.clock()
         if now > self.ends_at or (
             now > self._methods_end_at and runner is self._methods and self._is_later_part(number)
         ):
             return self._record(number, ScriptResult(b"", TOO_LATE, ScriptEffects()))
         try:
-            return self._record(number, runner.run(database, self.scripts[number], self._shortage()))
+            reply = self._record(number, runner.run(database, self.scripts[number], self._shortage()))
         except Exception as error:
             reply = report_stop(runner, error, self._warn)
+        else:
+            shared.finished_s += self._runner.clock() - now
+            return reply
+        shared.stopped_s += self._runner.clock() - now
         self.has_stopped_script, self.is_spoiled = True, not self._is_query
         self._effects[number] = ScriptEffects().as_command(runner.sha, reply)
         return reply
@@ -290,19 +315,44 @@ class _Request:
             self._messages[number] = result.effects.messages
         return result.reply
 
+    def _end_slice_before(self, number: bytes) -> bool:
+        """Cut a TF.EACH short before this script, if it is the first one of its part."""
+        if number in self._uncuttable:
+            return False
+        parts = apart(self.command)
+        if parts == [self.command] or is_marked_command(parts):
+            self._may_cut = False
+            return False
+        place = _place_of(number, parts)
+        numbers = _numbers_in(parts[place])
+        if number != numbers[0]:
+            self._uncuttable = set(numbers)
+            return False
+        self._cut(parts, place)
+        return True
+
     def _cut_before(self, number: bytes) -> bool:
         """Cut the request short before the part with this script, unless that is the first part with scripts."""
-        if self.scripts[number][0].upper().startswith(b"EVALMETHOD"):  # It may be in the middle of a pipelined run.
+        if self.scripts[number][0].upper().startswith(b"EVALMETHOD"):  # Servers up to 0.3.0 send runs of them.
             return False
         if number in self._in_first_part:
             return False
         parts = apart(self.command)
-        place = next(place for place, part in enumerate(parts) if number in _numbers_in(part))
+        place = _place_of(number, parts)
         if b"0" in (numbers := _numbers_in(parts[place])):
             self._in_first_part = set(numbers)
             return False
-        self.command, self.is_spoiled = cut_short(parts, place, session.MAX_STORED_BYTES), True
+        self._cut(parts, place)
         return True
+
+    def _cut(self, parts: list[bytes], place: int) -> None:
+        self.command = cut_short(parts, place, session.MAX_STORED_BYTES)
+        self.is_spoiled = True
+
+
+def _place_of(number: bytes, parts: list[bytes]) -> int:
+    """Which of the parts has this TF.EVAL."""
+    return next(place for place, part in enumerate(parts) if number in _numbers_in(part))
 
 
 def _numbers_in(command: bytes) -> list[bytes]:

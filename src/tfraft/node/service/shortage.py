@@ -9,7 +9,7 @@ from tfraft.ports import OnAnswer
 from tfraft.record import record
 from tfraft.store import codec, replies
 from tfraft.store.growth import OUT_OF_MEMORY, adds_data
-from tfraft.store.transactions import apart, replies_in, together
+from tfraft.store.transactions import apart, is_marked_command, replies_in, together
 
 
 @record
@@ -58,4 +58,4 @@ def is_refused_as_a_whole(parts: list[bytes], are_refused: list[bool]) -> bool:
     """Whether a request of these parts gets a refusal instead of an entry.
 
     That includes a lone command with its TF.CLIENT, or its session would store the refusal."""
-    return all(are_refused) or (are_refused == [False, True] and b"TF.CLIENT" in parts[0][:12])
+    return all(are_refused) or (are_refused == [False, True] and is_marked_command(parts))

@@ -22,6 +22,7 @@ from tfraft.node.service.objects import ServedObjects
 from tfraft.node.service.plain import NodeParts, Service
 from tfraft.node.service.scripts import Scripts
 from tfraft.node.service.slow_log import SlowLog
+from tfraft.node.service.slow_reads import SlowReads
 from tfraft.node.service.waits import AWAIT, Waits
 from tfraft.node.service.watches import POLL, Watches
 from tfraft.node.status import NodeStatus
@@ -45,6 +46,7 @@ class StoreService(Service):
     """See `Service` for its methods. Raises ForeignData if the cluster version in the log is too new for `store`."""
 
     slow_log: SlowLog
+    slow_reads: SlowReads
 
     def __init__(self, node: NodeParts, store: Store, equipment: Equipment) -> None:
         super().__init__(node)
@@ -55,10 +57,12 @@ class StoreService(Service):
             store.free_in_steps(self.freeing.free)
 
         self.version = ClusterVersion(node, store)
-        self.drafts = DraftStage(node.raft, node.sessions, store, node.clock.now_ms, node.work_clock)
+        self.drafts = DraftStage(node, store)
         self.limits = Limits(node, store, self.drafts, equipment.resources)
         self.scripts = Scripts(store, node.settings, self.limits, node.work_clock, self.slow_log)
         self.scripts.connect(equipment.script_server)
+        self.slow_reads = SlowReads(node)
+        self.scripts.after_read = self.slow_reads.note_script
         self._objects = ServedObjects(node, self.scripts.methods, equipment)
         self._admission = Admission(node, store, self.version, self.limits, self.drafts, self.scripts)
         self.admit = self._admission.admit  # type: ignore[method-assign]  # Saves a call for each write.
@@ -113,13 +117,15 @@ class StoreService(Service):
     def before_turn(self, *, is_stopping: bool) -> None:
         if self.drafts.held:
             self.drafts.advance(is_stopping=is_stopping)
-        self.scripts.reads_end_at = None
+        self.slow_reads.before_turn()
 
     def before_applying(self) -> None:
         self.drafts.drop_draft()
 
     def after_effects(self) -> None:
         self.watches.after_turn()
+        if self.slow_reads.is_active:
+            self.slow_reads.advance()
 
     def after_turn(self, *, is_stopping: bool) -> None:
         if not self.version.is_newest:
@@ -143,6 +149,7 @@ class StoreService(Service):
     def end_queries(self) -> None:
         self.watches.end_all()
         self._waits.end_all()
+        self.slow_reads.end_all()
         for task in self._tasks():
             task.cancel()
 
@@ -168,6 +175,10 @@ class StoreService(Service):
 
     def samples(self) -> Iterator[Sample]:
         yield from self.slow_log.samples()
+        for kind, backlog in (("write", self.drafts.backlog), ("read", self.slow_reads.backlog)):
+            yield "backlog_seconds", {"kind": kind}, backlog.wait_s
+            yield "late_requests_total", {"kind": kind}, backlog.late_count
+        yield "overloaded", {}, int(self.drafts.backlog.is_overloaded or self.slow_reads.backlog.is_overloaded)
         yield "watches", {}, len(self.watches.held)
         yield "watch_resets_total", {}, self.watches.resets
         yield "locks", {}, len(self.lock_waits.locks)

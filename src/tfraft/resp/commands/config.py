@@ -326,18 +326,25 @@ def set_(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
 
 def _store_in_cluster(client: ClientState, settings: list[bytes], on_reply: Callable[[bytes], None]) -> None:
     """Reply when this server has applied the new values, too, so that CONFIG GET shows them."""
-    gateway, queue = client.server.gateway, client.replies
+    client.replies.open_writes += 1
+    change = _ClusterChange(client, on_reply)
+    client.server.gateway.write([codec.encode([b"TF.CONFIG", *settings])], change.on_stored)
 
-    def on_stored(answer: Answer) -> None:
+
+class _ClusterChange:
+    def __init__(self, client: ClientState, on_reply: Callable[[bytes], None]) -> None:
+        self._client = client
+        self._on_reply = on_reply
+        self.sender = client.replies
+        """See `sender_of`."""
+
+    def on_stored(self, answer: Answer) -> None:
         applied = ClientQuery(codec.encode([b"DBSIZE"]), Consistency.FOLLOWER)
-        gateway.request(applied, lambda _: finish(answer))
+        self._client.server.gateway.request(applied, lambda _: self._finish(answer))
 
-    def finish(answer: Answer) -> None:
-        queue.open_writes -= 1
-        on_reply(reply_to_write(answer))
-
-    queue.open_writes += 1
-    gateway.write([codec.encode([b"TF.CONFIG", *settings])], on_stored)
+    def _finish(self, answer: Answer) -> None:
+        self._client.replies.open_writes -= 1
+        self._on_reply(reply_to_write(answer))
 
 
 @command("CONFIG RESETSTAT", arity=2, flags="admin noscript loading stale", rank=Rank.ADMIN)

@@ -69,7 +69,9 @@ class Gateway(Protocol):
         """Like `request`, for commands without a session, which are most of the load. They are executed one after
         another, and the response contains all their replies, joined. They must fit into one batch.
 
-        `values` is the sum of their `values_returned`, and `is_read` says that they change nothing."""
+        `values` is the sum of their `values_returned`, and `is_read` says that they change nothing.
+
+        Behind slow scripts, only the writes with the same `sender_of(on_answer)` keep their order."""
 
     def withdraw_writes(self, is_withdrawn: Callable[[OnAnswer], bool]) -> None:
         """Send no further attempts of the commands of `write` whose callbacks are chosen. Their answers mean nothing.

@@ -3,7 +3,7 @@
 While this node leads, it gets each request directly, through a callback and without a task. Otherwise the waiting
 requests are sent to the leader as one batch, which takes one task and one message in each direction. A request answered
 with NOT_LEADER was not executed, and is retried until its deadline. After a TIMEOUT it may have been executed, and is
-sent again only if it cannot be executed twice, and at most `MAX_REPEATS` times.
+sent again only if it cannot be executed twice, and at most `MAX_REPEATS` times, unless its leader is merely overloaded.
 
 A batch waits for its answer as long as the leader is busy, or answers are arriving. It is given up as soon as another
 leader is known, since the old one may never answer. A read is not repeated at a leader that was merely slow, nor for a
@@ -98,6 +98,8 @@ class ForwardedBatch:
     leader: ServerId
     term: int
     ends_at: float
+    commit_index: int
+    """That of this node when the batch was sent."""
     peer: PeerConnection | None = None
     partial_reads: int = 0
 
@@ -107,7 +109,7 @@ class ForwardedBatch:
         return self.partial_reads != before
 
     def take(self) -> list[PendingRequest]:
-        """Remove and return the requests."""
+        """Remove and return the requests, including those that were taken back."""
         requests, self.requests = self.requests, []
         return requests
 
@@ -183,14 +185,13 @@ class LeaderQueue:
             self._send_soon()
         return pending
 
-    def request_rest(self, answered: PendingRequest, request: ClientRequest, on_answer: OnAnswer) -> PendingRequest:
-        """Execute the rest of a batch that was just `answered` in part, before all later requests."""
-        deadline = self._loop.time() + self._timeouts.leader_wait_s
-        rest = PendingRequest(answered.number, request, on_answer, deadline, self._handle_answer)
-        if answered.session is not None and answered.in_session is not None:
-            answered.session.number_rest(answered.in_session, rest)
-        self._retry(rest, Answer(AnswerStatus.OK))
-        return rest
+    def take_back(self, requests: Iterable[PendingRequest]) -> None:
+        """Forget the `requests` behind a batch that was cut short (see `write_session`). They get no answer."""
+        for pending in requests:
+            pending.take_back()
+        self._waiting = [item for item in self._waiting if item[1].state is RequestState.WAITING]
+        heapify(self._waiting)
+        self._chain = None
 
     def close(self) -> list[asyncio.Task[None]]:
         """Answer all open requests, and return the tasks that are being cancelled. No request may follow."""
@@ -202,7 +203,8 @@ class LeaderQueue:
         unanswered += [pending for batch in self._in_flight.values() for pending in batch.take()]
         self._waiting, self._local = [], deque()
         for pending in unanswered:
-            pending.fail(shutting_down(self._node.server_id))
+            if pending.state is not RequestState.ANSWERED:
+                pending.fail(shutting_down(self._node.server_id))
         for task in self._in_flight:
             task.cancel()
         return list(self._in_flight)
@@ -301,7 +303,7 @@ class LeaderQueue:
         self._timeout_timer = None
         now = self._loop.time()
         # After a suspension or a long script, the answers may be on their way. Busy followers will send theirs later.
-        if now - due > SUSPENSION_S or follower_is_busy(self._raft):
+        if now - due > SUSPENSION_S or follower_is_busy(self._raft) or self._node.service.slow_reads.is_active:
             for pending in self._local:
                 pending.ends_at = now + self._timeouts.answer_wait_s
         still_leads = self._raft.role is Role.LEADER and self._local_term == self._raft.current_term
@@ -324,7 +326,7 @@ class LeaderQueue:
         """Whether the current leader has a batch that has not failed yet."""
         leader = self._raft.leader_id, self._raft.current_term
         return any(
-            (batch.leader, batch.term) == leader and batch.requests and not batch.requests[0].repeats
+            (batch.leader, batch.term) == leader and batch.requests and not batch.requests[0].failures
             for batch in self._in_flight.values()
         )
 
@@ -379,7 +381,8 @@ class LeaderQueue:
             request = ClientBatch(request.requests, self._chain.name, self._chain.sent)
             self._chain.sent += 1
         self._overlap.started_at = now
-        forwarded = ForwardedBatch(batch, leader, self._raft.current_term, now + self._timeouts.answer_wait_s)
+        ends_at = now + self._timeouts.answer_wait_s
+        forwarded = ForwardedBatch(batch, leader, self._raft.current_term, ends_at, self._raft.commit_index)
         forward = self._forward(forwarded, request, self._raft.address_of(leader))
         task = self._loop.create_task(forward, name=f"a batch for {leader}")
         self._in_flight[task] = forwarded
@@ -443,11 +446,17 @@ class LeaderQueue:
 
     def _give_up(self, task: "asyncio.Task[None]", batch: ForwardedBatch, *, repeats_reads: bool = True) -> None:
         task.cancel()
+        now = self._loop.time()
+        has_committed = self._raft.current_term == batch.term and self._raft.commit_index > batch.commit_index
+        is_overloaded = has_committed and not self._node.lag.is_behind
         for pending in batch.take():
-            if repeats_reads or type(pending.request) is not ClientQuery:
-                self._handle_answer(pending, Answer(AnswerStatus.TIMEOUT))
-            else:
+            if not repeats_reads and type(pending.request) is ClientQuery:
                 pending.fail(self._cause_for(pending))
+                continue
+            if is_overloaded and now < pending.deadline + LIMIT_S:
+                pending.failures -= 1  # Its copy keeps its place in the leader's backlog.
+                self._patient_until = now + self._timeouts.leader_wait_s
+            self._handle_answer(pending, Answer(AnswerStatus.TIMEOUT))
 
     def _batch_done(self, task: "asyncio.Task[None]") -> None:
         del self._in_flight[task]
@@ -461,13 +470,16 @@ class LeaderQueue:
     def _handle_answer(self, pending: PendingRequest, answer: Answer) -> None:
         """Pass the answer to the client, or try again."""
         match answer.status:
+            case _ if pending.state is RequestState.ANSWERED:  # It was taken back.
+                pass
             case AnswerStatus.NOT_LEADER if self._postponed is not None and answer.reason == POSTPONED.reason:
                 pending.state = RequestState.ANSWERED
                 self._postponed.request(pending.request, pending.on_answer)
             case AnswerStatus.NOT_LEADER:
                 self._retry(pending, answer)
-            case AnswerStatus.TIMEOUT if pending.repeats < MAX_REPEATS and pending.prepare_repetition():
+            case AnswerStatus.TIMEOUT if pending.failures < MAX_REPEATS and pending.prepare_repetition():
                 pending.repeats += 1
+                pending.failures += 1
                 if not pending.maybe_executed:  # The time to find a leader starts again, but only once.
                     pending.maybe_executed = True
                     pending.deadline = self._loop.time() + self._timeouts.leader_wait_s

@@ -9,28 +9,34 @@ A write that arrives alone is sent immediately. While earlier writes are unanswe
 sent together, like small packets in TCP (RFC 896, Nagle's algorithm). Clients that got their replies together will send
 their next writes at about the same time. So after such a batch, the next one is sent only when an iteration of the
 event loop brings no further write. Both waits are limited to `GATHER_S`.
+
+The leader cuts a batch short if its scripts take long (see `write_session`). The rest and all later writes form new
+batches, in which the clients that were just served come last. So a long pipeline delays the others only briefly.
 """
 
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from itertools import islice
+from itertools import accumulate, islice
 from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
+from tfraft.node.service.backlog import sender_of, with_client_last
 from tfraft.ports import OnAnswer
+from tfraft.record import record
 from tfraft.resp.gateway.leader_queue import BATCH_BYTES, BATCH_REQUESTS, LeaderQueue
 from tfraft.resp.gateway.write_session import STORED_BYTES, PendingRequest
 from tfraft.store import codec, replies
+from tfraft.store.scripting.finding import contains_script
 from tfraft.store.transactions import LEFT_OUT, count_before_cut, replies_in, together
 
 _USUAL: Final = {reply: Answer(AnswerStatus.OK, reply) for reply in (replies.OK, replies.NIL, b":0\r\n", b":1\r\n")}
 """The answers to most writes, created once: creating one takes as long as everything else here."""
 _REPLY_LOST: Final = b"-ERR the command was executed, but its reply is lost: too much was requested at a time\r\n"
 
-BatchedRequest = tuple[int, OnAnswer]
-"""The number of commands in one request, and the callback for their answer."""
+BatchedRequest = tuple[int, OnAnswer, int, bool]
+"""The number of commands in one request, and the other arguments of `write`. A record would take longer to create."""
 
 GATHER_S: Final = 0.001
 """Maximum time that writes wait for the answer to earlier ones, which may be lost or come over a slow network; with a
@@ -48,11 +54,23 @@ _NO_EFFECT: Final = codec.encode([b"DBSIZE"])
 class _SentBatch:
     commands: list[bytes]
     requests: list[BatchedRequest]
+    is_combined: bool
+    """Whether it is sent as a TF.EACH."""
     pending: PendingRequest | None = None
 
     @property
-    def request(self) -> ClientRequest:
-        return ClientRequest(self.commands[0] if len(self.commands) == 1 else together(self.commands))
+    def command(self) -> bytes:
+        return together(self.commands) if self.is_combined else self.commands[0]
+
+
+@record
+class _UnsentWrite:
+    """The arguments of a `write` that has not been executed."""
+
+    commands: list[bytes]
+    on_answer: OnAnswer
+    values: int
+    is_read: bool
 
 
 class WriteBatcher:
@@ -64,8 +82,9 @@ class WriteBatcher:
         self._commands: list[bytes] = []
         self._requests: list[BatchedRequest] = []
         self._size_bytes = self._values = 0
-        self._unanswered: set[_SentBatch] = set()
-        """The batches that are sent and not yet answered."""
+        self._unanswered: dict[_SentBatch, int] = {}
+        """The batches that are sent and not yet answered, with their numbers."""
+        self._sent_count = 0
         self._answered_several = False
         """Whether the last answered batch contained more than one request."""
         self._due: asyncio.Handle | None = None
@@ -90,7 +109,7 @@ class WriteBatcher:
             else:
                 self._gather(0 if self._answered_several else 1)
         self._commands += commands
-        self._requests.append((count, on_answer))
+        self._requests.append((count, on_answer, values, is_read))
         self._size_bytes += size_bytes
         if values:
             self._values += values
@@ -108,7 +127,7 @@ class WriteBatcher:
         _blank(self._commands, self._requests, is_withdrawn)
         for batch in self._unanswered:
             if _blank(batch.commands, batch.requests, is_withdrawn) and batch.pending is not None:
-                batch.pending.replace_command(together(batch.commands) if len(batch.commands) > 1 else _NO_EFFECT)
+                batch.pending.replace_command(batch.command)
 
     def _gather(self, count: int) -> None:
         """Send the batch in the next iteration of the event loop, unless it has grown beyond `count` requests."""
@@ -123,51 +142,89 @@ class WriteBatcher:
             self._send()
 
     def _send(self) -> None:
-        self._due = None
-        commands, requests = self._commands, self._requests
-        self._commands, self._requests, self._size_bytes, self._values = [], [], 0, 0
-        batch = _SentBatch(commands, requests)
-        self._unanswered.add(batch)
-        pending = self._queue.request(batch.request, partial(self._answered, batch))
+        # Only a TF.EACH can be cut short, and scripts that arrive one by one may add up to a long pipeline, too.
+        is_combined = len(self._commands) > 1 or (
+            bool(self._unanswered) and self._size_bytes <= BATCH_BYTES and contains_script(self._commands[0])
+        )
+        batch = _SentBatch(self._commands, self._requests, is_combined)
+        self._clear()
+        self._sent_count += 1
+        self._unanswered[batch] = self._sent_count
+        pending = self._queue.request(ClientRequest(batch.command), partial(self._answered, batch))
         if batch in self._unanswered:  # A full leader refuses at once.
             batch.pending = pending
 
-    def _send_rest(self, batch: _SentBatch, executed: int, answered: PendingRequest) -> None:
-        """Move the requests with a command that was not `executed` to a batch of their own (see `write_session`)."""
-        rest = _SentBatch([], [])
-        while len(batch.commands) > executed:
-            count, _ = request = batch.requests.pop()
-            rest.requests.insert(0, request)
-            rest.commands[:0], batch.commands[-count:] = batch.commands[-count:], []
-        self._unanswered.add(rest)
-        rest.pending = self._queue.request_rest(answered, rest.request, partial(self._answered, rest))
+    def _clear(self) -> None:
+        self._due = None
+        self._commands = []
+        self._requests = []
+        self._size_bytes = self._values = 0
+
+    def _send_rest(self, batch: _SentBatch, number: int, executed: int) -> None:
+        """Remove the requests with a command that was not `executed`, and send them again, with all later writes."""
+        writes = _writes_in(batch.commands, batch.requests)
+        done = sum(end <= executed for end in accumulate(len(write.commands) for write in writes))
+        del batch.requests[done:]
+        served = {sender_of(write.on_answer) for write in writes[: max(done, 1)]}
+        unsent = writes[done:] + self._take_back_after(number)
+        for write in with_client_last(unsent, served, lambda write: sender_of(write.on_answer)):
+            if write.on_answer is not _ignore:
+                self.write(write.commands, write.on_answer, write.values, write.is_read)
+
+    def _take_back_after(self, number: int) -> list[_UnsentWrite]:
+        """Remove and return the writes that follow the batch with this number."""
+        batches = [batch for batch, own in self._unanswered.items() if own > number]
+        self._queue.take_back(batch.pending for batch in batches if batch.pending is not None)
+        writes: list[_UnsentWrite] = []
+        for batch in batches:
+            del self._unanswered[batch]
+            batch.pending = None
+            writes += _writes_in(batch.commands, batch.requests)
+        writes += _writes_in(self._commands, self._requests)
+        if self._due is not None:
+            self._due.cancel()
+        self._clear()
+        return writes
 
     def _answered(self, batch: _SentBatch, answer: Answer) -> None:
-        self._unanswered.remove(batch)
+        number = self._unanswered.pop(batch)
         self.answered_index = max(self.answered_index, answer.index)
-        pending, batch.pending = batch.pending, None  # Only the garbage collector would free the two otherwise.
+        batch.pending = None  # Only the garbage collector would free the two otherwise.
         self._answered_several = len(batch.requests) > 1
-        if answer.status is not AnswerStatus.OK or len(batch.commands) == 1:
-            for _, on_answer in batch.requests:
+        if answer.status is not AnswerStatus.OK or not batch.is_combined:
+            for _, on_answer, _, _ in batch.requests:
                 on_answer(answer)
         else:
-            each, count = replies_in(answer.response), len(batch.commands)
-            if pending is not None and (executed := count_before_cut(each, count)) < count:
-                self._send_rest(batch, executed, pending)
+            each = replies_in(answer.response)
+            executed = count_before_cut(each, len(batch.commands))
+            if executed < len(batch.commands):
+                self._send_rest(batch, number, executed)
             _answer_each(batch.requests, each)
         if len(answer.response) >= STORED_BYTES:
             # All servers keep the response until the next write of the session confirms it. None may come, and at the
             # memory limit, one that adds data would not even enter the log.
-            self.write([_NO_EFFECT], lambda _: None)
+            self.write([_NO_EFFECT], _ignore)
         if self._due is not None and not self._unanswered:
             self._due.cancel()
             self._gather(len(self._requests))
 
 
+def _writes_in(commands: list[bytes], requests: list[BatchedRequest]) -> list[_UnsentWrite]:
+    left = iter(commands)
+    return [
+        _UnsentWrite(list(islice(left, count)), on_answer, values, is_read)
+        for count, on_answer, values, is_read in requests
+    ]
+
+
+def _ignore(answer: Answer) -> None:
+    pass
+
+
 def _blank(commands: list[bytes], requests: list[BatchedRequest], is_withdrawn: Callable[[OnAnswer], bool]) -> bool:
     """Replace the commands of the requests that are withdrawn. Returns whether there are any."""
     at, has_changed = 0, False
-    for count, on_answer in requests:
+    for count, on_answer, _, _ in requests:
         if is_withdrawn(on_answer):
             commands[at : at + count] = [_NO_EFFECT] * count
             has_changed = True
@@ -180,6 +237,6 @@ def _answer_each(requests: list[BatchedRequest], each: list[bytes]) -> None:
     if LEFT_OUT in each:  # BUSY would tell the client to send the command again.
         each = [_REPLY_LOST if reply == LEFT_OUT else reply for reply in each]
     left = iter(each)
-    for count, on_answer in requests:
+    for count, on_answer, _, _ in requests:
         reply = next(left) if count == 1 else b"".join(islice(left, count))
         on_answer(_USUAL.get(reply) or Answer(AnswerStatus.OK, reply))

@@ -13,9 +13,9 @@ were answered, and that number doubles while the responses are small.
 A leader may also refuse a write, for example at the memory limit, and execute the next one. Another copy of the
 first may still arrive: a repetition, or an attempt that was delayed. It is refused, as all writes are `in_order`.
 
-If the scripts of a batch do not fit into one entry, the leader executes only its first parts, and pads the response so
-that the session is full. No later write can then overtake the rest, which is sent with the next sequence number. The
-numbers of writes are `NUMBER_STEP` apart to leave room for that.
+If the scripts of a batch take long, or do not fit into one entry, the leader executes only its first parts. It pads
+the response so that the session is full. So no later write has been executed, and none will be: the node takes them all
+back, and the next request acknowledges their numbers. They are sent again as new writes (see `write_batcher`).
 """
 
 from collections import OrderedDict
@@ -31,8 +31,6 @@ from tfraft.ports import OnAnswer
 
 STORED_BYTES: Final = 512 * 1024
 """The session pauses after this many bytes of responses, well before the state machine refuses requests."""
-NUMBER_STEP: Final = 1024
-"""At least the number of commands in a batch."""
 MAX_EXPIRATIONS: Final = 3
 """After this many sessions in a row have expired unused, the cluster evidently keeps too few sessions for all its
 clients."""
@@ -74,6 +72,8 @@ class PendingRequest:
     """Whether an earlier attempt may have been executed."""
     repeats: int = 0
     """How often it was queued again after an unknown outcome."""
+    failures: int = 0
+    """The same, without the times when its leader was only busy with other requests."""
     reason: str = ""
     """Why the last attempt failed."""
 
@@ -135,6 +135,15 @@ class PendingRequest:
         self._leave_session(answer.response)
         self.state = RequestState.ANSWERED
         self.on_answer(outcome_of_write(answer, self.maybe_executed) if self.is_write else answer)
+        if answer.status is AnswerStatus.OVERLOADED:
+            self._free_command()
+
+    def _free_command(self) -> None:
+        """The queue keeps a refused request until all earlier ones are answered. A full server refuses hundreds of
+        megabytes while one write waits for the disk."""
+        self.request = ClientRequest(b"")
+        self.in_session = None
+        self.on_answer = lambda answer: None
 
     def fail(self, cause: str) -> None:
         """Answer that the request has failed for this `cause`, and whether it may have been executed."""
@@ -143,6 +152,12 @@ class PendingRequest:
         self.state = RequestState.ANSWERED
         status = AnswerStatus.TIMEOUT if unknown else AnswerStatus.NOT_LEADER
         self.on_answer(Answer(status, reason=cause))
+
+    def take_back(self) -> None:
+        """End the request without an answer. It is known that no attempt of it is ever executed."""
+        self.state = RequestState.ANSWERED
+        if self.session is not None and self.in_session is not None:
+            self.session.release(self.in_session)
 
     def _leave_session(self, response: bytes = b"") -> None:
         """Note that the request will not be sent again."""
@@ -221,9 +236,9 @@ class WriteSession:
             return sent  # Its session has expired. In this one, it could be executed a second time.
         else:
             number = self._next
-            self._next += NUMBER_STEP
+            self._next += 1
             self._unanswered[number] = None
-            if self._next - self._lowest >= MAX_UNANSWERED * NUMBER_STEP:
+            if self._next - self._lowest >= MAX_UNANSWERED:
                 self.must_pause = True
             pending.session = self
         self._sent += 1
@@ -232,12 +247,10 @@ class WriteSession:
         pending.in_session = ClientRequest(request.command, self._client_id, number, self._lowest, True)
         return pending.in_session
 
-    def number_rest(self, answered: ClientRequest, rest: PendingRequest) -> None:
-        """Give `rest` the number that follows that of a request which was just `answered`."""
-        if answered.client_id == self._client_id:
-            number = answered.sequence_num + 1
-            self._unanswered = OrderedDict.fromkeys(sorted([number, *self._unanswered]))
-            rest.session, rest.in_session = self, replace(answered, sequence_num=number)
+    def release(self, request: ClientRequest) -> None:
+        """Note that `request` was taken back."""
+        if request.client_id == self._client_id:
+            del self._unanswered[request.sequence_num]
 
     def answered(self, request: ClientRequest, response: bytes = b"") -> None:
         """Note that `request` will not be sent again."""

@@ -43,7 +43,9 @@ _IDENTIFY: Final = 11
 
 def write_request(number: int, request: NodeRequest) -> bytes:
     """The body of a REQUEST. Raises `UnfitRequest`."""
-    if type(request) is ClientQuery and not (request.consistency or request.max_staleness_s or request.witness):
+    if type(request) is ClientQuery and not (
+        request.consistency or request.max_staleness_s or request.witness or request.timeout_s
+    ):
         # The usual read has only its first field. Building a message would add a tenth to the cost of a call.
         return _NUMBER_AND_KIND.pack(number, _QUERY) + _first_field(request.query)
     message = protobuf_requests.write_request(request)

@@ -23,6 +23,7 @@ from tfraft.adapters.network.access.handshake_limit import (
     HandshakeTimeout,
     address_of,
 )
+from tfraft.adapters.network.reply_budget import LARGE_REPLY_BYTES, PostponedRead, ReplyBudget
 from tfraft.adapters.network.request_budget import SMALL_BYTES, RequestBudget
 from tfraft.adapters.network.sockets import enable_keepalive
 from tfraft.adapters.network.tcp.announcements import Announcements
@@ -44,12 +45,12 @@ from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.identity import Claim, Identity
 from tfraft.adapters.network.wire.protobuf_requests import UnfitRequest
 from tfraft.adapters.network.wrong_port import error_for_client
-from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
+from tfraft.core.requests import Answer, AnswerStatus, NodeRequest, states_timeout
 from tfraft.errors import Refused
 from tfraft.node.busy import still_arriving
 from tfraft.node.postponing import MAX_UNSENT_BYTES, POSTPONED, Postponable, only_reads
 from tfraft.node.service.waits import WaitingAnswer, may_wait
-from tfraft.ports import Handler
+from tfraft.ports import Handler, OnAnswer
 from tfraft.record import record
 from tfraft.security.login import Login
 from tfraft.security.rank import Rank
@@ -61,7 +62,8 @@ logger = logging.getLogger(__name__)
 MAX_OPEN_REQUESTS: Final = 1_000
 """Maximum number of open requests per connection; further ones are not read until some are answered."""
 MAX_WAITING_REQUESTS: Final = 100_000
-"""Number of requests per connection that may wait for an event, such as a free lock, without counting as open."""
+"""Number of requests per connection that may wait for an event, such as a free lock, without counting as open.
+As many may wait with a timeout."""
 
 SLOW_FRAME_S: Final = 0.1
 
@@ -72,7 +74,7 @@ GRPC_GREETING: Final = b"PRI * HTTP/2.0\r\n"[: len(GREETING)]
 @record
 class ServerContext:
     """What the connections of a server share: the message handler, the identity, access control, handshake
-    limits, the clients that wait for news, and the budget for large requests."""
+    limits, the clients that wait for news, and the budgets for large requests and replies."""
 
     handler: Handler
     identity: Identity
@@ -81,6 +83,7 @@ class ServerContext:
     has_place_for_client: Callable[[], bool]
     announcements: Announcements
     budget: RequestBudget
+    reply_budget: ReplyBudget
 
 
 class ProtocolDetector(asyncio.Protocol):
@@ -179,6 +182,8 @@ class PeerSession(asyncio.Protocol):
         self._admission: Admission | None = None
         self._is_node = self._is_refused = False
         self._open_requests = 0
+        self._timed: set[int] = set()
+        """The numbers of those that state a timeout. In the socket, their time would pass unnoticed."""
         self._open_bytes = 0
         """The size of the open requests."""
         self._patience = Patience(context.budget, self._check_budget, self._on_stalled)
@@ -231,7 +236,17 @@ class PeerSession(asyncio.Protocol):
         self._detector.handshake_timeout.end()
         self._context.announcements.forget(self)
         self._patience.release()
+        self._context.reply_budget.forget(self)
         self._on_lost()
+
+    @property
+    def unread_bytes(self) -> int:
+        """The size of the answers that are not sent yet."""
+        return 0 if self._transport.is_closing() else self._transport.get_write_buffer_size()
+
+    @property
+    def _is_peer(self) -> bool:
+        return self._claim is not None and bool(self._claim.caller)
 
     # --- Frames ---
 
@@ -317,8 +332,10 @@ class PeerSession(asyncio.Protocol):
             self._context.handler.request(request, WaitingAnswer(on_answer, self._transport.is_closing))
         else:
             self._open_requests += 1
+            if states_timeout(request) and len(self._timed) < MAX_WAITING_REQUESTS:
+                self._timed.add(number)
             self._open_bytes += len(body)
-            if self._open_requests >= MAX_OPEN_REQUESTS:
+            if self._has_too_many():
                 self._pause_or_resume()
             if only_reads(request):
                 self._read(number, len(body), request)
@@ -337,8 +354,18 @@ class PeerSession(asyncio.Protocol):
     def _answer_read(self, number: int, size: int, request: NodeRequest, answer: Answer) -> None:
         if answer is POSTPONED and self._is_full():
             self._postponed.append((number, size, request))
-        else:
+            return
+        budget = self._context.reply_budget
+        reply_bytes = sum(len(one.response) for one in answer.answers) if answer.answers else len(answer.response)
+        if reply_bytes < LARGE_REPLY_BYTES or self._is_peer or budget.admit(self):
             self._answer(number, size, answer)
+        else:
+            repeat = partial(self._repeat_read, request)
+            budget.postpone(PostponedRead(self, reply_bytes, repeat, partial(self._answer, number, size)))
+
+    def _repeat_read(self, request: NodeRequest, on_answer: OnAnswer) -> None:
+        """It has its room now. As `Postponable`, a batch still ends after its first large answers."""
+        self._context.handler.request(request, Postponable(on_answer, is_full=lambda: False))
 
     def _answer_waiting(self, number: int, admission: Admission, request: NodeRequest, answer: Answer) -> None:
         self._waiting_requests -= 1
@@ -349,6 +376,7 @@ class PeerSession(asyncio.Protocol):
     def _answer(self, number: int, size: int, answer: Answer) -> None:
         self._open_bytes -= size
         self._open_requests -= 1
+        self._timed.discard(number)
         self._send(number, answer)
 
     def _send(self, number: int, answer: Answer) -> None:
@@ -360,12 +388,15 @@ class PeerSession(asyncio.Protocol):
         if self._is_paused or self._patience.share is not None:
             self._pause_or_resume()
 
+    def _has_too_many(self) -> bool:
+        return self._open_requests - len(self._timed) >= MAX_OPEN_REQUESTS
+
     def _pause_or_resume(self) -> None:
         """Pause reading while the write buffer is full, too many requests are open, or there is no memory for more."""
         if self._transport.is_closing():
             self._patience.release()
             return
-        is_busy = self._waits_for_budget() or self._is_buffer_full or self._open_requests >= MAX_OPEN_REQUESTS
+        is_busy = self._waits_for_budget() or self._is_buffer_full or self._has_too_many()
         if is_busy and not self._is_paused:
             self._transport.pause_reading()
         elif self._is_paused and not is_busy:
@@ -375,7 +406,7 @@ class PeerSession(asyncio.Protocol):
     def _waits_for_budget(self) -> bool:
         """Report the memory for the client's requests to the budget. Returns whether reading has to pause."""
         held_bytes = self._open_bytes + self._reader.request_bytes
-        if held_bytes <= SMALL_BYTES or (self._claim is not None and self._claim.caller):
+        if held_bytes <= SMALL_BYTES or self._is_peer:
             self._patience.release()
             return False
         is_executing = self._open_bytes > 0 and not self._is_buffer_full

@@ -187,20 +187,22 @@ def _written(request: NodeRequest) -> RequestMessage:
     match request:
         case RegisterClient():
             return pb.RegisterClient()
-        case ClientRequest(command, client_id, sequence_num, lowest_unanswered, in_order):
+        case ClientRequest(command, client_id, sequence_num, lowest_unanswered, in_order, timeout_s):
             return pb.ClientRequest(
                 command=command,
                 client_id=client_id,
                 sequence_num=sequence_num,
                 lowest_unanswered=lowest_unanswered,
                 in_order=in_order,
+                timeout_s=timeout_s,
             )
-        case ClientQuery(query, consistency, max_staleness_s, witness):
+        case ClientQuery(query, consistency, max_staleness_s, witness, timeout_s):
             return pb.ClientQuery(
                 query=query,
                 consistency=_WRITTEN_CONSISTENCY[consistency],
                 max_staleness_s=max_staleness_s,
                 witness=None if witness is None else _written_witness(witness),
+                timeout_s=timeout_s,
             )
         case ClientBatch(requests, chain, position):
             return pb.ClientBatch(requests=map(_written_call, requests), chain=chain, position=position)
@@ -246,8 +248,18 @@ def _read_call(message: pb.ClientCall) -> ClientCall:
 
 def _read_client_request(message: pb.ClientRequest) -> ClientRequest:
     return ClientRequest(
-        message.command, message.client_id, message.sequence_num, message.lowest_unanswered, message.in_order
+        message.command,
+        message.client_id,
+        message.sequence_num,
+        message.lowest_unanswered,
+        message.in_order,
+        _read_timeout_s(message.timeout_s),
     )
+
+
+def _read_timeout_s(written_s: float) -> float:
+    """A negative number, or one that is not a number, states no timeout."""
+    return written_s if written_s > 0 else 0.0
 
 
 def _written_witness(witness: Witness) -> pb.Witness:
@@ -258,7 +270,8 @@ def _read_query(message: pb.ClientQuery) -> ClientQuery:
     witness = None
     if message.HasField("witness"):
         witness = Witness(message.witness.server_id, message.witness.term, message.witness.incarnation)
-    return ClientQuery(message.query, _read_consistency(message.consistency), message.max_staleness_s, witness)
+    consistency = _read_consistency(message.consistency)
+    return ClientQuery(message.query, consistency, message.max_staleness_s, witness, _read_timeout_s(message.timeout_s))
 
 
 def _read(message: RequestMessage) -> NodeRequest:

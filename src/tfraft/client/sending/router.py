@@ -1,0 +1,325 @@
+"""Router: sends each request to the leader, and follows changes of the leader (§6.2).
+
+**Routing.** A request is sent to the server that is believed to be the leader. A server that is not the leader names
+the one it knows. If no leader is known, the servers are asked in turn, with growing pauses (`leader_search.py`). Reads
+that any server may answer are distributed over all servers.
+
+**Slow servers.** An attempt that may wait behind scripts stays open while other servers are asked (`attempts.py`).
+Each copy of a read is executed, however long that takes. So a read stays with a leader that was announced (`believe`)
+until another one is, and no server gets a third copy of a read that it has not answered.
+"""
+
+import asyncio
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Final
+
+from tfraft.client.retry import (
+    DEFINITE,
+    NO_ANSWER,
+    REPLACED,
+    RequestOutcome,
+    answered_anywhere,
+    combined_answer,
+    is_late,
+    is_read,
+    may_retry,
+    needs_new_number,
+    own_answers,
+)
+from tfraft.client.sending.attempts import (
+    STILL_OPEN,
+    OpenAttempts,
+    may_queue,
+    may_try_again,
+    with_timeout,
+)
+from tfraft.client.sending.leader_search import MIN_ATTEMPT_S, Deadline, LeaderSearch, ReadRotation
+from tfraft.client.sending.leavable_peer import LeavablePeer, leavable
+from tfraft.client.sending.write import Revise
+from tfraft.core.configuration import ServerId
+from tfraft.core.requests import (
+    Answer,
+    AnswerStatus,
+    ClientBatch,
+    ClientCall,
+    ClientQuery,
+    ClientRequest,
+    NodeRequest,
+)
+from tfraft.ports import PeerConnection, PeerFactory
+
+_PLAIN: Final = (ClientQuery, ClientRequest)
+_OK: Final = AnswerStatus.OK
+"""Looking up a member of an enum is slow."""
+
+
+@dataclass(slots=True)
+class _Asking:
+    """A request on its way through the servers of the cluster `cluster_id`."""
+
+    request: NodeRequest
+    deadline: Deadline
+    cluster_id: str
+    may_repeat: bool
+    attempts: OpenAttempts | None
+    """None if each attempt is given up before the next one."""
+    states_timeout: bool
+    preferred: ServerId | None
+    """The server to ask first, for a read that any server may answer."""
+    search: LeaderSearch
+    has_timed_out: bool = False
+    """Whether an attempt of a write has ended without an answer."""
+
+    @property
+    def maybe_executed(self) -> bool:
+        return self.has_timed_out or (bool(self.attempts) and not is_read(self.request))
+
+
+def _is_progress(answer: Answer) -> bool:
+    return answer.status in DEFINITE and not needs_new_number(answer) and not is_late(answer)
+
+
+class Router:
+    """The part of `ClusterClient` that knows the servers and their leader."""
+
+    def __init__(
+        self, connect: PeerFactory, members: Mapping[ServerId, str], reachability: Callable[[], str] | None
+    ) -> None:
+        self._connect = connect
+        self._members = dict(members)
+        self._reachability = reachability or (lambda: f"none of {' '.join(self._members)} is the leader")
+        self._leader: ServerId | None = None
+        self._leader_address = ""
+        self._announced: ServerId | None = None
+        self._leader_found = asyncio.Event()
+        self._peers: dict[ServerId, tuple[str, LeavablePeer]] = {}
+        self._retired: list[PeerConnection] = []
+        self._rotation = ReadRotation()
+        self._closed = False
+        self.cluster_id = ""
+        """Empty if this client never follows another cluster."""
+
+    @property
+    def addresses(self) -> list[str]:
+        """The addresses of the servers."""
+        return list(self._members.values())
+
+    def set_members(self, members: Mapping[ServerId, str]) -> None:
+        """Replace the list of servers and their addresses."""
+        self._members = dict(members)
+        if self._leader not in self._members:
+            self._leader = None
+
+    def believe(self, leader: ServerId, address: str = "") -> None:
+        """Announce the leader. Requests that wait for a leader, or at another server, are sent to it at once.
+
+        Its `address` is needed only if it is not one of the members."""
+        self._set_leader(leader, address)
+        if leader != self._announced:
+            self._announced = leader
+            for server, (_, peer) in self._peers.items():
+                if server != leader:
+                    peer.leave()
+
+    def _set_leader(self, leader: ServerId, address: str) -> None:
+        self._leader = leader
+        self._leader_address = address
+        self._leader_found.set()
+        self._leader_found = asyncio.Event()
+
+    def drop(self, server: ServerId) -> None:
+        """Record that this server has just stopped: it no longer leads, and needs a new connection.
+
+        The old connection may not have detected this yet, and requests sent over it would end with an unknown
+        outcome."""
+        if self._leader == server:
+            self._leader = None
+        _, peer = self._peers.pop(server, ("", None))
+        if peer is not None:
+            self._retired.append(peer)
+
+    async def _ask_all(
+        self, requests: Sequence[ClientCall], deadline: Deadline, cluster_id: str | None, revise: Revise | None = None
+    ) -> list[RequestOutcome]:
+        """Send `requests` together, and again in order while they have no definite answer. Returns their outcomes."""
+        outcomes = [RequestOutcome()] * len(requests)
+        remaining = list(range(len(requests)))
+        while remaining:
+            batch = tuple(requests[position] for position in remaining)
+            combined = batch[0] if len(batch) == 1 else ClientBatch(batch)
+            answer, maybe_executed = await self._ask(combined, deadline, cluster_id, revise)
+            for position, own in zip(remaining, own_answers(combined, answer), strict=True):
+                outcomes[position] = outcomes[position].after(own, maybe_executed)
+            if answer.status is not AnswerStatus.OK:
+                break
+            has_progress = any(map(_is_progress, own_answers(combined, answer)))
+            if has_progress:
+                deadline.note_progress()
+            remaining = [
+                position
+                for position in remaining
+                if outcomes[position].answer.status not in DEFINITE
+                or (has_progress and may_try_again(outcomes[position].answer, deadline))
+            ]
+        return outcomes
+
+    async def _ask(
+        self,
+        request: NodeRequest,
+        deadline: Deadline,
+        cluster_id: str | None = None,
+        revise: Revise | None = None,
+        is_idempotent: bool = False,
+    ) -> tuple[Answer, bool]:
+        """The answer, and whether an earlier attempt of the same request may have been executed.
+
+        With `cluster_id`, the request is sent to no other cluster. One that `is_idempotent` states no timeout."""
+        asking = _Asking(
+            request,
+            deadline,
+            cluster_id=self.cluster_id if cluster_id is None else cluster_id,
+            may_repeat=is_idempotent or may_retry(request),
+            attempts=OpenAttempts() if may_queue(request) else None,
+            states_timeout=not is_idempotent,
+            preferred=self._rotation.next(self._members) if answered_anywhere(request) else None,
+            search=LeaderSearch(),
+        )
+        answer = NO_ANSWER
+        try:
+            while (deadline.left_s > 0 or asking.attempts) and not self._closed:
+                if asking.cluster_id != self.cluster_id:
+                    if cluster_id is not None:
+                        return REPLACED, asking.maybe_executed
+                    self._start_again(asking)
+                reply = await self._next_reply(asking, revise)
+                if reply is None:
+                    continue
+                server, answer = reply
+                if answer.status is _OK and server == self._leader and type(request) in _PLAIN:  # Nothing to learn.
+                    return answer, asking.has_timed_out
+                answer = await self._learn_from(asking, server, answer)
+                if answer.status in DEFINITE:
+                    return answer, asking.maybe_executed
+                if asking.has_timed_out and not asking.may_repeat:
+                    break
+            return self._without_result(answer, asking), asking.maybe_executed
+        finally:
+            if asking.attempts:
+                asking.attempts.cancel()
+
+    def _start_again(self, asking: _Asking) -> None:
+        """Continue in the cluster that has replaced the earlier one."""
+        asking.cluster_id = self.cluster_id
+        asking.search = LeaderSearch()
+        asking.preferred = None
+        if asking.attempts:
+            asking.attempts.cancel()
+            asking.attempts = OpenAttempts()
+
+    async def _next_reply(self, asking: _Asking, revise: Revise | None) -> tuple[ServerId, Answer] | None:
+        """Ask the next server, or pause. Returns the next answer, if there is one, with its server."""
+        attempts = asking.attempts
+        left_s = asking.deadline.left_s
+        if left_s <= 0:  # The open attempts end now.
+            return await attempts.next_answer() if attempts else None
+        server = asking.search.next(asking.preferred or self._leader, self._members)
+        if server is None:
+            pause_s = min(asking.search.pause_s(), left_s)
+            if attempts:
+                return await attempts.next_answer(pause_s)
+            await self._pause(pause_s)
+            return None
+        request = asking.request
+        if revise is not None and isinstance(request, ClientRequest):
+            request = replace(request, command=revise())
+        may_move_on = asking.may_repeat and left_s > 2 * MIN_ATTEMPT_S and not self._stays_at(server, request)
+        wait_s = left_s / 2 if may_move_on else left_s
+        if attempts is None:
+            return server, await self._peer(server).request(request, wait_s)
+        if asking.states_timeout:
+            request = with_timeout(request, left_s)
+        if not may_move_on and not attempts:
+            return server, await self._peer(server).request(request, left_s)
+        known = self.cluster_id, self._announced
+        send = partial(self._request_unless_outdated, known, server, request, left_s)
+        return await attempts.ask(server, request, send, wait_s)
+
+    async def _learn_from(self, asking: _Asking, server: ServerId, answer: Answer) -> Answer:
+        """Note what the answer of `server` says about the leader and the request. Returns the answer that decides."""
+        request = asking.request
+        answer = asking.search.without_foreign_refusal(server, answer, self._members)
+        if asking.attempts:
+            answer = await asking.attempts.with_other_answers(request, server, answer)
+        answer = combined_answer(request, answer)
+        if server == asking.preferred and answer.status not in DEFINITE:
+            self._rotation.avoid(server)
+        asking.preferred = None
+        self._update_leader(server, answer, request)
+        if answer.status is AnswerStatus.TIMEOUT and answer is not STILL_OPEN:
+            if is_read(request):
+                asking.search.count_unanswered(server)
+            else:
+                asking.has_timed_out = True
+        return answer
+
+    def _without_result(self, last: Answer, asking: _Asking) -> Answer:
+        """The answer to a request that is given up."""
+        deadline = asking.deadline
+        if asking.maybe_executed and not self._closed and (last.reason or deadline.left_s > 0):
+            reason = last.reason or "the connection to the leader was lost before it answered"
+            return replace(last, status=AnswerStatus.TIMEOUT, reason=reason)
+        status = AnswerStatus.TIMEOUT if asking.maybe_executed else last.status
+        return Answer(status, reason=self._timeout_reason(deadline))
+
+    async def _request_unless_outdated(
+        self, known: tuple[str, ServerId | None], server: ServerId, request: NodeRequest, timeout_s: float
+    ) -> Answer:
+        """This runs in a new task. The client may have learned of another cluster or leader before it has started."""
+        if known != (self.cluster_id, self._announced) or self._closed:
+            return NO_ANSWER
+        return await self._peer(server).request(request, timeout_s)
+
+    def _stays_at(self, server: ServerId, request: NodeRequest) -> bool:
+        """Whether `request` is a read that only `server` can answer, until another leader is announced."""
+        return server == self._announced and is_read(request) and not answered_anywhere(request)
+
+    async def _pause(self, seconds: float) -> None:
+        """Sleep, or return early when a leader is found, by another request or by a notification."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self._leader_found.wait()
+
+    def _timeout_reason(self, deadline: Deadline) -> str:
+        """The reason when there was no answer in time."""
+        if self._closed:
+            return "the client is closed"
+        if deadline.timeout_s <= 0:
+            return "the deadline has passed"
+        return f"no answer in {deadline.timeout_s:g} s: {self._reachability()}"
+
+    def _update_leader(self, server: ServerId, answer: Answer, request: NodeRequest) -> None:
+        """Update the leader from an answer: the server itself, if it did what only a leader can do, or the one it
+        names."""
+        hint = answer.leader_hint
+        if hint != server and (hint in self._members or (hint and answer.leader_address)):
+            # This is only a hint: followers name a leader that has failed until one of them becomes a candidate.
+            self._leader, self._leader_address = hint, answer.leader_address
+        elif answer.status in (AnswerStatus.OK, AnswerStatus.FAILED):
+            if not answered_anywhere(request) and self._leader != server:
+                self._set_leader(server, self._leader_address)
+        elif answer.status is not AnswerStatus.REFUSED and self._leader == server:
+            self._leader = None
+
+    def _peer(self, server: ServerId) -> LeavablePeer:
+        """The connection to a server; a new one if its address has changed."""
+        address = self._members.get(server, self._leader_address)
+        known_address, peer = self._peers.get(server, ("", None))
+        if peer is None or known_address != address:
+            if peer is not None:
+                self._retired.append(peer)
+            peer = leavable(self._connect(server, address))
+            self._peers[server] = (address, peer)
+        return peer

@@ -1,0 +1,183 @@
+"""A queue of requests that wait for slow work, such as scripts. It is bounded by time, and no client can monopolize it.
+
+**Timeouts.** A request may state how long its caller still waits. If it can no longer be answered in that time, it is
+refused before it begins. So above its capacity, a server works only for callers that are still there, and the others
+learn that nothing was executed. The decision is made as late as possible, since the duration of the requests ahead is
+unknown: a request is late when its remaining time is less than a recent request took, plus a margin for the commit.
+
+**Turns.** Requests begin in the order of their arrival. But a client whose requests have used up a time slice goes to
+the back of the queue, so a long pipeline delays the others by only one slice.
+"""
+
+from collections import deque
+from collections.abc import Callable, Collection, Iterable
+from dataclasses import dataclass
+from itertools import filterfalse
+from math import inf
+from typing import Final, Generic, TypeVar
+
+from tfraft.errors import TOO_LATE_TO_BEGIN
+from tfraft.ports import OnAnswer
+
+MARGIN_S: Final = 0.25
+"""The time for a commit, and for the way to the client and back."""
+SHARE_OF_TIMEOUT: Final = 0.25
+"""Neither the margin nor the estimated time in a socket takes more than this share of a short timeout."""
+DECAY: Final = 0.9
+"""The duration of a slow request counts less by this factor after each time slice."""
+LONG_WAIT_S: Final = 2.0
+REMEMBERED_S: Final = 60.0
+"""See `Backlog.is_overloaded`. A refusal counts long enough for the next scrape of the metrics."""
+
+
+@dataclass(slots=True, eq=False)
+class Queued:
+    """A request in a backlog. `client` identifies its sender, and is false if that is unknown."""
+
+    on_answer: OnAnswer
+    client: object
+    arrived_at: float
+    timeout_s: float = 0.0
+    """How long the caller waits after `arrived_at`; 0 if it has not said."""
+    in_order: bool = False
+    """Whether it must not be executed if an earlier such request of its client was refused."""
+
+    @property
+    def margin_s(self) -> float:
+        """See `MARGIN_S`."""
+        return min(MARGIN_S, SHARE_OF_TIMEOUT * self.timeout_s)
+
+    def refusal(self, now: float) -> str:
+        """The reason for refusing it as late."""
+        return f"{TOO_LATE_TO_BEGIN}: it has waited {now - self.arrived_at:.1f} s behind other requests"
+
+
+Q = TypeVar("Q", bound=Queued)
+
+
+class Backlog(Generic[Q]):
+    """The requests that wait at one server. `time` returns the time of its event loop."""
+
+    def __init__(self, time: Callable[[], float]) -> None:
+        self._time = time
+        self.requests: deque[Q] = deque()
+        """The next request comes first."""
+        self.late_count = 0
+        self._late_at = -inf
+        self.recent_s = 0.0
+        """How long a slice has recently taken at most."""
+        self._slice_s = 0.0
+        self._slice_ended_at = -inf
+        self._first_late_at = inf
+        """Until then, no request is late, apart from `recent_s`. It saves searching the queue."""
+
+    @property
+    def wait_s(self) -> float:
+        """How long the oldest request has waited."""
+        now = self._time()
+        return now - min((request.arrived_at for request in self.requests), default=now)
+
+    @property
+    def is_overloaded(self) -> bool:
+        """Whether a request waits for a long time, or one was recently refused as late."""
+        return self._time() - self._late_at < REMEMBERED_S or self.wait_s >= LONG_WAIT_S
+
+    def add(self, request: Q, *, is_first: bool = False) -> None:
+        """Add a request that has just been read."""
+        if request.timeout_s:
+            # If it was read just after a slice, it may have waited in its socket for all of that.
+            if 0 <= request.arrived_at - self._slice_ended_at < self._slice_s:
+                request.timeout_s -= min(self._slice_s, SHARE_OF_TIMEOUT * request.timeout_s)
+            late_at = request.arrived_at + request.timeout_s - request.margin_s
+            self._first_late_at = min(self._first_late_at, late_at)
+        if is_first:
+            self.requests.appendleft(request)
+        else:
+            self.requests.append(request)
+
+    def note_slice(self, began_at: float) -> None:
+        """Note that the event loop has worked on requests from `began_at` until now."""
+        self._slice_ended_at = self._time()
+        self._slice_s = self._slice_ended_at - began_at
+        self.recent_s = max(self._slice_s, DECAY * self.recent_s)
+
+    def remove(self, is_chosen: Callable[[Q], bool]) -> list[Q]:
+        """Remove and return the chosen requests."""
+        chosen = list(filter(is_chosen, self.requests))
+        self._replace(list(filterfalse(is_chosen, self.requests)))
+        return chosen
+
+    def move_to_front(self, chosen: Collection[Q]) -> None:
+        """Let the `chosen` requests begin next."""
+        first = self.remove(lambda request: request in chosen)
+        self.requests.extendleft(reversed(first))
+
+    def end_turn_of(self, client: object) -> None:
+        """Move the requests of `client` to the back."""
+        self._replace(with_client_last(self.requests, {client}, lambda request: request.client))
+
+    def remove_late(self) -> list[Q]:
+        """Remove and return the requests that cannot be answered in time."""
+        now = self._time()
+        if now + self.recent_s < self._first_late_at:
+            return []
+        late: list[Q] = []
+        kept: list[Q] = []
+        interrupted: set[object] = set()
+        self._first_late_at = inf
+        for request in self.requests:
+            if self._is_late(request, now) or (request.in_order and request.client in interrupted):
+                late.append(request)
+                if request.in_order and request.client:
+                    interrupted.add(request.client)
+                continue
+            kept.append(request)
+            if request.timeout_s:
+                late_at = request.arrived_at + request.timeout_s - request.margin_s
+                self._first_late_at = min(self._first_late_at, late_at)
+        if late:
+            self._replace(kept)
+            self.late_count += len(late)
+            self._late_at = now
+        return late
+
+    def _is_late(self, request: Q, now: float) -> bool:
+        if not request.timeout_s:
+            return False
+        waited_s = now - request.arrived_at
+        # One slow request must not get the quick ones refused that arrive after it.
+        duration_s = min(self.recent_s, waited_s)
+        # With twice the margin, a long queue is searched a few times per second, not after each slice.
+        return waited_s + duration_s + 2 * request.margin_s >= request.timeout_s
+
+    def _replace(self, requests: list[Q]) -> None:
+        self.requests.clear()
+        self.requests.extend(requests)
+
+
+T = TypeVar("T")
+
+
+def with_client_last(requests: Iterable[T], served: Collection[object], client_of: Callable[[T], object]) -> list[T]:
+    """`requests`, with those of the `served` clients moved to the end.
+
+    Each client keeps its order. A request of an unknown client may depend on any earlier one, so it overtakes none."""
+    first: list[T] = []
+    last: list[T] = []
+    for request in requests:
+        client = client_of(request)
+        must_wait = client in served if client else bool(last)
+        if must_wait:
+            last.append(request)
+        else:
+            first.append(request)
+    return first + last
+
+
+def sender_of(on_answer: object) -> object:
+    """The connection or batch that waits for an answer; None if it is unknown.
+
+    It is the attribute `sender` of the object whose method is the callback. That costs a request nothing."""
+    while (wrapped := getattr(on_answer, "func", None)) is not None:  # As in `functools.partial`.
+        on_answer = wrapped
+    return getattr(getattr(on_answer, "__self__", None), "sender", None)

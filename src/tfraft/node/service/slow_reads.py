@@ -1,0 +1,119 @@
+"""Reads with scripts take turns with all other work of a node.
+
+When scripts of reads have used up a time slice in one turn of the node, further ones wait in a `Backlog`. They have
+been confirmed (§6.4), so any later state is good for them. The node works them off one slice at a time, with a pause
+for everything else. Reads without a script do not wait, except behind a script of the same connection or batch.
+"""
+
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Final
+
+from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.node.applying import ReadHolder, ReadTimeout
+from tfraft.node.service.backlog import Backlog, Queued, sender_of
+from tfraft.node.service.plain import NodeParts
+from tfraft.node.service.script_stops import LIMITS_PER_REQUEST, TOO_LATE
+from tfraft.ports import OnAnswer
+from tfraft.store.scripting.finding import contains_script
+
+SLICE_S: Final = 0.1
+"""It is longer than `busy.BEAT_S` and `LATE_S` together, so followers know that their reads are being worked off."""
+PAUSE_SHARE: Final = 0.05
+"""The pause after a slice, as a share of its duration. A write needs several iterations of the event loop."""
+
+
+@dataclass(slots=True, eq=False, kw_only=True)
+class HeldRead(Queued):
+    """A confirmed read. `execute` gets the index of the last applied entry."""
+
+    execute: Callable[[int], None]
+    has_script: bool
+
+
+class SlowReads(ReadHolder):
+    """The reads that wait at one node."""
+
+    def __init__(self, node: NodeParts) -> None:
+        self._node = node
+        self._raft = node.raft.state
+        self._time = node.loop.time
+        self.backlog: Backlog[HeldRead] = Backlog(self._time)
+        self._counts: Counter[object] = Counter()
+        """How many reads each sender has in the backlog."""
+        self._stops: Counter[object] = Counter()
+        """How many of their scripts were stopped at the time limit. A pipeline may have a thousand endless ones."""
+        self._spent_s = 0.0
+        self._is_pausing = False
+
+    def before_turn(self) -> None:
+        """Begin a new time slice."""
+        self._spent_s = 0.0
+
+    def note_script(self, took_s: float) -> None:
+        """Note that the scripts of a read have taken this long."""
+        self._spent_s += took_s
+        if self._spent_s >= SLICE_S and not self._is_pausing:
+            self.backlog.note_slice(self._time() - self._spent_s)
+            self.is_active = self._is_pausing = True
+            self._node.loop.call_at(self._time() + PAUSE_SHARE * self._spent_s, self._end_pause)
+
+    def holds(self, query: bytes, on_answer: OnAnswer, timeout: ReadTimeout, execute: Callable[[int], None]) -> bool:
+        """See `ReadHolder`."""
+        sender = sender_of(on_answer)
+        has_script = contains_script(query)
+        if not (has_script or (sender and sender in self._counts)):
+            return False
+        if (count := len(self.backlog.requests)) >= self._raft.config.max_waiting:
+            on_answer(Answer(AnswerStatus.OVERLOADED, reason=f"{count} reads are already waiting"))
+            return True
+        arrived_at, timeout_s = timeout or (self._time(), 0.0)
+        read = HeldRead(on_answer, sender, arrived_at, timeout_s, in_order=True, execute=execute, has_script=has_script)
+        self.backlog.add(read)
+        self._counts[sender] += 1
+        return True
+
+    def _end_pause(self) -> None:
+        self._is_pausing = False
+        self._node.schedule_turn()
+
+    def advance(self) -> None:
+        """Work for one slice, if it is time for that. Call this in each turn while `is_active`."""
+        for read in self.backlog.remove_late():
+            self._refuse(read, Answer(AnswerStatus.OVERLOADED, reason=read.refusal(self._time())))
+        if self._is_pausing or self._raft.installing is not None or self._node.sessions.is_advancing:
+            return
+        self.is_active = False
+        self._spent_s = 0.0
+        while self.backlog.requests:
+            read = self.backlog.requests.popleft()
+            self._forget(read)
+            read.execute(self._raft.last_applied)
+            if self._spent_s >= SLICE_S:
+                self._end_turn_of(read.client)
+                return
+
+    def _end_turn_of(self, client: object) -> None:
+        self.backlog.end_turn_of(client)
+        if self._spent_s < self._node.settings.script_time_limit_s or client not in self._counts:
+            return
+        self._stops[client] += 1
+        if self._stops[client] >= LIMITS_PER_REQUEST:
+            for read in self.backlog.remove(lambda read: read.has_script and read.client == client):
+                self._refuse(read, Answer(AnswerStatus.OK, TOO_LATE, index=self._raft.last_applied))
+
+    def end_all(self) -> None:
+        """Refuse all reads, so that their clients ask another server."""
+        while self.backlog.requests:
+            self._refuse(self.backlog.requests.popleft(), Answer(AnswerStatus.NOT_LEADER))
+
+    def _refuse(self, read: HeldRead, answer: Answer) -> None:
+        self._forget(read)
+        read.on_answer(answer)
+
+    def _forget(self, read: HeldRead) -> None:
+        self._counts[read.client] -= 1
+        if not self._counts[read.client]:
+            del self._counts[read.client]
+            self._stops.pop(read.client, None)

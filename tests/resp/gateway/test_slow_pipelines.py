@@ -1,0 +1,138 @@
+"""A Redis client's pipeline of slow calls takes turns with the other clients."""
+
+import asyncio
+
+import pytest
+
+from tests.support.overload_lab import SET, duration_of, in_lab, look, number_in, work
+from tfraft.core.messages import TimeoutNow
+from tfraft.core.requests import AnswerStatus
+from tfraft.store import codec
+
+INCR = [b"INCR", b"counter"]
+AT_ANY_SERVER = pytest.mark.parametrize("server", ["a", "b"], ids=["leader", "follower"])
+
+
+class Connection:
+    """Stands for a Redis client."""
+
+    def __init__(self, gateway):
+        self.sender = self
+        self._gateway = gateway
+        self._answers = asyncio.Queue()
+        self._count = 0
+
+    def write(self, *commands):
+        for words in commands:
+            self._count += 1
+            self._gateway.write([codec.encode(words)], self._on_answer)
+        return self
+
+    def read(self, *commands):
+        for words in commands:
+            self._count += 1
+            self._gateway.read(codec.encode(words), self._on_answer)
+        return self
+
+    def _on_answer(self, answer):
+        self._answers.put_nowait(answer.response if answer.status is AnswerStatus.OK else answer)
+
+    async def replies(self):
+        return [await self._answers.get() for _ in range(self._count)]
+
+
+@AT_ANY_SERVER
+def test_all_calls_of_a_long_pipeline_run_in_order(server):
+    async def scenario(lab):
+        return await Connection(lab.gateway(server)).write(*[work(0.3)] * 60).replies()
+
+    assert list(map(number_in, in_lab(scenario))) == list(range(1, 61))
+
+
+@AT_ANY_SERVER
+def test_plain_writes_between_slow_calls_are_executed_once_and_in_order(server):
+    async def scenario(lab):
+        return await Connection(lab.gateway(server)).write(*[work(0.3), INCR] * 10).replies()
+
+    assert in_lab(scenario)[1::2] == [b":%d\r\n" % number for number in range(1, 11)]
+
+
+@AT_ANY_SERVER
+@pytest.mark.parametrize("pause_s", [0, 0.002], ids=["at once", "one by one"])
+def test_another_connection_of_the_same_server_waits_only_briefly(server, pause_s):
+    async def scenario(lab):
+        gateway = lab.gateway(server)
+        pipeline = Connection(gateway)
+        for _ in range(40):
+            pipeline.write(work(0.3))
+            if pause_s:
+                await asyncio.sleep(pause_s)
+        await asyncio.sleep(0.01)
+        waited_s = await duration_of(Connection(gateway).write(SET).replies())
+        await pipeline.replies()
+        return waited_s
+
+    assert in_lab(scenario) < 2
+
+
+def test_a_python_client_waits_only_briefly():
+    async def scenario(lab):
+        client = await lab.client()
+        pipeline = Connection(lab.gateway("a")).write(*[work(0.3)] * 20)
+        await asyncio.sleep(0.01)
+        waited_s = await duration_of(client.execute(SET))
+        await pipeline.replies()
+        return waited_s
+
+    assert in_lab(scenario) < 2
+
+
+def test_a_pipeline_continues_in_order_at_the_next_leader():
+    async def scenario(lab):
+        pipeline = Connection(lab.gateway("c")).write(*[work(0.3)] * 20)
+        await asyncio.sleep(2)
+        lab.nodes["b"].receive(TimeoutNow(lab.nodes["b"].raft.state.current_term, "a"))
+        return await pipeline.replies()
+
+    assert list(map(number_in, in_lab(scenario))) == list(range(1, 21))
+
+
+def test_a_write_at_a_follower_outlasts_a_long_backlog_of_other_clients():
+    async def scenario(lab):
+        clients = [await lab.client() for _ in range(30)]
+        gateway = lab.gateway("b")
+        await Connection(gateway).write(SET).replies()
+        calls = asyncio.gather(*(client.execute(work(1.0), timeout_s=60) for client in clients))
+        await asyncio.sleep(0.01)
+        replies = await Connection(gateway).write(INCR).replies()
+        await calls
+        return replies
+
+    assert in_lab(scenario) == [b":1\r\n"]
+
+
+def test_a_pipeline_of_slow_reads_does_not_hold_up_the_reads_of_others():
+    async def scenario(lab):
+        gateway = lab.gateway("a")
+        pipeline = Connection(gateway).read(*[look(0.3)] * 40)
+        await asyncio.sleep(0.01)
+        waited_s = await duration_of(Connection(gateway).read(look(0)).replies())
+        return waited_s < 2, len(set(await pipeline.replies()))
+
+    assert in_lab(scenario) == (True, 1)
+
+
+def test_a_pipeline_of_reads_that_reach_the_time_limit_ends_early():
+    async def scenario(lab):
+        return await Connection(lab.gateway("a")).read(*[look(5.0)] * 10).replies()
+
+    assert [reply.startswith(b"-BUSY") for reply in in_lab(scenario)] == [False] * 4 + [True] * 6
+
+
+def test_no_batch_is_cut_for_time_while_a_server_may_not_understand_that():
+    async def scenario(lab):
+        await Connection(lab.gateway("b")).write(*[work(0.3)] * 5).replies()
+        log = lab.nodes["a"].raft.state.log
+        return log.size_bytes(1, log.last_index)
+
+    assert in_lab(scenario, version=5) < 10_000
