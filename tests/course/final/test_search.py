@@ -5,12 +5,13 @@ from pathlib import Path
 import pytest
 
 from tests.course.final.nodes import ANSWER, edited
+from tfraft.cli.main import main
 from tfraft.course.debugger.targets import DebugTarget
 from tfraft.course.final.failures import failures_in
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.search.faults import faults_for
 from tfraft.course.final.search.histories import HISTORIES
-from tfraft.course.final.search.plan import FailureSearch
+from tfraft.course.final.search.plan import MAY_HAVE_MOVED, FailureSearch
 from tfraft.course.syllabus import NODE, NODE_WITH_SNAPSHOTS, check_step
 from tfraft.errors import SettingError
 
@@ -38,6 +39,18 @@ MISTAKES = {
     "a snapshot is saved before the entries that follow it": (
         CUT_LOG,
         f"{CUT_LOG}    me.save((me.current_term, me.voted_for, me.base, me.log[:1], me.snapshot))\n",
+    ),
+    "a second snapshot cuts the log at its index, not at its place": (
+        "me.log[end - me.base :] if",
+        "(me.log[end:] or [(term, None)]) if",
+    ),
+    "a snapshot is confirmed with the last index of the log": (
+        'send(me, leader, "confirmed", end)\n\n\ndef on_confirmed',
+        'send(me, leader, "confirmed", last_index(me))\n\n\ndef on_confirmed',
+    ),
+    "a snapshot leaves out empty values": (
+        "dict(me.values), dict(me.sessions)",
+        "{key: value for key, value in me.values.items() if value}, dict(me.sessions)",
     ),
     "the vote is cleared before the term is saved": (
         NEW_TERM,
@@ -74,6 +87,12 @@ def test_failure_of_the_search_is_played_again_by_its_title(path):
 
 
 @pytest.mark.slow
+def test_pass_of_one_run_of_the_search_asks_for_the_whole_check(path, capsys):
+    path.write_text(ANSWER)
+    main(["learn", "check", "node", str(path), "--scene", "search-history-2-call-6-crash-1"])
+    assert MAY_HAVE_MOVED in capsys.readouterr().out
+
+
 def test_search_does_not_run_after_a_scene_has_failed(path):
     path.write_text(f"{ANSWER}\ndef on_request(*_): pass\n")
     assert check_step(NODE, path, 0).searched == 0

@@ -16,6 +16,7 @@ from tfraft.course.check_process import check_apart
 from tfraft.course.debugger.requests import CheckScene, SceneResult
 from tfraft.course.debugger.targets import DebugTarget
 from tfraft.course.final.command import CommandProgram
+from tfraft.course.final.search.plan import MAY_HAVE_MOVED, is_run_of_the_search
 from tfraft.course.final.verdict import check_node
 from tfraft.course.guidance import Guidance, guidance_for
 from tfraft.course.syllabus import (
@@ -164,6 +165,8 @@ def show_result(
         parts.append(failure_lines(failure, report, code.path))
     elif is_whole:
         parts += [meaning_of_a_pass(step, report), [_praise(step, code)]]
+    elif is_run_of_the_search(options.scene or ""):
+        parts.append([MAY_HAVE_MOVED])
     parts.append(result.notes)
     if failure is not None and failure.trace and options.trace is not None:
         _write(Path(options.trace), failure.trace)

@@ -33,6 +33,7 @@ from tfraft.course.final.advice import explained, mistake_of
 from tfraft.course.final.command import STARTS, CommandProgram
 from tfraft.course.final.failures import Failure, NodeRun, failures_of
 from tfraft.course.final.program import FileProgram
+from tfraft.course.final.search.plan import MAY_HAVE_MOVED, is_run_of_the_search
 from tfraft.course.final.verdict import OF_NO_SCENE, NodeCheck
 from tfraft.course.own_modules import allow_imports_beside
 from tfraft.course.printed import capturing
@@ -57,6 +58,7 @@ class Debugger:
     def __init__(self, target: DebugTarget, program: DebuggedProgram, request: PlayScene | CheckScene) -> None:
         self._target, self._program = target, program
         self._is_whole_check = not request.scene
+        self._is_run_of_the_search = is_run_of_the_search(request.scene)
         self._report: Report | None = None
         self._untried: list[NodeRun] = []
         self._moves = list(request.moves)
@@ -181,6 +183,7 @@ class Debugger:
             "verdict": self._verdict(failure),
             "build_output": explained(self._failure).printed if self._failure and is_unbuilt else "",
             "marks": self._view.marks(),
+            "named_entry": self._view.named_entry(),
             "folds": self._view.folds(),
             "left_at": timeline.moves[0][1].event if timeline.moves else None,
             "is_python": not self._target.command,
@@ -209,6 +212,8 @@ class Debugger:
             return ["The recorded run passes."]
         if failure is None and self._untried:
             return [f"This run passes. Checking the rest of the scene: {len(self._untried)} to go…"]
+        if failure is None and self._is_run_of_the_search:
+            return ["This run passes.", MAY_HAVE_MOVED]
         if failure is None:
             return ["All scenes and random clusters pass." if self._is_whole_check else "This scene passes."]
         lines = self._explanation(mistake_of(failure))

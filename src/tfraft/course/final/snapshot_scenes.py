@@ -61,9 +61,15 @@ def _catch_up(world: DirectedNetwork, leader: str, *followers: str) -> None:
     write(world, (leader, *followers))
 
 
+def _lead_with_an_empty_value(world: DirectedNetwork) -> None:
+    """`read_all` shows whether a snapshot takes it for a missing one."""
+    world.lead("s1", "s2", "s3")
+    write(world, world.names, lambda world, leader: world.send_request(leader, ("SET", "empty", "")))
+
+
 def _far_behind(world: DirectedNetwork, more_writes: int) -> None:
     """A write depends on s3 while it gets the snapshot. Then s2, which lacks that write, tries to take over."""
-    world.lead("s1", "s2", "s3")
+    _lead_with_an_empty_value(world)
     fill(world, "s1", "s2")
     for _ in range(more_writes):
         world.request("s1")
@@ -77,7 +83,7 @@ def _far_behind(world: DirectedNetwork, more_writes: int) -> None:
 
 def _restarts(world: DirectedNetwork) -> None:
     """Right after a snapshot, and again with entries after it."""
-    world.lead("s1", "s2", "s3")
+    _lead_with_an_empty_value(world)
     fill(world, *world.names)
     world.checkpoint()
     for _ in range(2):

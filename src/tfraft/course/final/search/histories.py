@@ -34,6 +34,8 @@ class History:
 
     play: Play
     preparation: Play | None = None
+    has_own_kinds: bool = False
+    """Whether its snapshots get faults even if shorter histories have similar events: only the logs differ."""
 
 
 def _commit(world: DirectedNetwork, leader: str, *voters: str, writes: int) -> None:
@@ -82,13 +84,18 @@ def _rival(world: DirectedNetwork, writes: int, successor: str) -> None:
     _reach(world, successor, *world.names)
 
 
-def _handover(world: DirectedNetwork, writes: int, successor: str) -> None:
-    """s2 hears of the last commit of s1 only in the next term, together with a new entry. s3 hears of nothing."""
+def _depose_after(world: DirectedNetwork, writes: int, rival: str) -> None:
+    """s1 commits these writes with s2, and loses its term before it tells s2 so."""
     _commit(world, "s1", "s2", writes=writes)
     for _ in range(2):  # Its second election has a term that ends that of s1.
-        world.elect("s3", role=CANDIDATE)
-    world.connect(one_way=[("s3", "s1")])
+        world.elect(rival, role=CANDIDATE)
+    world.connect(one_way=[(rival, "s1")])
     world.settle()
+
+
+def _handover(world: DirectedNetwork, writes: int, successor: str) -> None:
+    """s2 hears of the last commit of s1 only in the next term, together with a new entry. s3 hears of nothing."""
+    _depose_after(world, writes, rival="s3")
     world.elect(successor, "s1", "s2")
     world.connect()
     world.settle()
@@ -148,6 +155,51 @@ def _catch_up(world: DirectedNetwork, writes: int, successor: str) -> None:
     _reach(world, successor, *world.names)
 
 
+def _commit_unannounced(world: DirectedNetwork, unconfirmed: int) -> None:
+    """s1 commits enough for a snapshot, and tells no follower. s3 has these and more entries, unknown to s1."""
+    _commit(world, *world.names, writes=0)
+    _reach(world, *world.names)
+    sent_before = len(world.between("s2", "s1"))
+    for followers, writes in ((["s2", "s3"], _WRITES_BEFORE_A_SNAPSHOT), (["s3"], unconfirmed)):
+        world.connect(one_way=product(["s1"], followers))
+        for _ in range(writes):
+            world.request("s1", ms=2 * TICK_MS)
+        world.heartbeat("s1")
+        world.settle()
+    world.connect()
+    world.delayed(world.between("s2", "s1")[sent_before:])
+    world.settle()
+
+
+def _late_replies(world: DirectedNetwork) -> None:
+    """The replies of s3 arrive while the next message of s1, which may be a snapshot, is on its way to s3."""
+    _commit_unannounced(world, unconfirmed=2)
+    replies = world.between("s3", "s1")
+    world.connect(["s1", "s3"])
+    world.heartbeat("s1")
+    world.delayed(replies)
+    world.run(TICK_MS)
+    world.checkpoint()
+    _reach(world, "s1", "s3")
+
+
+def _stale_tail(world: DirectedNetwork, stale: int, newer: int) -> None:
+    """s3 leads in vain. Then s1 repairs its log, which has all entries of a snapshot, and stale ones behind them."""
+    _commit_unannounced(world, unconfirmed=0)
+    world.strand("s1", 1)  # So its first message to s3 is refused, and many designs go back further than necessary.
+    world.elect("s3", "s2")
+    world.strand("s3", stale)
+    _commit(world, "s1", "s2", writes=newer)
+    _reach(world, "s1", "s3")
+
+
+def _idle_successor(world: DirectedNetwork, writes: int) -> None:
+    """s2 hears of the last commit of s1 only in the next term, which has no entry unless s1 adds a no-op."""
+    _depose_after(world, writes, rival="s2")
+    world.elect("s1", "s2")
+    _reach(world, "s1", "s2")
+
+
 def _plays() -> list[Play]:
     plays: list[Play] = []
     for writes, successor in product((0, 1), ("s1", "s2")):
@@ -167,6 +219,10 @@ def _histories_with_snapshots() -> list[History]:
     histories = [History(play, _before_a_snapshot) for play in _plays()]
     for writes, successor in product((0, 2), ("s1", "s3")):
         histories.append(History(partial(_catch_up, writes=writes, successor=successor), _far_behind))
+    plays: list[Play] = [_late_replies]
+    plays += [partial(_stale_tail, stale=stale, newer=newer) for stale, newer in ((4, 1), (2, 3))]
+    plays += [partial(_idle_successor, writes=writes) for writes in range(1, _WRITES_BEFORE_A_SNAPSHOT + 1)]
+    histories += [History(play, _before_a_snapshot, has_own_kinds=True) for play in plays]
     return histories
 
 

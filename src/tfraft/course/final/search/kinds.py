@@ -28,6 +28,11 @@ class EventKind(NamedTuple):
     actions: tuple[str, ...]
     """The saves, sends and replies. Equal ones in a row count once."""
 
+    @property
+    def has_snapshot(self) -> bool:
+        """Whether the server seems to take or install a snapshot."""
+        return _SHRINKING_SAVE in self.actions
+
 
 class _Before(NamedTuple):
     role: str

@@ -15,10 +15,16 @@ from tfraft.course.final.symptoms import Milestone
 
 MAX_FAULTS: Final = 600
 """A node has about 300. The limit is for one whose events are all different."""
+MAY_HAVE_MOVED: Final = "An edit can move the events of this run, so only the whole check shows that a mistake is gone."
 _NAME: Final = re.compile(
     r"search(?P<snapshots>-with-snapshots)?-history-(?P<history>[1-9][0-9]{0,3})"
     r"((?P<copies>-copies)|-call-(?P<call>[1-9][0-9]{0,8})-(?P<fault>loss|old-messages|crash-[1-9][0-9]{0,3}))?"
 )
+
+
+def is_run_of_the_search(title: str) -> bool:
+    """Whether this title, or name for `--scene`, is that of a run whose course depends on the student's code."""
+    return title.lower().startswith("search")
 
 
 class _Place(NamedTuple):
@@ -38,7 +44,8 @@ class FailureSearch:
         self._title = "search with snapshots" if has_snapshots else "search"
         self._milestone = Milestone.SNAPSHOTS if has_snapshots else Milestone.CLIENTS
         self._histories = dict(enumerate(HISTORIES_WITH_SNAPSHOTS if has_snapshots else HISTORIES, 1))
-        self._places: dict[EventKind, _Place] = {}
+        self._places: dict[tuple[EventKind, int], _Place] = {}
+        """By kind, and by the number of a history that `has_own_kinds`, or else 0."""
 
     @classmethod
     def scene_named(cls, name: str) -> NodeScene | None:
@@ -95,8 +102,10 @@ class FailureSearch:
             if event.turn is None:
                 return
             kind = sorter.kind_of(event)
-            if kind not in self._places or calls < self._places[kind].call:
-                self._places[kind] = _Place(calls, history, faults_for(sorter.actions))
+            is_own = kind.has_snapshot and self._histories[history].has_own_kinds
+            key = kind, history if is_own else 0
+            if key not in self._places or calls < self._places[key].call:
+                self._places[key] = _Place(calls, history, faults_for(sorter.actions))
 
         world.after_call = note
         try:
