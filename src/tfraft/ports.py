@@ -86,8 +86,8 @@ class Server(Protocol):
 class PeerConnection(Protocol):
     """A connection to another node. Connects automatically, and reconnects when the connection is lost.
 
-    It may also have a method `notify_when_gone(on_gone)`, which the node calls once. Call `on_gone()` whenever an
-    established connection has ended and a new one is refused, but not after a timeout. Followers then replace a crashed
+    It may also have a method `notify_when_gone(on_gone)`, which the node calls once. Reconnect at once when the
+    connection ends, and call `on_gone()` if that is refused, but not if it times out. Followers then replace a crashed
     leader without waiting for an election timeout. A wrong call cannot cause a loss of data or a stale read."""
 
     def send(self, message: Message) -> None:

@@ -64,7 +64,8 @@ def test_killed_leader_is_replaced_and_can_be_restarted(network: str, environ: d
         leader, term = re.findall(r"\w+", terminal.prompt)
         told = terminal.ask(f"KILL {leader}")
         assert told[0] == f"{leader} killed. 2 of 3 left: still a quorum."
-        assert any("election timeout → requests pre-votes" in line and "why: §9.6" in line for line in told)
+        cause = "election timeout" if network.lower() == "memory" else "finds its leader gone"
+        assert any(f"{cause} → requests pre-votes" in line and "why: §9.6" in line for line in told)
         assert any(re.search(r"n\d → candidate of term", line) and "why: §3.4" in line for line in told)
         assert re.search(r"\+\d+ ms {2}n\d leader of term \d+ .* why: §3\.6\.2$", told[-1])
         assert terminal.prompt != f"{leader}★ {term}"

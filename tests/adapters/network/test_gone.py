@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from tests.support.recorder import Recorder, eventually, run, run_virtually, vote
-from tfraft.adapters.network.gone_watch import REPEAT_S, STABLE_S, GoneWatch
+from tfraft.adapters.network.gone_watch import REPEAT_S, SKIP_EVERY_S, GoneWatch
 from tfraft.adapters.network.grpc import server as grpc
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp import server as tcp
@@ -51,8 +51,8 @@ def reports_after(*steps):
     return run_virtually(story())
 
 
-def test_a_server_that_was_never_reached_is_not_reported():
-    assert reports_after(GoneWatch.note_refused) == 0
+def test_a_server_is_reported_again_after_another_link():
+    assert reports_after(GoneWatch.note_refused, GoneWatch.note_opened, GoneWatch.note_refused) == 3
 
 
 def test_a_report_is_repeated_once():
@@ -63,14 +63,14 @@ def test_a_report_is_not_repeated_if_the_server_is_back():
     assert reports_after(GoneWatch.note_opened, GoneWatch.note_refused, GoneWatch.note_opened) == 1
 
 
-def test_only_a_stable_link_is_reopened_without_a_pause():
+def test_links_that_end_in_quick_succession_are_reopened_after_a_pause():
     async def story():
         watch = GoneWatch()
         watch.on_gone = print
-        watch.note_opened()
-        assert not watch.may_skip_pause()
-        await asyncio.sleep(2 * STABLE_S)
-        assert watch.may_skip_pause()
+        assert watch.skips_pause()
+        assert not watch.skips_pause()
+        await asyncio.sleep(2 * SKIP_EVERY_S)
+        assert watch.skips_pause()
 
     run_virtually(story())
 

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Mapping
 from itertools import product
 from typing import Final
 
+from tfraft.core.busy import leader_is_busy
 from tfraft.core.configuration import ServerId
 from tfraft.testing.simulator.network import SimulatedNetwork
 from tfraft.testing.simulator.plan import FaultKind, Plan, PlannedFault, Trigger
@@ -33,6 +34,8 @@ FALSE_REPORTS: Final = 0.4
 MISSING_REPORTS: Final = 0.15
 LATE_REPORTS: Final = 0.15
 """The shares of the servers that get no such report, or get it up to two election timeouts late."""
+BASELESS_REPORT_EVERY_S: Final = 2.0
+"""The average time between reports to one server that a healthy leader is gone."""
 DURATION: Final = (0.3, 8.0)
 """The range of the duration of a fault, in election timeouts."""
 MAX_DURATION_S: Final = 4.0
@@ -74,6 +77,10 @@ class FaultInjector:
 
     def begin(self) -> None:
         """Start injecting faults: those of the schedule, if there is one, or random ones. Drills have theirs."""
+        # With leases, a report about a healthy leader has no effect, so even runs that must stay calm can have them.
+        may_disturb = bool(self._plan.allowed) and not self._plan.has_drills
+        if self._plan.has_whole_servers and (may_disturb or self._plan.config.lease_reads):
+            self._report_baselessly()
         if self._plan.has_drills:
             return
         if self._plan.schedule is not None:
@@ -169,6 +176,16 @@ class FaultInjector:
             else:
                 delay_s = about(draw, 3 * self._plan.latency_s)
             self._loop.call_later(delay_s, self._report, host, target)
+
+    def _report_baselessly(self) -> None:
+        if self._stopped:
+            return
+        draw = self._streams.stream("baseless reports")
+        leader = self._leader()
+        host = pick(draw, list(self._hosts.values()))
+        if leader is not None and host.running and not leader_is_busy(host.raft):
+            host.report_gone(leader.server_id)
+        self._loop.call_later(about(draw, BASELESS_REPORT_EVERY_S), self._report_baselessly)
 
     def _report(self, host: SimulatedHost, target: ServerId) -> None:
         if not self._stopped:

@@ -46,7 +46,7 @@ _PAUSE_S: Final = 0.1
 _REFUSED_PAUSE_S: Final = 5.0
 """The pause after a refusal, which ends only when a setting is changed."""
 _QUICK_ATTEMPTS: Final = 2
-"""Streams without that pause after a stable one has ended. The first may still be given the broken connection."""
+"""Streams without that pause after an accepted one has ended. The first may still be given the broken connection."""
 _QUICK_FAILURE_S: Final = 1.0
 """gRPC does not say why an attempt to connect has failed. One that fails sooner than this has not timed out."""
 _REFUSALS_OF_CALLS: Final = (
@@ -210,7 +210,7 @@ class GrpcPeerConnection:
             was_accepted = await self._send_until_it_ends()
             if cancelled_from_outside():  # gRPC swallows a cancellation if the stream is refused meanwhile.
                 return
-            if was_accepted and self._gone_watch.may_skip_pause():
+            if was_accepted and self._gone_watch.skips_pause():
                 quick_attempts = _QUICK_ATTEMPTS
             if quick_attempts and not self.refusal:
                 quick_attempts -= 1

@@ -80,9 +80,9 @@ class TcpPeerConnection(TcpRequester):
         while True:
             if await self._connect():
                 backoff.reset()
-                if self._gone_watch.may_skip_pause():
+                if self._gone_watch.skips_pause():
                     continue
-            elif isinstance(self.failure, ConnectionError | Unavailable):
+            elif not self.refusal and isinstance(self.failure, ConnectionError | Unavailable):
                 self._gone_watch.note_refused()
             await self._pause(backoff.next_s())
 
