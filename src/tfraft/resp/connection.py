@@ -9,11 +9,14 @@ A request that ends without a reply ends the connection, and no later one is exe
 """
 
 import asyncio
+from functools import partial
 from itertools import chain
 from math import inf
 from typing import Final, cast
 
+from tfraft.adapters.network.reply_budget import PostponedRead
 from tfraft.adapters.network.request_budget import SMALL_BYTES, Share
+from tfraft.core.requests import Consistency
 from tfraft.resp.blocking_command import BlockingCommand
 from tfraft.resp.dispatch import dispatch
 from tfraft.resp.limits import MAX_OPEN_COMMANDS, OUTPUT_HIGH_WATER_BYTES
@@ -43,6 +46,7 @@ class Connection(asyncio.Protocol):
         self._reader = RequestReader(server.limits)
         self._replies = ReplyQueue(server.statistics, self._on_reply, server.gateway.write)
         self._replies.disconnects_on_outage = server.limits.disconnect_on_outage
+        self._replies.postpones = self._postpones
         self._transport: asyncio.Transport | None = None
         self._client: ClientState | None = None
         self._is_scheduled = False
@@ -93,6 +97,7 @@ class Connection(asyncio.Protocol):
             self._client.replies.has_left = True
             self._server.blocked_clients.reports.on_disconnected(self._client)
         self._transport = self._client = None
+        self._server.reply_budget.forget(self)
         self._release_share()
 
     def data_received(self, data: bytes) -> None:
@@ -165,6 +170,11 @@ class Connection(asyncio.Protocol):
     def is_between_requests(self) -> bool:
         """Whether no request is incomplete."""
         return self._reader.is_between_requests
+
+    @property
+    def unread_bytes(self) -> int:
+        """The size of the replies that are ready, and have not reached the socket."""
+        return 0 if self._transport is None else self._replies.unsent_bytes + self._transport.get_write_buffer_size()
 
     def check(self, now_s: float) -> None:
         """Close the connection if it has been idle for too long, or takes too long to send a request."""
@@ -265,6 +275,15 @@ class Connection(asyncio.Protocol):
             transport.write(reply)
             if transport.get_write_buffer_size():
                 self._send_replies(transport)
+
+    def _postpones(self, read: ReplySlot, size_bytes: int) -> bool:
+        """See `ReplyQueue`. The repeated read is linearizable, which would fail a stale one that needs no leader."""
+        client, budget = self._client, self._server.reply_budget
+        if client is None or client.read_mode.consistency is Consistency.STALE or budget.admit(self):
+            return False
+        repeat = partial(self._server.gateway.read, read.query)
+        budget.postpone(PostponedRead(self, size_bytes, repeat, read.on_repeated_read))
+        return True
 
     def _send_replies(self, transport: asyncio.Transport) -> None:
         """Send the replies that are ready, and disconnect the client if it has too much unread output."""

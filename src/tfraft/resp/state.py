@@ -11,6 +11,7 @@ from enum import Enum
 from typing import Final
 
 from tfraft.adapters.network.access.log_limit import LogLimit
+from tfraft.adapters.network.reply_budget import ReplyBudget
 from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.core.requests import ClientCall, ClientQuery, ClientRequest, Consistency
 from tfraft.record import record
@@ -69,6 +70,7 @@ class ServerState:
         "port",
         "redis_addresses",
         "remembered",
+        "reply_budget",
         "run_id",
         "started_at_s",
         "started_at_wall_s",
@@ -93,6 +95,7 @@ class ServerState:
         self.leader_contact = LeaderContact(gateway)
         self.limits = limits
         self.budget = budget or RequestBudget()
+        self.reply_budget = ReplyBudget()
         self.remembered: dict[str, str] = {}
         """Settings that were changed with CONFIG SET but have no effect here."""
         self.loop = loop

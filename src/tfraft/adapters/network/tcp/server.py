@@ -23,6 +23,7 @@ from tfraft.adapters.network.connector import Connector
 from tfraft.adapters.network.futures import settle
 from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.outbox import MAX_WAITING_BYTES, MAX_WAITING_MESSAGES
+from tfraft.adapters.network.reply_budget import ReplyBudget
 from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.adapters.network.sockets import Listener, listen
 from tfraft.adapters.network.tcp.announcements import Announcements
@@ -107,6 +108,7 @@ class TcpServer(BaseServer):
             self._has_place_for_client,
             self._announcements,
             self._budget,
+            ReplyBudget(),
         )
         grpc = EmbeddedGrpcServer(context)
         await grpc.start(self._admin, 2 * self._max_connections)  # gRPC notices only later that one has ended.

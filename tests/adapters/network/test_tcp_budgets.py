@@ -1,0 +1,129 @@
+"""Large requests and answers at the port for servers wait for memory; small ones and those of peers never do."""
+
+import asyncio
+from contextlib import asynccontextmanager
+
+import pytest
+
+from tests.adapters.network.tcp_lab import MIB, OK, batch, hello, raw_connection, serving
+from tests.support.budgets import is_waiting_for, shares_in, use_up
+from tests.support.recorder import DEADLINE_S, Recorder, eventually, run
+from tfraft.adapters.network import reply_budget, request_budget
+from tfraft.adapters.network.request_budget import RequestBudget
+from tfraft.adapters.network.tcp import patience
+from tfraft.adapters.network.tcp.frames import FrameKind, frame
+from tfraft.adapters.network.tcp.requests import write_answer, write_request
+from tfraft.adapters.network.tcp.server import TcpServer
+from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest
+from tfraft.server.transports import Transport, client_of, connector_of
+
+LARGE = ClientRequest(bytes(MIB))
+SMALL = ClientRequest(b"renew")
+
+on_each_transport = pytest.mark.parametrize("transport", Transport)
+
+
+@asynccontextmanager
+async def server_with(budget, handler=None):
+    server = TcpServer(cluster_id="c", server_id="n2", budget=budget)
+    async with serving(handler or Recorder(answer=lambda _: OK), server):
+        yield server
+
+
+@asynccontextmanager
+async def client_at(server, transport=Transport.TCP):
+    client = client_of(transport)("n2", server.address)
+    try:
+        yield client
+    finally:
+        await client.close()
+
+
+@on_each_transport
+def test_large_request_waits_for_memory_while_other_clients_are_served(transport):
+    async def story():
+        budget = RequestBudget()
+        answer = use_up(budget)
+        handler = Recorder(answer=lambda _: OK)
+        async with (
+            server_with(budget, handler) as server,
+            client_at(server, transport) as writer,
+            client_at(server, transport) as other,
+        ):
+            write = asyncio.create_task(writer.request(LARGE, DEADLINE_S))
+            await eventually(lambda: is_waiting_for(budget))
+            assert await other.request(SMALL, DEADLINE_S) == OK
+            assert handler.requests == [SMALL]
+            answer()
+            assert await write == OK
+            await eventually(lambda: not shares_in(budget))
+
+    run(story())
+
+
+@on_each_transport
+def test_peer_never_waits_for_memory(transport):
+    async def story():
+        budget = RequestBudget()
+        use_up(budget)
+        handler = Recorder(answer=lambda _: OK)
+        async with server_with(budget, handler) as server:
+            peer = connector_of(transport, "c", "n1")("n2", server.address)
+            peer.send(batch(1, MIB))
+            await handler.until(lambda: handler.messages)
+            assert await peer.request(LARGE, DEADLINE_S) == OK
+            await peer.close()
+
+    run(story())
+
+
+def test_large_requests_are_given_up_for_a_small_one_behind_them(monkeypatch):
+    monkeypatch.setattr(patience, "PATIENCE_S", 0.05)
+
+    async def story():
+        budget = RequestBudget()
+        use_up(budget)
+        handler = Recorder(answer=lambda _: OK)
+        async with server_with(budget, handler) as server, client_at(server) as client:
+            answers = await asyncio.gather(*(client.request(one, DEADLINE_S) for one in (LARGE, LARGE, SMALL)))
+            assert answers == [patience.NO_ROOM, patience.NO_ROOM, OK]
+            assert handler.requests == [SMALL]
+
+    run(story())
+
+
+def test_stalled_client_is_asked_to_repeat_its_request_and_stays_connected(monkeypatch):
+    monkeypatch.setattr(request_budget, "BUDGET_BYTES", MIB // 2)
+    monkeypatch.setattr(request_budget, "MAX_BYTES", MIB // 2)
+    monkeypatch.setattr(request_budget, "STALLED_CHECKS", 1)
+    large = frame(FrameKind.REQUEST, write_request(1, LARGE))
+
+    async def story():
+        budget = RequestBudget()
+        async with server_with(budget) as server, raw_connection(server.address) as stalled, client_at(server) as other:
+            await stalled.send_all(hello())
+            await stalled.receive_frame()
+            await stalled.send_all(large[:-10])
+            await eventually(lambda: any(share.held_bytes > MIB - 100 for share in shares_in(budget)))
+            assert await other.request(LARGE, DEADLINE_S) == OK
+            await stalled.send_all(large[-10:], frame(FrameKind.REQUEST, write_request(2, SMALL)))
+            assert await stalled.receive_frame() == (FrameKind.ANSWER, *write_answer(1, patience.NO_ROOM))
+            assert await stalled.receive_frame() == (FrameKind.ANSWER, *write_answer(2, OK))
+
+    run(story())
+
+
+def test_large_read_is_repeated_when_there_is_memory(monkeypatch):
+    large = Answer(AnswerStatus.OK, bytes(reply_budget.LARGE_REPLY_BYTES))
+    monkeypatch.setattr(reply_budget, "BUDGET_BYTES", 0)
+
+    async def story():
+        handler = Recorder(answer=lambda _: large)
+        async with server_with(RequestBudget(), handler) as server, client_at(server) as client:
+            read = asyncio.create_task(client.request(ClientQuery(b"get"), DEADLINE_S))
+            await handler.until(lambda: handler.requests)
+            monkeypatch.undo()
+            assert await read == large
+            assert handler.requests == [ClientQuery(b"get")] * 2
+
+    run(story())
