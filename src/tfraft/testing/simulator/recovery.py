@@ -6,7 +6,7 @@ The test fails only if there is no progress for a long time, as the amount of da
 from typing import Final
 
 from tfraft.core.configuration import ServerId
-from tfraft.core.state import RaftState, Role
+from tfraft.core.state import RaftState
 from tfraft.testing.simulator.checks.quorum import is_quorum
 from tfraft.testing.simulator.checks.request_checker import CheckedRequest
 from tfraft.testing.simulator.clients.operations import KEYS, ClientOperation, read_of, write_of
@@ -28,8 +28,6 @@ WRITES_WITHIN_S: Final = 10.0
 """A write must succeed within this time after the repair."""
 WRITES_AFTER_SNAPSHOT_S: Final = 120.0
 """The same, if a server needs a snapshot. Its tiny pieces are still reordered and damaged, and then sent again."""
-LONG_BACKLOG: Final = 50
-"""That time also applies if a leader needs this many round trips for its log, as with batches of one entry."""
 OUTAGE_S: Final = 25.0
 """Longer than the timeout of a call together with that of the write which cleans up after it."""
 AROUND_OUTAGE_S: Final = (1.0, 3.0)
@@ -117,7 +115,7 @@ def recover(world: World) -> None:
     within_s = WRITES_WITHIN_S
     while fault := what_is_missing(world, prober):
         world.loop.run(world.loop.now + STEP_S)
-        if any(host.running and has_much_to_do(host.raft) for host in world.hosts.values()):
+        if any(host.running and host.raft.receiving is not None for host in world.hosts.values()):
             within_s = WRITES_AFTER_SNAPSHOT_S
         if not prober.has_written and world.loop.now > repaired_at + within_s:
             raise Violation("writes succeed after all faults are repaired", f"{fault}, after {within_s:g} s")
@@ -126,13 +124,6 @@ def recover(world: World) -> None:
             moved_at = world.loop.now
         if world.loop.now - moved_at > patience_s:
             raise Violation("the cluster recovers", f"{fault}, {patience_s:g} s after the last progress")
-
-
-def has_much_to_do(raft: RaftState) -> bool:
-    """Whether a server is receiving a snapshot, or has a long backlog of uncommitted entries."""
-    entries_per_trip = raft.config.max_batch_entries * raft.config.max_inflight
-    is_backed_up = raft.log.last_index - raft.commit_index > LONG_BACKLOG * entries_per_trip
-    return raft.receiving is not None or (raft.role is Role.LEADER and is_backed_up)
 
 
 def run_outage(world: World, kind: FaultKind) -> None:
