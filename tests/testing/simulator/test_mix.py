@@ -9,7 +9,7 @@ import pytest
 from tfraft.cli.app import run
 from tfraft.cli.commands import simulate
 from tfraft.errors import PackageMissing
-from tfraft.testing.simulator.mix import DURATION_S, mixed
+from tfraft.testing.simulator.mix import DURATION_S, SHARES, mixed
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan, with_locks, with_shortages
 from tfraft.testing.simulator.replays import read_replay, write_replay
 from tfraft.testing.simulator.seeds import run_plan
@@ -18,7 +18,7 @@ from tfraft.testing.simulator.trace import Trace
 FEATURES = {
     *("upgrades", "long commands", "locks", "shortages", "overlapping round trips", "a watch", "queues", "drills"),
     *("scripts of Redis clients", "races at deadlines", "the Python client", "small limits", "scripts", "objects"),
-    *("random pipelines of Redis clients", "an outage"),
+    *("random pipelines of Redis clients", "an outage", "migrations", "an overload"),
 }
 
 
@@ -70,7 +70,7 @@ def test_option_adds_its_feature_to_every_mix(plans_of, option, feature):
 
 def test_list_of_faults_leaves_out_all_other_faults(plans_of):
     plans = plans_of("--faults", "crash")
-    assert not features_in(plans) & {"upgrades", "long commands", "shortages", "drills", "an outage"}
+    assert not features_in(plans) & {"upgrades", "long commands", "shortages", "drills", "an outage", "an overload"}
     assert {kind for plan in plans for kind in plan.fault_every_s} == {FaultKind.CRASH}
 
 
@@ -101,6 +101,8 @@ def test_replay_from_before_the_mix_has_the_basic_plan(tmp_path: Path):
         "outage",
         "answer_wait_s",
         "disconnects_on_outage",
+        "has_migrations",
+        "overload",
     ):
         del saved["plan"][name]
     path.write_bytes(msgspec.json.encode(saved))
@@ -135,7 +137,9 @@ ONCE_FAILED = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", ONCE_FAILED.values(), ids=ONCE_FAILED)
-def test_seeds_that_once_failed_break_no_rule(seed):
+def test_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
+    for later_feature in ("migrations", "overload"):
+        monkeypatch.setitem(SHARES, later_feature, 0.0)
     assert run_plan(plan_of(seed), Trace()).violation is None
 
 

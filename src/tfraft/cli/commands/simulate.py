@@ -429,11 +429,13 @@ def features(plan: Plan) -> list[str]:
         "queues": plan.queue_clients,
         "scripts of Redis clients": plan.script_clients,
         "races at deadlines": plan.has_races,
+        "migrations": plan.has_migrations,
         "the Python client": plan.has_python_client,
         "random pipelines of Redis clients": plan.redis_programs,
         "an outage": plan.outage,
         "small limits": plan.has_small_limits,
         "drills": plan.has_drills,
+        "an overload": plan.overload,
     }
     others = (workload for workload in plan.workloads if workload is not Workload.REGISTER)
     return [*(name for name, is_held in held.items() if is_held), *others]

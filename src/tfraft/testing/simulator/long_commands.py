@@ -67,8 +67,12 @@ class LongCommands:
     def compute(self, host: SimulatedHost, duration_s: float) -> None:
         """Keep the node of `host` busy for this time."""
         if host.running and not host.paused and self._loop.now < self._plan.duration_s:
-            host.pause()
-            self._step(host, host.life, self._loop.now + duration_s, 0.0)
+            self.block(host, self._loop.now + duration_s)
+
+    def block(self, host: SimulatedHost, until: float) -> None:
+        """Like `compute`, for a node that has just run a command, which takes its time even during the recovery."""
+        host.pause()
+        self._step(host, host.life, until, 0.0)
 
     def _step(self, host: SimulatedHost, life: int, ends_at: float, used_s: float) -> None:
         """What the second thread does after the command has run for another `used_s` seconds."""
@@ -83,5 +87,6 @@ class LongCommands:
             for server in host.raft.peers:
                 self._network.send(host.server_id, server, notice)
             if self._draw() < LONG_CALLS:
-                step_s = min(between(self._draw, 0.0, 0.7 * GRACE_S), ends_at - self._loop.now)
-        self._loop.call_later(step_s, self._step, host, life, ends_at, step_s)
+                step_s = between(self._draw, 0.0, 0.7 * GRACE_S)
+        next_at = min(self._loop.now + step_s, ends_at)
+        self._loop.call_at(next_at, self._step, host, life, ends_at, next_at - self._loop.now)

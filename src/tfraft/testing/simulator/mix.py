@@ -12,6 +12,7 @@ from tfraft.resp.gateway.gateway import ANSWER_WAIT_S
 from tfraft.store.scripting.runtime import has_lua
 from tfraft.testing.simulator.plan import (
     FaultKind,
+    Overload,
     Plan,
     Workload,
     calm,
@@ -22,13 +23,15 @@ from tfraft.testing.simulator.plan import (
     with_upgrades,
     with_watch,
 )
-from tfraft.testing.simulator.random_streams import RandomStreams, between, pick
+from tfraft.testing.simulator.random_streams import Draw, RandomStreams, between, pick
 
 SHARES: Final = {
     "drills": 0.25,
     "python": 0.6,
     "Redis programs": 0.6,
     "outage": 0.25,
+    "overload": 0.2,
+    "overload without faults": 0.6,
     "calm": 0.15,
     "upgrades": 0.2,
     "long commands": 0.15,
@@ -39,16 +42,24 @@ SHARES: Final = {
     "queues": 0.3,
     "scripts": 0.55,
     "objects": 0.25,
+    "migrations": 0.2,
     "races": 0.4,
     "small limits": 0.4,
     "disconnects": 0.15,
     "bursts": 0.7,
 }
-"""The share of the seeds that have each feature."""
+"""The share of the seeds that have each feature. Drills, an overload and calm exclude each other, in this order."""
 DURATION_S: Final = 24.0
 """The default duration of a run. More seeds, each with another mix, find more than longer runs."""
 PACED_LOG_BYTES: Final = 2_000
 """With this limit for the log, a few writes during a snapshot are enough to make the next ones wait for it."""
+SLOW_CALLS_S: Final = (0.12, 0.2, 0.3)
+FITTING_QUEUE_S: Final = (5.5, 8.0)
+LONG_QUEUE_S: Final = (12.0, 35.0)
+PIPELINE_S: Final = (6.0, 18.0)
+"""The ranges of the work in each kind of overload. Python clients have a timeout of 10 s."""
+MIGRATED_BYTES: Final = 900
+"""With this limit for effects, a migration of the shop fits, and the scripts that are meant to exceed it still do."""
 SHORTEST_HEARTBEAT_S: Final = 0.125
 """Heartbeats would otherwise take most of the time of a run."""
 
@@ -97,6 +108,7 @@ def with_drawn_clients(plan: Plan) -> Plan:
         plan = replace(plan, config=config, latency_s=0.005, redis_clients=6 - plan.script_clients)
     if has(plan, "bursts") or has(plan, "overlap"):
         plan = replace(plan, burst_every_s=between(draw, 1.5, 3.0))
+    plan = with_migrations(plan) if has(plan, "migrations") else plan
     plan = with_locks(plan) if has(plan, "locks") else plan
     plan = with_watch(plan) if has(plan, "watch") else plan
     return replace(
@@ -106,6 +118,11 @@ def with_drawn_clients(plan: Plan) -> Plan:
         has_python_client=has(plan, "python"),
         redis_programs=2 * has(plan, "Redis programs"),
     )
+
+
+def with_migrations(plan: Plan) -> Plan:
+    """`plan` with a client that has an object migrated again and again."""
+    return replace(plan, has_migrations=True, settings=replace(plan.settings, script_effect_bytes=MIGRATED_BYTES))
 
 
 def with_drawn_faults(plan: Plan) -> Plan:
@@ -124,15 +141,48 @@ def with_limits_only(plan: Plan) -> Plan:
     return limited(plan, frozenset())
 
 
+def with_overload(plan: Plan) -> Plan:
+    """`plan` with slow calls. They need the default time limit, which endless scripts would take too long to reach."""
+    settings = replace(plan.settings, script_time_limit_s=NodeSettings().script_time_limit_s)
+    plan = replace(
+        plan,
+        overload=draw_overload(RandomStreams(plan.seed).stream("mix", "overload")),
+        settings=settings,
+        workloads=tuple(workload for workload in plan.workloads if workload is not Workload.SCRIPTS),
+        script_clients=0,
+        redis_clients=2,
+    )
+    if not has(plan, "overload without faults"):
+        return with_drawn_faults(plan)
+    plan = limited(with_healthy_cluster(plan), frozenset())
+    return replace(plan, has_python_client=False, lock_clients=0, queue_clients=0, redis_programs=0, has_races=False)
+
+
+def draw_overload(draw: Draw) -> Overload:
+    """A queue that fits into the timeouts, one that does not, or a pipeline."""
+    call_s = pick(draw, SLOW_CALLS_S)
+    has_scripts = draw() < 0.5 and has_lua()
+    range_s = pick(draw, (FITTING_QUEUE_S, LONG_QUEUE_S, PIPELINE_S))
+    count = int(between(draw, *range_s) / call_s)
+    if range_s is PIPELINE_S:
+        return Overload(call_s, has_scripts, pipeline_length=count)
+    clients = pick(draw, (1, 2, 3))
+    return Overload(call_s, has_scripts, python_clients=clients, tasks=count // clients, repeats=draw() < 0.6)
+
+
 def with_drills(plan: Plan) -> Plan:
-    """`plan` with one fault at a time in a healthy cluster with the default timeouts, so that time can be checked."""
+    """`plan` with one fault at a time in a healthy cluster."""
+    redis_clients = max(plan.redis_clients, 4 - plan.script_clients)
+    return replace(with_healthy_cluster(plan), has_drills=True, has_python_client=True, redis_clients=redis_clients)
+
+
+def with_healthy_cluster(plan: Plan) -> Plan:
+    """`plan` without random faults, and with the default timeouts and limits, so that time can be checked."""
     config = RaftConfig(max_inflight=8, lease_reads=plan.config.lease_reads, overlap_from_s=plan.config.overlap_from_s)
     return replace(
         calm(plan),
-        has_drills=True,
         has_small_limits=False,
         answer_wait_s=ANSWER_WAIT_S,
-        has_python_client=True,
         config=config,
         settings=replace(plan.settings, session_timeout_s=3600.0, max_sessions=NodeSettings().max_sessions),
         fault_every_s={},
@@ -147,7 +197,6 @@ def with_drills(plan: Plan) -> Plan:
         save_time_s=min(plan.save_time_s, 0.002),
         clients=1,
         readers=0,
-        redis_clients=max(plan.redis_clients, 4 - plan.script_clients),
     )
 
 
@@ -159,4 +208,6 @@ def mixed(plan: Plan, *, draws_clients: bool = True, draws_faults: bool = True, 
         return plan
     if may_drill and plan.servers >= 3 and has(plan, "drills"):
         return with_drills(plan)
+    if may_drill and has(plan, "overload"):
+        return with_overload(plan)
     return with_limits_only(plan) if may_drill and has(plan, "calm") else with_drawn_faults(plan)

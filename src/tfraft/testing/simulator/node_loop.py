@@ -4,6 +4,7 @@ from collections.abc import Callable
 from math import inf, nextafter
 from typing import Any
 
+from tfraft.testing.simulator.processor import Processor
 from tfraft.testing.simulator.virtual_loop import Callback, Timer, VirtualLoop
 
 Run = Callable[..., None]
@@ -21,10 +22,12 @@ class SimulatedNodeLoop:
         self._rate = rate
         self._turn_delay = turn_delay
         self._run = run
+        self.processor = Processor()
+        """The clock is ahead by the time of the slow calls in the current event."""
 
     def time(self) -> float:
         """The current time on the node's clock."""
-        return self._loop.now * self._rate
+        return (self._loop.now + self.processor.owed_s) * self._rate
 
     def call_soon(self, callback: Callback, *args: Any) -> "NodeTimer":
         """Run `callback` in the next turn of the loop."""

@@ -24,14 +24,20 @@ class HeardAnswer:
 HeardAnswers = dict[tuple[ServerId, NodeRequest], HeardAnswer]
 """The latest answers that a node has received, by server and question."""
 
+Send = Callable[[ServerId, Message], None]
+"""Sends a message of a node to a server."""
+
 
 class Peer:
     """A connection to another node, for messages and questions. Client requests are sent by other means."""
 
-    __slots__ = ("_heard", "_network", "_source", "_target", "on_gone")
+    __slots__ = ("_heard", "_network", "_send", "_source", "_target", "on_gone")
 
-    def __init__(self, network: SimulatedNetwork, source: ServerId, target: ServerId, heard: HeardAnswers) -> None:
+    def __init__(
+        self, network: SimulatedNetwork, source: ServerId, target: ServerId, heard: HeardAnswers, send: Send
+    ) -> None:
         self._network = network
+        self._send = send
         self._heard = heard
         self._source = source
         self._target = target
@@ -43,7 +49,7 @@ class Peer:
 
     def send(self, message: Message) -> None:
         """Send `message` over the network."""
-        self._network.send(self._source, self._target, message)
+        self._send(self._target, message)
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
         """See `PeerConnection`."""

@@ -72,6 +72,9 @@ WILD_CLOCKS: Final = (0.7, 1.4)
 IN_BURSTS: Final = 0.6
 IN_BURST_S: Final = (-0.01, 0.03)
 """The share of the events that are moved into a burst of requests, and the range of their times after its start."""
+OVERLOAD_FROM_S: Final = 3.0
+OVERLOAD_UNTIL_S: Final = 13.0
+"""Slow calls are made between these times."""
 OTHER_WORKLOAD: Final = 0.15
 """The probability of each workload except REGISTER. Nearly half of the seeds have only that one."""
 
@@ -87,6 +90,27 @@ class PlannedFault:
 
 Schedule = tuple[tuple[float, PlannedFault], ...]
 """Faults with their times in seconds from the start."""
+
+
+@record
+class Overload:
+    """Slow calls, each of which takes `call_s` at the leader (see `clients/slow_callers.py`)."""
+
+    call_s: float
+    has_scripts: bool
+    """Whether they are scripts instead of methods."""
+    python_clients: int = 0
+    tasks: int = 0
+    """The number of concurrent calls of each Python client."""
+    repeats: bool = False
+    """Whether each task makes one call after another."""
+    pipeline_length: int = 0
+    """The number of calls in the pipeline of a Redis client."""
+
+    @property
+    def queue_s(self) -> float:
+        """The time for one call of each task."""
+        return self.python_clients * self.tasks * self.call_s
 
 
 @record
@@ -172,6 +196,9 @@ class Plan:
     """The number of additional Redis clients that send random pipelines (see `clients/redis_programs.py`)."""
     outage: FaultKind | None = None
     """What happens to all servers after the other faults, for longer than every timeout: PAUSE or CRASH_ALL."""
+    has_migrations: bool = False
+    """Whether a client has an object migrated again and again (see `clients/migrating_client.py`)."""
+    overload: Overload | None = None
 
     @property
     def overlaps(self) -> bool:

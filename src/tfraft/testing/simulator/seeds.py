@@ -113,6 +113,7 @@ def run_and_check(world: World) -> None:
     finally:
         world.end()
     world.state_machine_checker.writes.check()
+    world.overload.check()
     check_history(world)
     check_jobs(world)
     if succeeded < FEWEST_SUCCESSES * int(world.plan.duration_s / 60):

@@ -7,7 +7,6 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from dataclasses import replace
 from functools import partial
-from itertools import count
 from random import Random
 from typing import Any, Final, cast
 
@@ -28,6 +27,7 @@ from tfraft.node.service.scripts import ScriptServer
 from tfraft.node.service.store_service import StoreService
 from tfraft.node.shutdown import DRAIN_S, has_open_requests
 from tfraft.node.status import Event, EventKind
+from tfraft.objects.definition import ReplicatedBase
 from tfraft.ports import OnAnswer, OnReply, PeerFactory
 from tfraft.resp.gateway.gateway import leader_wait_s
 from tfraft.testing.simulator.disk import SimulatedState, VirtualDisk
@@ -37,8 +37,10 @@ from tfraft.testing.simulator.network import SimulatedNetwork
 from tfraft.testing.simulator.node_loop import Run
 from tfraft.testing.simulator.peers import HeardAnswers, Peer, host_at
 from tfraft.testing.simulator.plan import Plan
+from tfraft.testing.simulator.processor import Processor, SlowObject
 from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, between
 from tfraft.testing.simulator.real_storage import Device, RealSnapshots, RealState
+from tfraft.testing.simulator.shop import Shop
 from tfraft.testing.simulator.snapshots import SimulatedSnapshots
 from tfraft.testing.simulator.state_machine_checker import CheckedSessions, StateMachineChecker
 from tfraft.testing.simulator.task_loop import TaskLoop
@@ -80,6 +82,7 @@ class SimulatedHost:
         self.paused = False
         self.processor_s = 0.0
         """The processor time of long commands. All other work takes none."""
+        self.processor = Processor()
         self.awake_since = 0.0
         """When the node was started or last resumed."""
         self.heard: HeardAnswers = {}
@@ -194,6 +197,7 @@ class SimulatedHost:
         delays = (self._time_of(kind, self._plan.turn_delay_s) for kind in ("turn", "task"))
         turn_delay, task_delay = delays
         self._tasks = TaskLoop(self._loop, self._rate, turn_delay, run, task_delay)
+        self.processor = self._tasks.processor
         self._open(run)
         try:
             self.node = self._new_node(cast(Any, self._tasks))
@@ -206,12 +210,13 @@ class SimulatedHost:
             return
         self.paused = False
         self.awake_since = self._loop.now
+        self.service.scripts.methods.within_time_limit = self.processor.run_method
         self._watch(self.node)
         self.node.start("the disk" if self.disk.repairing else "")
         if self._plan.has_whole_servers and self.raft.current_term:
             self.node.raft.lead_off()
         self._after_event(self, "start", ())
-        if self._plan.long_command_every_s is not None or self._plan.has_drills:
+        if self._plan.long_command_every_s is not None or self._plan.has_drills or self._plan.overload:
             self.node.busy.start(lambda: self.processor_s)
         if self._plan.upgrade_every_s is not None:
             self.begin("version", self.service.version.watch)
@@ -266,12 +271,12 @@ class SimulatedHost:
             Random(self._streams.key("timeouts", f"{self.server_id}/{self.life}")),
             loop,
             self._on_event,
-            wall_clock=self._time_of_day,
+            wall_clock=self.time_of_day,
             settings=self._plan.settings,
             snapshots=self._snapshots,
             latest=opened.latest,
             warn=self._on_warning,
-            work_clock=count(0.0, 0.001).__next__,  # Virtual time stands still while a script runs.
+            work_clock=self.processor.work_clock,
             equipment=self._equipment(loop),
         )
 
@@ -282,12 +287,16 @@ class SimulatedHost:
             resources = Resources(gauge, max_memory_bytes=PLENTY_BYTES * self._plan.has_memory_limit)
         script_server = ScriptServer(
             publish=partial(self._state_machine_checker.messages.publish, self.server_id),
+            on_command=self.processor.on_command_of_script,
             warn=lambda warning: None,  # Scripts are stopped on purpose.
         )
         start = partial(start_migration, loop, self._streams.stream("migrations", self.server_id))
-        return Equipment(
-            objects=[SimulatedLedger], resources=resources, script_server=script_server, start_migration=start
-        )
+        objects: list[type[ReplicatedBase]] = [SimulatedLedger]
+        if self._plan.has_migrations:
+            objects.append(Shop)
+        if self._plan.overload is not None:
+            objects.append(SlowObject)
+        return Equipment(objects=objects, resources=resources, script_server=script_server, start_migration=start)
 
     def _priority(self) -> int:
         return int(3 * self._streams.stream("priority", self.server_id)()) if self._plan.priorities else 0
@@ -296,8 +305,9 @@ class SimulatedHost:
         assert self.disk.snapshot is not None
         return self.disk.snapshot.base.index
 
-    def _time_of_day(self) -> float:
-        return self._wall_clock_s + self.clock_error_s + self._loop.now * self._rate
+    def time_of_day(self) -> float:
+        """The time on the wall clock, in seconds."""
+        return self._wall_clock_s + self.clock_error_s + (self._loop.now + self.processor.owed_s) * self._rate
 
     def step_clock(self, seconds: float) -> None:
         """Change the wall clock by this number of seconds, which may be negative."""
@@ -309,7 +319,13 @@ class SimulatedHost:
 
     def _connect(self, server_id: ServerId, address: str) -> Peer:
         """The connection to a server. Addresses start with the id of the server."""
-        return Peer(self._network, self.server_id, host_at(address), self.heard)
+        return Peer(self._network, self.server_id, host_at(address), self.heard, self._send)
+
+    def _send(self, target: ServerId, message: Message) -> None:
+        if self.processor.owed_s:
+            self._waiting.append(("send", self._network.send, (self.server_id, target, message)))
+        else:
+            self._network.send(self.server_id, target, message)
 
     def _on_event(self, event: Event) -> None:
         """Receives the events of the node. Only its end is relevant here."""
@@ -402,7 +418,7 @@ class SimulatedHost:
 
     def resume(self) -> None:
         """Resume the process, starting with everything that was delayed, in the original order."""
-        if not self.paused:
+        if not self.paused or self._loop.now < self.processor.busy_until:
             return
         self._after_event(self, "resume", ())
         self.paused = False

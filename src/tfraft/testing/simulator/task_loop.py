@@ -45,7 +45,9 @@ class TaskLoop(SimulatedNodeLoop):
 
     def in_order(self) -> "OrderedLoop":
         """A loop of the same node on which all callbacks run in order, as servers for clients require."""
-        return OrderedLoop(self._virtual, self._rate, self._task_delay, self._run_event, self._task_delay)
+        loop = OrderedLoop(self._virtual, self._rate, self._task_delay, self._run_event, self._task_delay)
+        loop.processor = self.processor
+        return loop
 
     def call_in_order(self, callback: Callback, *args: Any) -> NodeTimer:
         """Run `callback` soon, after all earlier callbacks of this kind."""

@@ -29,13 +29,16 @@ from tfraft.testing.simulator.active_faults import ActiveFaults, active_faults_o
 from tfraft.testing.simulator.backups import BackupOperator
 from tfraft.testing.simulator.checks.assumption_checker import AssumptionChecker
 from tfraft.testing.simulator.checks.excuses import Excuses
+from tfraft.testing.simulator.checks.lease_checker import LeaseChecker
 from tfraft.testing.simulator.checks.message_checker import MessageChecker
 from tfraft.testing.simulator.checks.oracle import Oracle
+from tfraft.testing.simulator.checks.overload_checker import OverloadChecker
 from tfraft.testing.simulator.checks.read_checker import ReadChecker
 from tfraft.testing.simulator.checks.request_checker import RequestChecker
 from tfraft.testing.simulator.checks.service_checker import ServiceChecker
 from tfraft.testing.simulator.clients.deadline_races import DeadlineRaces
 from tfraft.testing.simulator.clients.lock_clients import LockClient
+from tfraft.testing.simulator.clients.migrating_client import MigratingClient
 from tfraft.testing.simulator.clients.plain_clients import SimulatedClient
 from tfraft.testing.simulator.clients.python_clients import PythonClient, Surroundings
 from tfraft.testing.simulator.clients.python_programs import NAME, PythonPrograms
@@ -47,6 +50,7 @@ from tfraft.testing.simulator.clients.redis_server import ClientPeer, SimulatedR
 from tfraft.testing.simulator.clients.request_sender import RequestSender
 from tfraft.testing.simulator.clients.script_clients import ScriptClient
 from tfraft.testing.simulator.clients.session_clients import SessionClient
+from tfraft.testing.simulator.clients.slow_callers import Bystander, SlowCaller, SlowPipeline
 from tfraft.testing.simulator.clients.stream_connection import StreamConnection
 from tfraft.testing.simulator.clients.watch_clients import WatchClient
 from tfraft.testing.simulator.clients.workloads import operation_generator
@@ -57,7 +61,7 @@ from tfraft.testing.simulator.long_commands import LongCommands
 from tfraft.testing.simulator.network import SimulatedNetwork
 from tfraft.testing.simulator.operators import MembershipOperator, TransferOperator
 from tfraft.testing.simulator.peers import host_at
-from tfraft.testing.simulator.plan import Plan, PlannedFault, Trigger
+from tfraft.testing.simulator.plan import Overload, Plan, PlannedFault, Trigger
 from tfraft.testing.simulator.random_streams import RandomStreams, pick
 from tfraft.testing.simulator.shortages import ShortageInjector
 from tfraft.testing.simulator.simulated_host import SimulatedHost
@@ -100,6 +104,8 @@ class World:
             on_event=trace.of_message if trace.is_wanted else None,
         )
         self.excuses = Excuses(self.loop, plan, self.hosts, self.network, self.leader)
+        self.leases = LeaseChecker(plan, self.hosts, self.loop.time)
+        self.overload = OverloadChecker(plan, self.loop.time)
         self.fault_injector = FaultInjector(
             self.loop, self.streams, plan, self.hosts, self.network, self.leader, self.record_fault
         )
@@ -182,10 +188,21 @@ class World:
         if self.plan.has_python_client:
             self.start_python_client()
             self.python_workers = self._add_python_client("workers", PythonWorkers)
+        if self.plan.has_migrations:
+            self._add_python_client("shop", MigratingClient)
+        if self.plan.overload is not None:
+            self._start_overload(self.plan.overload)
         if self.plan.has_races:
             self.clients.append(
                 DeadlineRaces(partial(self.sender, patience_s=1.0), self.loop, self.streams, self.leader)
             )
+
+    def _start_overload(self, load: Overload) -> None:
+        self._add_python_client("bystander", Bystander)
+        for number in range(1, load.python_clients + 1):
+            self._add_python_client(f"caller{number}", SlowCaller)
+        if load.pipeline_length:
+            self.clients.append(self.new_redis_client("pipeline", SlowPipeline))
 
     def start_python_client(self) -> PythonPrograms:
         """Add the Python client with random programs to the run."""
@@ -195,7 +212,7 @@ class World:
     def _add_python_client(self, name: str, kind: type[AnyPythonClient]) -> AnyPythonClient:
         environment = self.loop, self.streams, self.plan, self.known_servers, self.connection
         checks = self.history, self.state_machine_checker.writes, self.service, self.excuses
-        self.clients.append(client := kind(name, Surroundings(*environment, *checks)))
+        self.clients.append(client := kind(name, Surroundings(*environment, *checks, self.leases, self.overload)))
         return client
 
     @property
@@ -290,6 +307,7 @@ class World:
             self.fault_injector.on_transfer(host.raft.transfer.target)
         if trigger is Trigger.BECAME_LEADER:
             self.service.elected()
+            self.leases.elected(host)
             self.excuses.record_trouble()
             for client in self._python_clients:
                 client.announce(host.server_id)
@@ -356,7 +374,15 @@ class World:
                 pass
         if self.plan.upgrade_every_s is not None:
             self.upgrades.observe(host)
+        if host.processor.begun:
+            self._take_time_for_calls(host)
         self.request_checker.check()
+
+    def _take_time_for_calls(self, host: SimulatedHost) -> None:
+        for token in host.processor.begun:
+            self.overload.check_begun(token)
+        host.processor.end_event(self.loop.now)
+        self.long_commands.block(host, host.processor.busy_until)
 
 
 def recode(message: Message) -> Message:

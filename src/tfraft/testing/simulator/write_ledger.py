@@ -12,6 +12,7 @@ from tfraft.store import codec
 from tfraft.store.command import AS_NULL_ARRAY
 from tfraft.store.selection import IN
 from tfraft.store.transactions import EACH, EXEC, commands_in, replies_in
+from tfraft.testing.simulator.processor import SLOW_TOKEN
 from tfraft.testing.simulator.violation import Violation
 
 
@@ -32,7 +33,12 @@ class WriteLedger:
 
     def record_executed(self, command: bytes, response: bytes) -> None:
         """Record that the command of an entry was executed. Call this once, for the first server."""
-        for token in filter(self._tokens.__contains__, _written_by(command, response) if self._tokens else ()):
+        if not self._tokens:
+            return
+        # The writes of several methods are merged, so slow calls are found by their replies.
+        slow_calls = [found[0] for found in SLOW_TOKEN.finditer(response)]
+        others = [word for word in _written_by(command, response) if word not in slow_calls]
+        for token in filter(self._tokens.__contains__, slow_calls + others):
             if token in self._positions:
                 self._repeated.append(token)
             self._positions.setdefault(token, len(self._positions))

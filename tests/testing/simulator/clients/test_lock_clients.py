@@ -1,9 +1,11 @@
-"""Fenced writes under all faults."""
+"""Holders of a lock, and their fenced writes, under all faults."""
 
 import pytest
 
 from tfraft import LeaseLost
+from tfraft.client.locking.contender import Contender
 from tfraft.testing.museum.registry import EXHIBITS
+from tfraft.testing.simulator.checks.lease_checker import ONE_HOLDER
 from tfraft.testing.simulator.clients.lock_clients import FENCING, LockClient
 from tfraft.testing.simulator.plan import draw_plan, with_locks
 from tfraft.testing.simulator.seeds import run_plan
@@ -21,6 +23,12 @@ def test_some_fenced_writes_are_refused_and_no_rule_is_broken(monkeypatch):
     monkeypatch.setattr(LockClient, "_record_write", lambda *given: outcomes.append(type(given[-1])) or record(*given))
     assert [broken_rule(seed) for seed in range(1, 7)] == [None] * 6
     assert set(outcomes) >= {list, LeaseLost}
+
+
+def test_client_that_gives_the_lock_to_every_contender_is_detected(monkeypatch):
+    learn = Contender._learn
+    monkeypatch.setattr(Contender, "_learn", lambda contender, owner: learn(contender, contender.token))
+    assert broken_rule(18, 3.0) == ONE_HOLDER
 
 
 @pytest.mark.campaign

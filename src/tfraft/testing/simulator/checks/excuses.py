@@ -63,6 +63,11 @@ class Excuses:
         """Whether there are more clients than sessions, so that each may wait for any time."""
         return self._plan.settings.max_sessions < NodeSettings().max_sessions
 
+    @property
+    def _has_only_overload(self) -> bool:
+        """Whether a server pauses only for slow calls. They excuse nothing that happens to other clients."""
+        return self._plan.overload is not None and self._plan.is_peaceful
+
     def record_trouble(self) -> None:
         """Record a fault or an election, which may be over by the next check."""
         self._troubled_at = self._loop.now
@@ -118,7 +123,9 @@ class Excuses:
 
     def _keeps_up(self, host: SimulatedHost, leader: SimulatedHost) -> bool:
         disk = host.disk
-        if not host.running or host.paused or host.is_stopping:
+        if not host.running or host.is_stopping:
+            return False
+        if host.paused and not self._has_only_overload:
             return False
         if disk.slowness > 1 or disk.stalled_until > self._loop.now:
             return False

@@ -18,11 +18,22 @@ from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest, NodeRequest, RegisterClient
-from tfraft.errors import OutcomeUnknown, Overloaded, Refused, ResultUnknown, SessionExpired, TfRaftError, Unavailable
+from tfraft.errors import (
+    TOO_LATE_TO_BEGIN,
+    OutcomeUnknown,
+    Overloaded,
+    Refused,
+    ResultUnknown,
+    SessionExpired,
+    TfRaftError,
+    Unavailable,
+)
 from tfraft.ports import PeerFactory
 from tfraft.record import record
 from tfraft.testing.judge.history import History
 from tfraft.testing.simulator.checks.excuses import Excuses, Setback
+from tfraft.testing.simulator.checks.lease_checker import LeaseChecker
+from tfraft.testing.simulator.checks.overload_checker import OverloadChecker
 from tfraft.testing.simulator.checks.service_checker import ServiceChecker
 from tfraft.testing.simulator.clients.stream_connection import StreamConnection
 from tfraft.testing.simulator.peers import answer_within
@@ -56,6 +67,8 @@ class Surroundings:
     writes: WriteLedger
     service: ServiceChecker
     excuses: Excuses
+    leases: LeaseChecker
+    overload: OverloadChecker
 
 
 @record
@@ -195,21 +208,40 @@ class PythonClient(ABC):
         """Like `_attempt`, with retries. Raises Violation for an error that has no cause."""
         sent_at = self._world.loop.now
         result = await self._attempt(what, call, wait_s)
+        self._check_cause(what, result, sent_at, timeout_s)
+        return await self._retry_while_unknown(what, result, sent_at)
+
+    async def _retry_while_unknown(self, what: object, result: object, first_sent_at: float) -> Any:
         for _ in range(MAX_RETRIES):
-            self._check_cause(what, result, sent_at, timeout_s)
             if not (isinstance(result, OutcomeUnknown) and result.can_retry):
                 break
             await asyncio.sleep(about(self._draw, RETRY_AFTER_S))
-            result = await self._attempt(f"the retry of {what}", result.retry(TIMEOUT_S))
+            result = await self._retry(what, result, first_sent_at)
+        return result
+
+    async def _retry(self, what: object, error: TfRaftError, first_sent_at: float) -> Any:
+        """The result of one retry. It has the usual timeout, so that of the first attempt excuses nothing."""
+        what = f"the retry of {what}"
+        sent_at = self._world.loop.now
+        result = await self._attempt(what, error.retry(TIMEOUT_S))
+        if first_sent_at > self._replaced_at:
+            self._check_cause(what, result, sent_at, TIMEOUT_S)
         return result
 
     def _check_cause(self, what: object, result: object, sent_at: float, timeout_s: float) -> None:
-        """Raise Violation if `result` is an error that no fault or limit explains."""
-        has_timed_out = self._world.loop.now >= sent_at + 0.99 * timeout_s
+        """Raise Violation if `result` is an error that no fault or limit explains, nor the timeout of its attempt."""
+        has_timed_out = self._has_used_its_time(result, sent_at, timeout_s)
         causes = _causes_of(result, has_timed_out=has_timed_out)
         is_impatient = has_timed_out and timeout_s < TIMEOUT_S
         if causes and not is_impatient and sent_at > max(self._cut_off_until, self._replaced_at):
             self._world.excuses.check_any(causes, sent_at, f"{what} of {self._name} ends with {result!r}")
+
+    def _has_used_its_time(self, result: object, sent_at: float, timeout_s: float) -> bool:
+        """A server refuses a request a little before its timeout, and much earlier if that is short."""
+        took_s = self._world.loop.now - sent_at
+        if _is_late(result):
+            return timeout_s < TIMEOUT_S or took_s >= timeout_s / 2
+        return took_s >= 0.99 * timeout_s
 
     def _record_write(self, token: bytes, result: object) -> None:
         """Compare the final result of a write with the log."""
@@ -219,8 +251,14 @@ class PythonClient(ABC):
             self._world.writes.record_refused(token)
 
 
+def _is_late(result: object) -> bool:
+    return isinstance(result, Overloaded) and TOO_LATE_TO_BEGIN in str(result)
+
+
 def _causes_of(result: object, *, has_timed_out: bool) -> tuple[Setback, ...]:
     """What could explain this result; nothing if it needs no excuse. A fault is no reason to give up early."""
+    if _is_late(result):
+        return (Setback.NO_ANSWER, Setback.NO_SESSION) if has_timed_out else (Setback.NO_SESSION,)
     if isinstance(result, Overloaded):
         return (Setback.NO_ROOM,)
     if isinstance(result, ResultUnknown):

@@ -27,8 +27,6 @@ from tfraft.testing.simulator.violation import Violation
 
 NAME: Final = "python"
 THINK_TIME_S: Final = 0.9
-MAX_TASKS: Final = 12
-"""No program starts above this number. The slowest clusters would otherwise never work off their backlog."""
 CALL_COUNTS: Final = (1, 1, 3, 4, 6)
 """The first of several concurrent calls is sent alone."""
 PIPELINE_LENGTHS: Final = (2, 4, 10)
@@ -71,8 +69,6 @@ class PythonPrograms(PythonClient):
         self._cancels = draw() < 0.5
         may_fail = self._cancels and not self._world.plan.has_drills
         while await self._continues_after(THINK_TIME_S):
-            if self.tasks.task_count > MAX_TASKS:
-                continue
             for _ in range(pick(draw, (1, 1, 2))):
                 is_impatient = may_fail and draw() < IMPATIENT_SHARE
                 client = self._client.with_timeout(pick(draw, SHORT_TIMEOUTS_S) if is_impatient else TIMEOUT_S)
@@ -176,11 +172,13 @@ class PythonPrograms(PythonClient):
             self._record_sent(steps)
             queued = [pipeline.execute(*step.words) for step in steps]
             sending = send_with_block() if draw() < 0.5 else pipeline.execute()
-            await self._settle("a pipeline", sending, timeout_s, ROUND_TRIP_S * len(steps))
+            result = await self._attempt("a pipeline", sending, ROUND_TRIP_S * len(steps))
             for step, one in zip(steps, queued, strict=True):
                 self._check_cause(f"{step.words} in a pipeline", one.outcome, sent_at, timeout_s)
+            await self._retry_while_unknown("a pipeline", result, sent_at)
+            for step, one in zip(steps, queued, strict=True):
                 if not is_retried_whole and isinstance(one.outcome, TfRaftError) and one.outcome.can_retry:
-                    await self._attempt(f"the retry of {step.words}", one.outcome.retry(TIMEOUT_S))
+                    await self._retry(step.words, one.outcome, sent_at)
             self._record_pipeline(steps, [one.outcome for one in queued])
 
     def _record_pipeline(self, steps: list[_Step], results: list[Any]) -> None:

@@ -1,0 +1,67 @@
+"""Checks that a cluster without faults serves as many slow calls as it can, and spends no time on the others.
+
+* If all callers together have less work than their timeout, every call is answered.
+* Otherwise, the answered calls take at least `USEFUL_SHARE` of the time, and nearly all others are refused.
+* No call runs long after its caller has given up.
+
+`excuses.py` checks what the other clients get meanwhile, and the `WriteLedger` that a refused call is never executed.
+"""
+
+from collections.abc import Callable
+from typing import Final
+
+from tfraft.client.settings import CallSettings
+from tfraft.errors import OutcomeUnknown, TfRaftError
+from tfraft.testing.simulator.plan import OVERLOAD_FROM_S, Plan
+from tfraft.testing.simulator.violation import Violation
+
+IN_TIME: Final = "work that fits into its timeout is answered"
+SERVES: Final = "an overloaded leader serves what it can"
+FREE: Final = "no call runs after its caller has given up"
+FITTING_SHARE: Final = 0.8
+"""The share of a timeout that the work of all callers may take. The rest is for commits, and for other clients."""
+USEFUL_SHARE: Final = 0.8
+UNKNOWN_SHARE: Final = 0.1
+GRACE_S: Final = 1.0
+
+
+class OverloadChecker:
+    """Knows how the slow calls of Python clients have ended. Checks nothing unless the plan is peaceful."""
+
+    def __init__(self, plan: Plan, time: Callable[[], float]) -> None:
+        self._load = plan.overload if plan.is_peaceful else None
+        self._time = time
+        self._answered = 0
+        self._unknown = 0
+        self._given_up_at: dict[bytes, float] = {}
+        self._last_ended_at = 0.0
+
+    def check_ended(self, token: bytes, result: object) -> None:
+        """Record the result of a call. Raises Violation if it has failed without need."""
+        if self._load is None:
+            return
+        self._last_ended_at = self._time()
+        if not isinstance(result, TfRaftError):
+            self._answered += 1
+            return
+        if self._load.queue_s <= FITTING_SHARE * CallSettings().timeout_s:
+            raise Violation(IN_TIME, f"{token!r} ends with {result!r}, in a queue of {self._load.queue_s:.1f} s")
+        self._unknown += isinstance(result, OutcomeUnknown)
+        self._given_up_at[token] = self._time()
+
+    def check_begun(self, token: bytes) -> None:
+        """Raise Violation if a server runs this call although its caller has given up."""
+        if token in self._given_up_at and self._time() > self._given_up_at[token] + GRACE_S:
+            raise Violation(FREE, f"{token!r} has failed at {self._given_up_at[token]:.3f} s")
+
+    def check(self) -> None:
+        """Raise Violation if too few calls were answered, or too many have unknown outcomes. Call this at the end."""
+        if self._load is None or not self._given_up_at:
+            return
+        count = self._answered + len(self._given_up_at)
+        if self._unknown > UNKNOWN_SHARE * count:
+            raise Violation(SERVES, f"{self._unknown} of {count} outcomes are unknown")
+        useful_s = self._answered * self._load.call_s
+        available_s = max(self._last_ended_at - OVERLOAD_FROM_S, CallSettings().timeout_s)
+        if useful_s < USEFUL_SHARE * available_s:
+            raise Violation(SERVES, f"the answered calls take only {useful_s:.1f} s of {available_s:.1f} s")

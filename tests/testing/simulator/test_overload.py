@@ -1,0 +1,44 @@
+"""More slow calls than the leader can serve, in a cluster without faults."""
+
+from dataclasses import replace
+
+import pytest
+
+from tfraft.node.service import held_writes
+from tfraft.node.service.backlog import Backlog
+from tfraft.testing.simulator.checks.excuses import RULE
+from tfraft.testing.simulator.checks.overload_checker import FREE
+from tfraft.testing.simulator.clients import slow_callers
+from tfraft.testing.simulator.mix import with_healthy_cluster, with_overload, with_whole_servers
+from tfraft.testing.simulator.plan import Overload, draw_plan, limited
+from tfraft.testing.simulator.seeds import run_plan
+from tfraft.testing.simulator.trace import Trace
+
+pytestmark = pytest.mark.slow
+
+FITTING = Overload(0.2, has_scripts=False, python_clients=1, tasks=35, repeats=True)
+FLOOD = Overload(0.3, has_scripts=False, python_clients=2, tasks=50)
+PIPELINE = Overload(0.2, has_scripts=False, pipeline_length=80)
+
+
+def broken_rule(load):
+    plan = with_healthy_cluster(with_overload(with_whole_servers(draw_plan(4, 3, 24.0))))
+    violation = run_plan(replace(limited(plan, frozenset()), overload=load), Trace()).violation
+    return None if violation is None else violation.rule
+
+
+@pytest.mark.parametrize("has_scripts", [False, pytest.param(True, marks=pytest.mark.lua)])
+@pytest.mark.parametrize("load", [FITTING, FLOOD, PIPELINE], ids=["fitting", "flood", "pipeline"])
+def test_overload_breaks_no_rule(load, has_scripts):
+    assert broken_rule(replace(load, has_scripts=has_scripts)) is None
+
+
+def test_leader_that_runs_late_calls_is_detected(monkeypatch):
+    monkeypatch.setattr(Backlog, "remove_late", lambda backlog: [])
+    assert broken_rule(FLOOD) == FREE
+
+
+def test_renewal_that_waits_behind_slow_calls_is_detected(monkeypatch):
+    monkeypatch.setattr(held_writes, "is_independent", lambda command: not command)
+    monkeypatch.setattr(slow_callers, "TTLS_S", (3.0,))
+    assert broken_rule(FITTING) == RULE
