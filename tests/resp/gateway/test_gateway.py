@@ -608,6 +608,28 @@ def test_the_status_is_that_of_the_node_without_its_metrics() -> None:
     run_virtually(scenario())
 
 
+def test_a_refused_write_is_freed_while_an_earlier_one_is_unanswered():
+    class Client:
+        def __call__(self, answer):
+            pass
+
+    async def scenario():
+        async with follower("b") as lab:
+            await lab.lead()
+            lab.node.request = lambda request, on_answer: None
+            lab.gateway.write([b"slow"], Client())
+            lab.gateway._batcher.flush()
+            lab.node.request = lambda request, on_answer: on_answer(Answer(AnswerStatus.OVERLOADED))
+            client = Client()
+            reference = weakref.ref(client)
+            lab.gateway.write([b"large"], client)
+            lab.gateway._batcher.flush()
+            del client
+            assert reference() is None
+
+    run_virtually(scenario())
+
+
 def test_a_write_that_is_refused_at_once_is_freed_without_the_garbage_collector():
     class Client:
         def __call__(self, answer):
