@@ -40,6 +40,16 @@ def test_the_follower_with_the_lowest_id_takes_over_after_the_grace_period(voter
     assert (lab.leaders, terms(lab)) == (["b"], {2})
 
 
+def test_the_successor_refuses_pre_votes_like_any_leader():
+    lab = led_by_a()
+    lab.crash("a")
+    report(lab, "bc")
+    lab.run(SOON_S)
+    lab.time_out("c")
+    lab.deliver_all()
+    assert (lab.leaders, terms(lab)) == (["b"], {2})
+
+
 def test_a_longer_log_beats_a_lower_id():
     lab = led_by_a()
     lab.partition("ac", "b")

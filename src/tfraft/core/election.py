@@ -50,8 +50,9 @@ def on_pre_vote(raft: RaftState, request: PreVote) -> None:
         and may_vote(raft)
         and not hears_leader(raft)
         and raft.log.is_up_to_date(request.last_log_index, request.last_log_term)
-        and better_rival(raft, request) is None
     )
+    if better_rival(raft, request) is not None:
+        granted = False
     take_side(raft, request, granted)
     term, name = raft.current_term, raft.server_id
     reply = PreVoteReply(term, name, granted, pre_vote_term=request.term, incarnation=raft.incarnation)
@@ -102,9 +103,11 @@ def hears_leader(raft: RaftState) -> bool:
     """Whether we had contact with a leader within the minimum election timeout; always true for a leader (§4.2.3).
 
     The contact does not count if that leader is gone (see `vacancy`)."""
-    if raft.role is Role.LEADER or leader_is_busy(raft):
+    if leader_is_busy(raft):
         return True
-    return raft.now - raft.leader_heard_at < raft.config.election_timeout_s and not leader_is_gone(raft)
+    if leader_is_gone(raft):
+        return False
+    return raft.role is Role.LEADER or raft.now - raft.leader_heard_at < raft.config.election_timeout_s
 
 
 def on_request_vote_reply(raft: RaftState, reply: RequestVoteReply) -> None:

@@ -137,6 +137,7 @@ def become_leader(raft: RaftState) -> None:
     assert raft.configuration.has_quorum(raft.votes_granted), "a leader without a majority of votes"
     raft.role = Role.LEADER
     raft.leader_id = raft.server_id
+    raft.vacancy = None
     settle_transfer(raft)
     # These reads arrived during the election, to be sent to the new leader.
     raft.reads_waiting, raft.reads_to_ask = raft.reads_to_ask, []
