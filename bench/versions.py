@@ -3,7 +3,7 @@
     python -m bench.versions OLD NEW [clients] [in flight] [rounds] [bytes of a value] [GET | JOB]
 
 OLD and NEW are directories with the source of each version, such as two git worktrees. Both clusters keep running and
-take turns of less than a second, so that changes in the machine's speed affect them alike. The ratio has its standard
+take short turns, so that changes in the machine's speed affect them alike. The ratio has its standard
 error. For Linux only.
 """
 
@@ -20,6 +20,8 @@ from bench.rivals import TfRaft, running
 from bench.tables import show
 
 TURN_S = 0.7
+LONG_TURN_S = 5.0
+"""For values that are larger than usual. Their rate depends on snapshots, so each turn must contain several."""
 
 
 class Version(TfRaft):
@@ -65,8 +67,9 @@ def main(old: str, new: str, load: Load, rounds: int) -> None:
         systems = (first, second)
         for system in systems:
             system.run(Load(50, 16, value_bytes=load.value_bytes), 3)  # Otherwise, reads would find no keys.
+        turn_s = LONG_TURN_S if load.value_bytes > VALUE_BYTES else TURN_S
         before = [(system.commands(), system.busy_s()) for system in systems]
-        per_s = [[system.run(load, TURN_S).per_s for system in systems] for _ in range(rounds)]
+        per_s = [[system.run(load, turn_s).per_s for system in systems] for _ in range(rounds)]
         after = [(system.commands(), system.busy_s()) for system in systems]
     rows = []
     for place, name in enumerate((old, new)):
