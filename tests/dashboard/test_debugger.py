@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager
 import pytest
 from playwright.async_api import expect
 
-from tests.course.final.nodes import MISTAKES, PROGRESS_MISTAKES, edited
+from tests.course.final.nodes import MISTAKES, PROGRESS_MISTAKES, SAFETY_MISTAKES, edited
 from tests.course.final.other_languages import GO, needs_go
 from tests.dashboard.accessibility import serious_faults
 from tests.dashboard.browser import Browser
@@ -79,7 +79,7 @@ def test_student_finds_and_repairs_the_mistake_of_figure_8_in_go(tmp_path):
 
 
 @pytest.mark.parametrize("size", [(1366, 657), (1440, 900)], ids=str)
-def test_stall_opens_at_its_cause_with_its_repeats_folded_and_the_picture_in_view(tmp_path, size):
+def test_stall_opens_at_its_cause_with_its_repeats_folded_and_its_actions_and_picture_in_view(tmp_path, size):
     node = edited(NODE.answer, *PROGRESS_MISTAKES["a deposed leader has no timer"])
 
     async def story():
@@ -87,6 +87,7 @@ def test_stall_opens_at_its_cause_with_its_repeats_folded_and_the_picture_in_vie
             event, fold = page.locator("#event"), page.locator("#rows .fold button").last
             await expect(event).to_contain_text(re.compile("s1 receives RequestVote.*follower in term"))
             await expect(page.locator("#picture svg")).to_be_in_viewport(ratio=1)
+            await expect(page.locator("#actions")).to_be_in_viewport(ratio=1)
             assert await page.evaluate("document.documentElement.scrollHeight") == size[1]
             await take_picture(page, f"debugger-stall-{size[0]}")
             await page.get_by_role("button", name="no timer left").click()
@@ -100,6 +101,17 @@ def test_stall_opens_at_its_cause_with_its_repeats_folded_and_the_picture_in_vie
             await expect(fold).to_have_attribute("aria-expanded", "true")
             await fold.click()
             await expect(fold).to_have_attribute("aria-expanded", "false")
+
+    run(story(), LIMIT_S)
+
+
+def test_logs_open_at_the_entry_that_the_symptom_names(tmp_path):
+    node = edited(NODE.answer, *SAFETY_MISTAKES["entries of old terms are committed by counting"])
+
+    async def story():
+        async with debugger(tmp_path / "node.py", node, "figure-8") as url, browsing(url, "named-entry") as page:
+            await expect(page.locator("#verdict")).to_contain_text("without entry 2 ")
+            await expect(page.locator("#logs [data-marked]")).to_have_text("2")
 
     run(story(), LIMIT_S)
 

@@ -28,6 +28,7 @@ STALL_MARKS: Final = ("progress ends", "no timer left", "check gives up")
 _MAX_REQUESTS: Final = 60
 _EARLIER_MESSAGES: Final = 30
 _MAX_ACTIONS: Final = 200
+_ENTRY: Final = re.compile(r"\bentry (\d{1,9})\b")
 _NUMBER: Final = re.compile(r"(?<![a-z\d])\d+")
 """Not that in the name of a server or a client."""
 
@@ -64,6 +65,13 @@ class TimelineView:
         ]
         names = {self._timeline.number_at(at): name for name, at in moments if at}
         return [(name, number) for number, name in sorted(names.items())]
+
+    def named_entry(self) -> int | None:
+        """The index of the log entry that the first sign of the failure names, if it names one."""
+        if (failure := self._timeline.failure) is None:
+            return None
+        named = _ENTRY.search((failure.cause or failure.finding).facts)
+        return int(named[1]) if named else None
 
     def folds(self) -> list[tuple[int, int]]:
         """The first and last numbers of the series of events that differ from earlier ones only in numbers."""

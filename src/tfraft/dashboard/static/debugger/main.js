@@ -9,6 +9,7 @@ import { EventList } from "./event_list.js";
 import { MovePanel } from "./moves.js";
 import { button, refill, showEvent, showServer } from "./panels.js";
 import { DebuggerPicture } from "./picture.js";
+import { verdictRows } from "./verdict.js";
 
 class DebuggerPage {
   /** @type {Run | null} */
@@ -98,6 +99,7 @@ class DebuggerPage {
     if (event !== null) {
       this.events = [...this.events.slice(0, run.kept), ...run.events];
       this.details = null;
+      this.picture.logs.mark(run.named_entry);
       this.goTo(event);
     }
     if (!run.untried) return;
@@ -146,15 +148,7 @@ class DebuggerPage {
       byId("verdict"),
       run.obstacle && make("p", { class: "error" }, run.obstacle),
       run.rerun.moves.length > 0 && ownRun,
-      ...run.verdict.map((line) => {
-        const [, label, text] = /^([\w ]{1,10}:)?\s*(.*)$/s.exec(line) ?? [];
-        return make(
-          "p",
-          { "data-labelled": Boolean(label) || line.startsWith(" ") },
-          make("b", {}, label && `${label} `),
-          text,
-        );
-      }),
+      ...verdictRows(run.verdict),
       run.build_output && make("pre", {}, run.build_output),
     );
   }

@@ -25,15 +25,16 @@ export function refill(place, ...children) {
 
 /** @param {HTMLElement} place @param {Details} details @param {Controls} controls */
 export function showEvent(place, { number, ms, title, result, received, error, printed, input, actions }, controls) {
-  const actionRows = actions.map(({ kind, text, message }) =>
+  const actionRows = actions.map(({ text, message }) =>
     make(
       "li",
       {},
-      make("code", {}, kind === "save" && text.length > 70 ? `${text.slice(0, 70)}…` : text),
+      make("details", {}, make("summary", {}, text)),
       ...(message?.arrives_in ?? []).map((event) => eventLink("arrives in", event, controls)),
-      message?.arrives_in.length === 0 && make("span", { class: "hint" }, " does not arrive"),
+      message?.arrives_in.length === 0 && make("span", { class: "hint" }, "does not arrive"),
     ),
   );
+  const actionList = actions.length ? make("ol", {}, ...actionRows) : hint("None.");
   refill(
     place,
     make("h2", {}, `${number}. ${title}`),
@@ -45,9 +46,9 @@ export function showEvent(place, { number, ms, title, result, received, error, p
       received && make("kbd", {}, "S"),
     ),
     error && make("p", { class: "error" }, error),
+    input.length > 0 && !error && part("Actions", make("div", { id: "actions" }, actionList)),
     printed && part("Your prints", make("pre", { id: "printed" }, printed)),
     input.length > 0 && part("Input (now is its own clock, which a scene can stop)", values(input)),
-    input.length > 0 && !error && part("Actions", actions.length ? make("ol", {}, ...actionRows) : hint("None.")),
   );
 }
 

@@ -15,10 +15,8 @@ import { LogView } from "../view/logs.js";
 const REDRAW_MS = 90;
 
 export class DebuggerPicture {
-  #views = [
-    new ClusterView(byId("picture"), { link() {}, groups() {}, describe: () => "" }),
-    new LogView(byId("logs")),
-  ];
+  logs = new LogView(byId("logs"));
+  #views = [new ClusterView(byId("picture"), { link() {}, groups() {}, describe: () => "" }), this.logs];
   /** @type {Scene | null} */
   #scene = null;
 

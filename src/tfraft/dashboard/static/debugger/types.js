@@ -16,6 +16,7 @@
  * @property {string[]} verdict
  * @property {string} build_output
  * @property {[string, number][]} marks  The events that matter for the failure.
+ * @property {number | null} named_entry  The index of the log entry that the failure names.
  * @property {[number, number][]} folds  The first and last events of each series that only repeats earlier ones.
  * @property {number | null} left_at  The event after which the student's own moves begin.
  * @property {boolean} is_python

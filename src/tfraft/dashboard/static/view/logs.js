@@ -22,6 +22,10 @@ export class LogView {
   #columns = 12;
   /** The last index displayed; null to follow the end. @type {number | null} */
   #until = null;
+  /** The index whose column is marked. @type {number | null} */
+  #marked = null;
+  /** Whether that column is kept in the middle, which ends when the user scrolls. */
+  #isCentred = false;
   #last = 1;
   #end = 1;
   #shown = "";
@@ -70,9 +74,19 @@ export class LogView {
     }).observe(this.#grid);
   }
 
+  /** Mark the column of an index, and scroll to it. With null, follow the end again. @param {number | null} index */
+  mark(index) {
+    this.#marked = index;
+    this.#isCentred = index !== null;
+    this.#until = null;
+    this.#shown = "";
+  }
+
   /** @param {Scene} scene */
   show(scene) {
     const { ids, world, selection } = scene;
+    if (this.#isCentred && this.#marked !== null)
+      this.#until = Math.max(this.#columns, this.#marked + Math.floor(this.#columns / 2));
     const looks = JSON.stringify([ids, this.#columns, this.#until, selection?.kind === "entry" && selection]);
     const isFresh = performance.now() < this.#next;
     if (isFresh || (world === this.#world && looks === this.#shown)) return;
@@ -84,7 +98,7 @@ export class LogView {
     this.#last = Math.min(this.#until ?? end, end);
     const from = Math.max(1, this.#last - this.#columns + 1);
     change(this.older, "disabled", from === 1);
-    change(this.newer, "disabled", this.#until === null);
+    change(this.newer, "disabled", this.#until === null || this.#until >= end);
     this.#grid.style.setProperty("--columns", String(this.#columns));
     change(this.#grid, "data-many", ids.length > 7);
     const leader = leaderOf(world);
@@ -95,7 +109,7 @@ export class LogView {
       (id) => id,
       (id) => created(id, scene),
       (row, id) => {
-        if (!id) numberColumns(row, indexes, end);
+        if (!id) numberColumns(row, indexes, end, this.#marked);
         else fill(row, world.nodes[id], indexes, end, leader, scene);
       },
     );
@@ -105,6 +119,7 @@ export class LogView {
   #scroll(direction) {
     const until = Math.max(this.#columns, this.#last + direction * Math.ceil(this.#columns / 2));
     this.#until = until < this.#end ? until : null;
+    this.#isCentred = false;
   }
 }
 
@@ -123,14 +138,15 @@ function created(id, { select }) {
   );
 }
 
-/** @param {Element} row @param {number[]} indexes @param {number} end */
-function numberColumns(row, indexes, end) {
+/** @param {Element} row @param {number[]} indexes @param {number} end @param {number | null} marked */
+function numberColumns(row, indexes, end, marked) {
   indexes.forEach((index, column) => {
     const cell =
       row.children[column + 1] ?? row.appendChild(make("span", { class: "cell number", role: "columnheader" }));
     change(cell, "data-beyond", index > end);
+    change(cell, "data-marked", index === marked && index <= end);
     // There is no room for a large number in every column.
-    write(cell, index <= end && (end < 1000 || index % 5 === 0) ? String(index) : "");
+    write(cell, index <= end && (end < 1000 || index % 5 === 0 || index === marked) ? String(index) : "");
   });
   trim(row, indexes.length);
 }
