@@ -3,6 +3,7 @@
 import random
 import re
 from contextlib import suppress
+from dataclasses import replace
 
 import pytest
 
@@ -26,7 +27,7 @@ from tfraft.course.debugger.targets import DebugTarget, name_of
 from tfraft.course.debugger.timeline import RunTimeline
 from tfraft.course.debugger.views import TimelineView
 from tfraft.course.final.advice import mistake_of
-from tfraft.course.final.failures import NodeRun
+from tfraft.course.final.failures import Failure, NodeRun
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.symptoms import (
     FOLLOWER_COMMITS,
@@ -34,6 +35,7 @@ from tfraft.course.final.symptoms import (
     FOLLOWER_TIMES_OUT,
     LEADER_DOES_NOT_SAVE,
     LEADER_TIMES_OUT,
+    NO_ANSWER,
     NO_COMMIT,
     NO_HEARTBEAT,
     NO_LEADER,
@@ -41,8 +43,10 @@ from tfraft.course.final.symptoms import (
     NO_REPLY,
     NO_TIMER,
     OLD_TERM_COMMIT,
+    ORDER_OF_ACTIONS,
     TIMER_NEVER_ELAPSES,
     TWO_LEADERS,
+    Milestone,
 )
 from tfraft.course.syllabus import NODE, NODE_WITH_SNAPSHOTS
 from tfraft.errors import SettingError
@@ -190,6 +194,22 @@ def test_follower_that_never_answers_a_snapshot_is_asked_about_its_reply(timelin
 def test_snapshots_are_asked_about_in_any_scene_in_which_a_leader_takes_one(timeline_of):
     code = edited(WITH_SNAPSHOTS, 'send(me, server, "snapshot", me.snapshot)', "pass") + "THRESHOLD = 5\n"
     assert "Does the leader send its snapshot" in mistake_of(timeline_of(code, "a follower catches up").failure).advice
+
+
+def test_role_that_has_erred_comes_before_the_questions_about_snapshots(timeline_of):
+    failure = timeline_of(edited(NODE.answer, *SAFETY_MISTAKES["a follower commits all it has"]), "figure 8").failure
+    with_snapshots = replace(failure, scene=replace(failure.scene, milestone=Milestone.SNAPSHOTS))
+    assert mistake_of(with_snapshots).advice.startswith(f"{FOLLOWER_COMMITS} Does a follower refuse the snapshot")
+
+
+def test_stall_after_a_crash_between_two_actions_asks_about_their_order_first(tmp_path):
+    (tmp_path / "node.py").write_text(ANSWER)
+    scene = NODE.scenes[0]
+    world = NodeRun(scene, scene.plays[0]).played(FileProgram(tmp_path / "node.py"))
+    world.crash_after = 1
+    world.ask(min(world.leaders))
+    failure = Failure(scene, world, world.stalled(NO_ANSWER, "c1 waits").finding)
+    assert mistake_of(failure).advice.startswith(ORDER_OF_ACTIONS)
 
 
 def test_verbose_stall_names_the_last_timer_and_leaves_out_what_repeats(timeline_of):

@@ -1,5 +1,6 @@
 """Explains the failure of a whole node: its facts, where to look for the cause, and its story."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from tfraft.course.check import FailedRun
@@ -13,6 +14,7 @@ from tfraft.course.final.symptoms import (
     AFTER_A_RESTART,
     LOST_WRITE,
     OF_ONE_ROLE,
+    ORDER_OF_ACTIONS,
     OTHER_ENTRY,
     STALE_READ,
     WITHOUT_A_FAULT,
@@ -56,16 +58,31 @@ def mistake_of(failure: Failure) -> Mistake:
 
 
 def _advice(failure: Failure, stall: Stall | None) -> str:
-    """It depends on the symptom and on what has happened in the run, but not on what the scene aims at."""
+    """It depends on the symptom and on what has happened in the run, but not on what the scene aims at.
+
+    What the run has shown comes first: the role that has erred, a missing timer, an interrupted event. General
+    questions follow."""
     first = failure.cause or failure.finding
     assert first.symptom is not None
-    advice = stall.advice if stall and stall.advice else _about_raft(failure)
-    if first.symptom not in ABOUT_SNAPSHOTS or not _has_snapshots(failure):
-        return advice
-    about_snapshots = ABOUT_SNAPSHOTS[first.symptom]
-    if stall and stall.advice:
-        return advice if stall.last_timer else f"{advice} {about_snapshots}"
-    return f"{about_snapshots} {advice}"
+    about_order = ORDER_OF_ACTIONS if _has_interrupted_event(failure.world.events[: first.end]) else ""
+    about_snapshots = ""
+    if first.symptom in ABOUT_SNAPSHOTS and _has_snapshots(failure):
+        about_snapshots = ABOUT_SNAPSHOTS[first.symptom]
+    about_raft = _about_raft(failure)
+    if stall and stall.advice and stall.last_timer:
+        parts = [stall.advice, about_order]
+    elif stall and stall.advice:
+        parts = [about_order, stall.advice, about_snapshots]
+    elif about_raft in OF_ONE_ROLE:
+        parts = [about_raft, about_order, about_snapshots]
+    else:
+        parts = [about_order, about_snapshots, about_raft]
+    return " ".join(part for part in parts if part)
+
+
+def _has_interrupted_event(events: Sequence[Step | Handled]) -> bool:
+    """Whether a server has crashed when it had carried out only some actions of an event."""
+    return any(isinstance(event, Handled) and event.turn is None and event.done > 0 for event in events)
 
 
 def _about_raft(failure: Failure) -> str:

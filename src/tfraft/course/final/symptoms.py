@@ -273,6 +273,13 @@ FOLLOWER_DOES_NOT_SAVE: Final = (
 )
 OF_ONE_ROLE: Final = (FOLLOWER_COMMITS, OLD_TERM_COMMIT, MINORITY_COMMIT, LEADER_DOES_NOT_SAVE, FOLLOWER_DOES_NOT_SAVE)
 
+# --- Advice if a crash has interrupted an event ---
+
+ORDER_OF_ACTIONS: Final = (
+    "A server has crashed between two actions of one event. Does every handler save its changes before it sends a "
+    "reply or another message? If an event has several saves, is it safe to restart from each?"
+)
+
 # --- Progress ---
 
 NO_LEADER: Final = Symptom(
