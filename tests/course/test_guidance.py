@@ -2,6 +2,7 @@
 
 import json
 import re
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -14,7 +15,7 @@ from tfraft.course.check import FailedRun, Report
 from tfraft.course.final.languages import LANGUAGES
 from tfraft.course.final.milestones import TASKS
 from tfraft.course.final.symptoms import Milestone
-from tfraft.course.guidance import guidance_for, hints_for
+from tfraft.course.guidance import Guidance, guidance_for, hints_for
 from tfraft.course.starters import has_untouched_milestone, is_untouched
 from tfraft.course.steps import STEPS
 from tfraft.course.student import Mistake, Rule
@@ -67,6 +68,19 @@ def test_node_of_another_design_gets_the_rules_without_names_and_keeps_its_failu
     assert guidance.is_begun
     assert guidance.lines[0] == "Milestone 2, log, is reached."
     assert "()" not in "".join(guidance.lines)
+
+
+def test_node_that_fails_only_one_scene_gets_no_task():
+    failed = next(scene.title for scene in NODE.scenes if scene.milestone is Milestone.LOG)
+    passed = [scene.title for scene in NODE.scenes if scene.title != failed]
+    report = replace(failing_from(Milestone.LOG), passed=passed, failed=[failed])
+    assert guidance_for(NODE, report, "", NODE.start) == Guidance([], is_begun=True, milestone=Milestone.LOG)
+
+
+@pytest.mark.parametrize(("written", "has_task"), [(2, True), (3, False)])
+def test_failing_milestone_has_its_task_until_the_next_one_is_written(written, has_task):
+    guidance = guidance_for(NODE, failing_from(Milestone.LOG), after_milestone(written), NODE.start)
+    assert bool(guidance.lines) == has_task
 
 
 def test_error_in_the_code_is_never_replaced_by_a_task():

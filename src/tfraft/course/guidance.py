@@ -2,19 +2,25 @@
 
 import ast
 import re
+from typing import Final
 
 from tfraft.course.carry import without_carried
 from tfraft.course.check import Report, wrapped
 from tfraft.course.final.milestones import HINTS, TASKS
 from tfraft.course.final.symptoms import Milestone
-from tfraft.course.starters import has_untouched_milestone, is_untouched
+from tfraft.course.starters import has_untouched_milestone, is_untouched, written_milestones
 from tfraft.course.syllabus import AnyStep, FinalStep
 from tfraft.record import record
+
+_NEARLY_ALL: Final = 0.75
+"""If this share of its scenes pass, a milestone is written, and has a mistake at most."""
 
 
 @record
 class Guidance:
-    """The task in words. Unless the student has begun it, a failure only says that it is missing, and is not shown."""
+    """The task in words. Unless the student has begun it, a failure only says that it is missing, and is not shown.
+
+    There are no `lines` if the code is past the milestone: then it has a mistake, and nothing is left to write."""
 
     lines: list[str]
     is_begun: bool
@@ -38,7 +44,18 @@ def guidance_for(step: AnyStep, report: Report, text: str, starter: str, width: 
     first_scene = next(scene for scene in step.scenes if scene.milestone is milestone)
     is_empty = is_untouched(text, starter) or has_untouched_milestone(text, starter, milestone.value)
     is_begun = not is_empty or first_scene.title in report.passed
-    return Guidance(_milestone_task(milestone, text, width), is_begun, milestone)
+    is_past = {milestone, milestone + 1} <= written_milestones(text, starter) or _nearly_passes(step, report, milestone)
+    lines = [] if is_begun and is_past else _milestone_task(milestone, text, width)
+    return Guidance(lines, is_begun, milestone)
+
+
+def _nearly_passes(step: FinalStep, report: Report, milestone: Milestone) -> bool:
+    """Whether nearly all scenes of a milestone pass, and nearly all of the next one, if there is one."""
+    for number in (milestone, milestone + 1):
+        results = [scene.title in report.passed for scene in step.scenes if scene.milestone == number]
+        if sum(results) < _NEARLY_ALL * len(results):
+            return False
+    return True
 
 
 def hints_for(step: AnyStep, milestone: Milestone) -> list[str]:

@@ -5,6 +5,7 @@ import re
 from typing import Final
 
 _COMMENT: Final = re.compile(r'""".*?"""|^[ \t]*(?:#|//|/\*\*|\* |\*/)[^\n]*', re.DOTALL | re.MULTILINE)
+_SECTION: Final = re.compile(r"--- Milestone (\d):[^\n]*(.*?)(?=(?:#|//) --- |\Z)", re.DOTALL)
 _EARLIER_NODE_STARTERS: Final = frozenset(
     (
         "e581141a54f2eb37",  # .py
@@ -31,7 +32,16 @@ def is_untouched(text: str, starter: str) -> bool:
 
 def has_untouched_milestone(text: str, starter: str, number: int) -> bool:
     """Whether a file has the starter's section for a milestone, with no other code in it."""
-    section = re.compile(rf"--- Milestone {number}:[^\n]*(.*?)(?=(?:#|//) --- |\Z)", re.DOTALL)
-    own = section.search(text)
-    original = section.search(starter)
-    return own is not None and original is not None and fingerprint(own[1]) == fingerprint(original[1])
+    own = _sections(text).get(number)
+    return own is not None and own == _sections(starter).get(number)
+
+
+def written_milestones(text: str, starter: str) -> set[int]:
+    """The numbers of the starter's sections that a file has, with other code in them."""
+    own = _sections(text)
+    return {number for number, original in _sections(starter).items() if own.get(number, original) != original}
+
+
+def _sections(text: str) -> dict[int, str]:
+    """The fingerprint of the section of each milestone."""
+    return {int(number): fingerprint(code) for number, code in _SECTION.findall(text)}

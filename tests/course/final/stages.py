@@ -8,8 +8,7 @@ from tfraft.course.syllabus import NODE
 ELECTIONS = {
     "see_term": """
         if term > me.current_term:
-            if me.role == "leader":
-                restart_election_timer(me)
+            # step down
             me.current_term = term
             me.role = "follower"
             me.voted_for = None
@@ -50,6 +49,7 @@ ELECTIONS = {
         restart_election_timer(me)""",
 }
 LOG = {
+    "see_term": ELECTIONS["see_term"].replace("# step down", 'if me.role == "leader": restart_election_timer(me)'),
     "on_request": """
         if me.role == "leader":
             me.log.append(Entry(me.current_term, client, number, command))

@@ -18,7 +18,7 @@ _ELECTIONS: Final = MilestoneTask(
     "The servers elect one leader, keep it, and replace it after a crash. You need no log and no saves yet.",
     {
         "see_term": "A server that sees a higher term in any message adopts it, becomes a follower, and has not voted "
-        "in it yet. A leader that steps down restarts its election timer.",
+        "in it yet.",
         "on_election_timeout": "The server begins the next term as a candidate. It votes for itself, restarts its "
         "election timer, and sends a RequestVote to all others.",
         "on_request_vote": "A server grants a vote only in its current term, and to only one candidate in that term. "
@@ -51,6 +51,8 @@ _LOG: Final = MilestoneTask(
         "execute": "GET, SET and APPEND work on the values of the store, and return their result.",
         "on_request_vote": "A RequestVote now has the index and term of the candidate's last entry. A server refuses "
         "if its own last entry has a later term, or the same term and a higher index.",
+        "see_term": "A leader that steps down restarts its election timer: it may be the only server whose log can win "
+        "the next election.",
     },
 )
 _CRASHES: Final = MilestoneTask(
@@ -114,7 +116,7 @@ HINTS: Final = (
     (
         Milestone.ELECTIONS,
         "Restart the election timer in three cases only: you start an election, you grant a vote, or the leader of "
-        "your term sends entries. A leader that steps down needs a running timer, too.",
+        "your term sends entries.",
     ),
     (
         Milestone.ELECTIONS,
@@ -140,6 +142,11 @@ HINTS: Final = (
         Milestone.LOG,
         "Put the client, the number and the command into the entry, for reads as well. Answer when you apply the "
         "entry. Followers apply entries, too, because any of them may lead next.",
+    ),
+    (
+        Milestone.LOG,
+        "Now that voters compare logs, there may be only one server that can win. So a leader that steps down needs a "
+        "running election timer, and a request for a vote that is refused must not restart one.",
     ),
     (
         Milestone.CRASHES,
