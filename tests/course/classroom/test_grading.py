@@ -16,7 +16,9 @@ from tests.course.final.nodes import JAVASCRIPT, edited, needs_node
 from tests.course.solutions import answer, changed
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
+from tfraft.course.classroom.exports import entries_of
 from tfraft.course.classroom.sandbox import best_confinement
+from tfraft.course.classroom.submissions import read_submission
 from tfraft.course.syllabus import SYLLABUS, first_seed_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.process]
@@ -166,6 +168,19 @@ def test_class_with_nodes_in_python_and_in_javascript_is_graded_at_once(tmp_path
     files = {"ann.js": node.start_in_javascript, "bo/node.py": "from raft.core import *", "bo/raft/core.py": node.start}
     results = graded(tmp_path, files, "node")
     assert [row["details"].partition(":")[0] for row in results.rows.values()] == ["no leader", "no leader"]
+
+
+def test_nodes_in_another_language_without_commands_are_refused_with_the_options(tmp_path, capsys):
+    (tmp_path / "ann.rs").write_text("fn main() {}", encoding="utf-8")
+    assert run(["learn", "grade", "node", str(tmp_path), "--output", str(tmp_path / "grades")]) == ExitCode.USAGE
+    assert "add --build and --command" in capsys.readouterr().err
+
+
+def test_folder_of_a_student_with_another_language_names_the_options(tmp_path):
+    (tmp_path / "ann").mkdir()
+    (tmp_path / "ann" / "node.rs").write_text("fn main() {}", encoding="utf-8")
+    [entry], _ = entries_of(tmp_path, "node")
+    assert read_submission(entry, "node").problem.endswith("node.rs is graded only with --build and --command")
 
 
 def test_secret_selects_the_same_private_seeds_each_time():

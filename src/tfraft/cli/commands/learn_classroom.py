@@ -86,8 +86,20 @@ def _entries_in(folder: Path, settings: GradingSettings, own: Sequence[str]) -> 
     except (BadZipFile, ValueError, NotImplementedError):
         raise SettingError(f"{folder} is neither a folder nor a complete zip archive") from None
     if not entries:
-        raise SettingError(f"{folder} has no submissions: expected a Python file, a folder or a zip for each student")
+        raise SettingError(f"{folder} has no submissions: {_expected_submissions(settings)}")
     return entries, others
+
+
+def _expected_submissions(settings: GradingSettings) -> str:
+    if settings.step != NODE.name:
+        return "expected a Python file, a folder or a zip for each student"
+    expected = "expected a source file, a folder or a zip for each student"
+    if settings.command:
+        return expected
+    return (
+        f"{expected}. For a language other than Python, JavaScript, Go and Java, add --build and --command, "
+        'such as --build "rustc -O node.rs" --command ./node'
+    )
 
 
 def _languages_of(entries: Sequence[StudentUpload], settings: GradingSettings) -> list[Language | None]:

@@ -4,8 +4,9 @@ from contextlib import suppress
 from pathlib import PurePosixPath
 from typing import Final
 
-from tfraft.course.classroom.exports import PYTHON, StudentUpload, steps_in
+from tfraft.course.classroom.exports import PROGRAM, PYTHON, StudentUpload, steps_in
 from tfraft.course.classroom.stored_files import Files, files_in, is_archive
+from tfraft.course.syllabus import NODE
 from tfraft.record import record
 
 MAX_FILE_BYTES: Final = 1_000_000
@@ -67,13 +68,22 @@ def _file_of_step(files: Files, step: str) -> str:
         or [path for path in steps if not steps[path]]
     )
     if not found:
-        packed = [f", and {path} is not a zip archive" for path in files if path.lower().endswith(_OTHER_ARCHIVES)]
-        raise ValueError(f"there is no {step}.py{min(packed, default='')}")
+        raise ValueError(f"there is no {step}.py{_remark_on_others(files, step)}")
     depth = min(path.count("/") for path in found)
     file, *more = (path for path in found if path.count("/") == depth)
     if more:
         raise ValueError(f"either {file} or {more[0]} could be the file of the step: keep only one, as {step}.py")
     return file
+
+
+def _remark_on_others(files: Files, step: str) -> str:
+    """Why a file that may have the student's code is not used."""
+    for path in sorted(files):
+        if path.lower().endswith(_OTHER_ARCHIVES):
+            return f", and {path} is not a zip archive"
+        if step == NODE.name and PROGRAM.search(path) and not PYTHON.search(path):
+            return f", and {path} is graded only with --build and --command"
+    return ""
 
 
 def _modules_beside(chosen: str, files: Files) -> dict[str, bytes]:
