@@ -115,6 +115,10 @@ class Backlog(Generic[Q]):
     def end_turn_of(self, client: object) -> None:
         """Move the requests of `client` to the back."""
         self._replace(with_client_last(self.requests, {client}, lambda request: request.client))
+        # Those of unknown clients go to the back with every client, so later requests would overtake them forever.
+        oldest_known_at = min((request.arrived_at for request in self.requests if request.client), default=-inf)
+        if older := {request for request in self.requests if request.arrived_at < oldest_known_at}:
+            self.move_to_front(older)
 
     def remove_late(self) -> list[Q]:
         """Remove and return the requests that cannot be answered in time."""
