@@ -77,17 +77,22 @@ def test_peer_never_waits_for_memory(transport):
     run(story())
 
 
-def test_large_requests_are_given_up_for_a_small_one_behind_them(monkeypatch):
+def test_small_request_passes_large_ones_that_are_asked_for_again_when_there_is_memory(monkeypatch):
     monkeypatch.setattr(patience, "PATIENCE_S", 0.05)
 
     async def story():
         budget = RequestBudget()
-        use_up(budget)
+        answer = use_up(budget)
         handler = Recorder(answer=lambda _: OK)
         async with server_with(budget, handler) as server, client_at(server) as client:
-            answers = await asyncio.gather(*(client.request(one, DEADLINE_S) for one in (LARGE, LARGE, SMALL)))
-            assert answers == [patience.NO_ROOM, patience.NO_ROOM, OK]
+            writes = asyncio.gather(client.request(LARGE, DEADLINE_S), client.request(LARGE, DEADLINE_S))
+            await eventually(lambda: is_waiting_for(budget))
+            assert await client.request(SMALL, DEADLINE_S) == OK
+            assert not writes.done()
+            answer()
+            assert await writes == [patience.NO_ROOM, patience.NO_ROOM]
             assert handler.requests == [SMALL]
+            await eventually(lambda: not shares_in(budget))
 
     run(story())
 

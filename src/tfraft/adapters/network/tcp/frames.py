@@ -82,12 +82,12 @@ class FrameReader:
         """The number of bytes that it holds of an incomplete REQUEST."""
         return self._body.tell() if self._missing and self._kind == FrameKind.REQUEST else 0
 
-    def discard(self) -> bytes:
-        """Skip the rest of the incomplete frame. Returns what has arrived of its body."""
+    def discard(self) -> tuple[bytes, int]:
+        """Skip the rest of the incomplete frame. Returns what has arrived of its body, and its whole size."""
         beginning = self._body.getvalue()
         self._body = BytesIO()
         self._is_discarding = True
-        return beginning
+        return beginning, len(beginning) + self._missing
 
     def feed(self, data: bytes) -> list[Frame]:
         """The frames completed by `data`. Raises `MalformedMessage` for an invalid length."""

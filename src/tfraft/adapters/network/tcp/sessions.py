@@ -314,9 +314,11 @@ class PeerSession(asyncio.Protocol):
         if is_identify(body):
             self._context.announcements.ask(self, read_identify(body), partial(self._send, number))
             return
-        if len(body) > TINY_BYTES and self._patience.must_discard:
-            self._send(number, NO_ROOM)
-            return
+        if len(body) > TINY_BYTES:
+            if self._patience.must_discard:
+                self._patience.note_discarded(len(body), partial(self._send, number, NO_ROOM))
+                return
+            self._patience.end_reservation()
         try:
             request = read_request(body)
         except UnfitRequest as error:
@@ -405,28 +407,26 @@ class PeerSession(asyncio.Protocol):
 
     def _waits_for_budget(self) -> bool:
         """Report the memory for the client's requests to the budget. Returns whether reading has to pause."""
-        held_bytes = self._open_bytes + self._reader.request_bytes
-        if held_bytes <= SMALL_BYTES or self._is_peer:
-            self._patience.release()
+        if self._is_peer:
             return False
         is_executing = self._open_bytes > 0 and not self._is_buffer_full
-        return self._patience.must_pause(held_bytes, is_executing=is_executing)
+        return self._patience.must_pause(self._open_bytes, self._reader.request_bytes, is_executing=is_executing)
 
     def _check_budget(self) -> None:
         """Pause or resume reading, and discard the incomplete request if it may neither continue nor wait."""
         self._pause_or_resume()
         if self._patience.must_discard and self._reader.request_bytes > TINY_BYTES:
-            self._discard_request()
+            beginning, size = self._reader.discard()
+            self._patience.note_discarded(size, partial(self._send, read_number(beginning), NO_ROOM))
+            self._pause_or_resume()
 
     def _on_stalled(self) -> None:
         """Give up the incomplete request, or the connection if the client does not read its answers."""
         if self._reader.request_bytes > TINY_BYTES and not self._is_buffer_full:
-            self._discard_request()
+            beginning, _ = self._reader.discard()
+            self._send(read_number(beginning), NO_ROOM)
         else:
             self._transport.abort()
-
-    def _discard_request(self) -> None:
-        self._send(read_number(self._reader.discard()), NO_ROOM)
 
     def _refuse(self, reason: str) -> None:
         """Send the reason and close the connection."""
