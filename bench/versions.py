@@ -65,9 +65,11 @@ def main(old: str, new: str, load: Load, rounds: int) -> None:
         running(partial(Version, new), Path(base, "new")) as second,
     ):
         systems = (first, second)
+        is_large = load.value_bytes > VALUE_BYTES
+        turn_s = LONG_TURN_S if is_large else TURN_S
+        filling = Load(50, 1 if is_large else 16, value_bytes=load.value_bytes)
         for system in systems:
-            system.run(Load(50, 16, value_bytes=load.value_bytes), 3)  # Otherwise, reads would find no keys.
-        turn_s = LONG_TURN_S if load.value_bytes > VALUE_BYTES else TURN_S
+            system.run(filling, 3)  # Otherwise, reads would find no keys.
         before = [(system.commands(), system.busy_s()) for system in systems]
         per_s = [[system.run(load, turn_s).per_s for system in systems] for _ in range(rounds)]
         after = [(system.commands(), system.busy_s()) for system in systems]
