@@ -164,7 +164,7 @@ def test_two_servers_that_name_each_other_are_retried_with_pauses() -> None:
             await client.execute(SET, timeout_s=0.5)
 
     with_client(test, a=a, b=b)
-    assert len(a.asked) + len(b.asked) < 30
+    assert len(a.asked) + len(b.asked) < 60
 
 
 def test_leader_hints_do_not_wake_other_waiting_requests() -> None:
@@ -177,7 +177,7 @@ def test_leader_hints_do_not_wake_other_waiting_requests() -> None:
         assert [type(end) for end in ended] == [Unavailable] * 4
 
     with_client(test, a=a, b=b)
-    assert len(a.asked) + len(b.asked) < 4 * 30
+    assert len(a.asked) + len(b.asked) < 4 * 40
 
 
 def test_waiting_request_is_sent_as_soon_as_the_leader_is_known(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -259,7 +259,7 @@ def test_a_transaction_of_slow_calls_is_executed_completely():
 
 
 def test_no_call_starts_after_three_time_limits():
-    leader = leader_with(Shop, tick_s=1.0, script_time_limit_s=1.0)
+    leader = leader_with(Shop, tick_s=0.4, script_time_limit_s=1.0)
     replies = replies_in(leader.apply(together([call("add")] * 5)))
     assert replies == [b"$1\r\n1\r\n"] * 4 + [script_stops.TOO_LATE]
     assert leader.run("HGET", STOCK, "a") == b"$1\r\n4\r\n"

@@ -5,14 +5,14 @@ from collections.abc import Collection, Iterable
 from math import inf
 from typing import Final
 
-from tfraft.backoff import Backoff
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import OTHER_CLUSTER
 
-FIRST_PAUSE_S: Final = 0.01
+FIRST_PAUSE_S: Final = 0.002
 MAX_PAUSE_S: Final = 0.05
-"""If no leader is known, there is a pause between servers, which doubles from the first to the longest value."""
+PAUSE_GROWTH: Final = 1.15
+"""If no leader is known, there is a pause between servers. It grows slowly: a crashed leader is replaced in 30 ms."""
 MIN_ATTEMPT_S: Final = 0.1
 """A request that may be repeated waits at one server for half of the remaining time, but at least for this long."""
 MAX_UNANSWERED_READS: Final = 2
@@ -82,12 +82,12 @@ class LeaderSearch:
     """Selects the next server for one request: first each server once, then one after each pause, and any known
     leader."""
 
-    __slots__ = ("_backoff", "_foreign", "_since_pause", "_tried", "_unanswered")
+    __slots__ = ("_foreign", "_pause_s", "_since_pause", "_tried", "_unanswered")
 
     def __init__(self) -> None:
         self._tried: dict[ServerId, None] = {}
         self._since_pause: set[ServerId] = set()
-        self._backoff: Backoff | None = None
+        self._pause_s = FIRST_PAUSE_S
         self._foreign: tuple[ServerId, ...] = ()
         self._unanswered: tuple[ServerId, ...] = ()
 
@@ -124,5 +124,6 @@ class LeaderSearch:
     def pause_s(self) -> float:
         """The length of the pause that begins now; after it, servers may be asked again."""
         self._since_pause.clear()
-        self._backoff = self._backoff or Backoff(FIRST_PAUSE_S, MAX_PAUSE_S)
-        return self._backoff.next_s()
+        pause_s = self._pause_s
+        self._pause_s = min(PAUSE_GROWTH * pause_s, MAX_PAUSE_S)
+        return pause_s

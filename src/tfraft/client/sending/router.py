@@ -36,7 +36,7 @@ from tfraft.client.sending.attempts import (
     may_try_again,
     with_timeout,
 )
-from tfraft.client.sending.leader_search import MIN_ATTEMPT_S, Deadline, LeaderSearch, ReadRotation
+from tfraft.client.sending.leader_search import MAX_PAUSE_S, MIN_ATTEMPT_S, Deadline, LeaderSearch, ReadRotation
 from tfraft.client.sending.leavable_peer import LeavablePeer, leavable
 from tfraft.client.sending.write import Revise
 from tfraft.core.configuration import ServerId
@@ -97,6 +97,7 @@ class Router:
         self._leader_found = asyncio.Event()
         self._peers: dict[ServerId, tuple[str, LeavablePeer]] = {}
         self._retired: list[PeerConnection] = []
+        self._pausing = 0
         self._rotation = ReadRotation()
         self._closed = False
         self.cluster_id = ""
@@ -227,7 +228,8 @@ class Router:
             return await attempts.next_answer() if attempts else None
         server = asking.search.next(asking.preferred or self._leader, self._members)
         if server is None:
-            pause_s = min(asking.search.pause_s(), left_s)
+            # The request that finds the leader wakes the others, so only a few need to ask often.
+            pause_s = min(asking.search.pause_s() * (1 + self._pausing), MAX_PAUSE_S, left_s)
             if attempts:
                 return await attempts.next_answer(pause_s)
             await self._pause(pause_s)
@@ -288,9 +290,13 @@ class Router:
 
     async def _pause(self, seconds: float) -> None:
         """Sleep, or return early when a leader is found, by another request or by a notification."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self._leader_found.wait()
+        self._pausing += 1
+        try:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(seconds):
+                    await self._leader_found.wait()
+        finally:
+            self._pausing -= 1
 
     def _timeout_reason(self, deadline: Deadline) -> str:
         """The reason when there was no answer in time."""

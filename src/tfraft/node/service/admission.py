@@ -4,6 +4,7 @@
 2. If it adds data, all voters must have room for them (`limits`, `shortage`).
 3. If it has a script, or a transaction with large replies, the leader runs that first (`drafts`). Later writes wait
    behind it.
+4. If the followers are far behind, it waits in the same way.
 """
 
 from dataclasses import replace
@@ -74,8 +75,10 @@ class Admission:
             if (admitted := shortage.admit(request, on_answer, version.allowed)) is None:
                 return None
             request, on_answer = admitted
-        is_drafted = version.logged >= SCRIPT_EFFECTS_SINCE and self._needs_draft(request.command)
-        if is_drafted or self._drafts.held:
+        if version.logged < SCRIPT_EFFECTS_SINCE:
+            return request, on_answer
+        is_drafted = self._needs_draft(request.command)
+        if is_drafted or self._drafts.held or self._drafts.is_log_backed_up():
             self._drafts.hold(request, on_answer, self._preparer_of(request) if is_drafted else None)
             return None
         return request, on_answer

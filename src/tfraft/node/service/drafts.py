@@ -36,6 +36,8 @@ HALVED_FROM_S: Final = 0.002
 """A first round that takes this long leaves half of its requests to the second, which runs while it is committed."""
 SLOW_S: Final = 0.1
 """While rounds take this long, the plain writes before a script are committed before it begins."""
+MAX_ROUND_TRIPS: Final = 32
+"""Writes are also held while the followers need this many round trips for the log. There, no timeout could end them."""
 KEPT_BYTES: Final = 1024 * 1024
 """A larger draft is dropped after its round. Its values would count against the memory limit of later scripts."""
 _NEXT_TURN_MS: Final = 2
@@ -138,6 +140,9 @@ class DraftStage:
         self.backlog = self._writes.backlog
         self.held = self.backlog.requests
         """While there are any, all writes must be passed to `hold`."""
+        config = node.raft.state.config
+        self._max_bytes = MAX_ROUND_TRIPS * config.max_inflight_bytes
+        self._max_entries = MAX_ROUND_TRIPS * config.max_inflight * config.max_batch_entries
         self._others: list[tuple[bytes, OnAnswer, EntryKind]] = []
         self._draft: Draft | None = None
         """The draft of the last round, if another one may continue on it."""
@@ -153,9 +158,17 @@ class DraftStage:
         """The size of the commands that are held."""
         return self._writes.size_bytes
 
+    def is_log_backed_up(self) -> bool:
+        """See `MAX_ROUND_TRIPS`."""
+        raft = self._raft.state
+        return raft.uncommitted_bytes > self._max_bytes or raft.log.last_index - raft.commit_index > self._max_entries
+
     def propose(self, data: bytes, on_answer: OnAnswer, kind: EntryKind) -> None:
         """Propose an entry that writes may overtake. It waits for the end of a round, so that the log stops growing."""
-        if self.held:
+        if self._raft.state.role is Role.LEADER and self.is_log_backed_up():
+            # Clients repeat it after this status. If it waited here, it would outlive its caller.
+            self._raft.state.settle(on_answer, AnswerStatus.NOT_LEADER, "the followers are far behind")
+        elif self.held:
             self._others.append((data, on_answer, kind))
         else:
             self._raft.propose(data, on_answer, kind)
@@ -228,6 +241,8 @@ class DraftStage:
         self._had_script = False
         is_open = True
         while self.held and (is_open or not writes.unprepared):
+            if self.is_log_backed_up():
+                return False
             if self.held[0].prepare is not None:
                 if ends_at_script:
                     return False
