@@ -11,6 +11,7 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Awaitable, Callable
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -104,7 +105,8 @@ async def measure(addresses: str, seconds: float) -> list[list[str]]:
     async with await aconnect(addresses, timeout_s=TIMEOUT_S) as client:
         patient = client.with_timeout(600)
         rows = await rows_for("method", Worker.using(client).work, patient, addresses, seconds)
-        return rows + await rows_for("script", lambda: client.eval(SCRIPT, 1, "done"), patient, addresses, seconds)
+        script = partial(client.execute, "EVAL", SCRIPT, 1, "done")
+        return rows + await rows_for("script", script, patient, addresses, seconds)
 
 
 def main(seconds: float) -> None:

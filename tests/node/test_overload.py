@@ -56,6 +56,15 @@ def test_calls_beyond_the_capacity_are_refused(call):
     assert (set(kinds), kinds["answered"] >= 20) == ({"answered", "Overloaded"}, True)
 
 
+def test_many_clients_with_a_few_calls_each_learn_all_outcomes():
+    async def scenario(lab):
+        clients = [await lab.client() for _ in range(30)]
+        calls = [outcome_of(client.execute(work(0.2), timeout_s=4.0)) for client in clients for _ in range(3)]
+        return await asyncio.gather(*calls)
+
+    assert set(kinds_of(in_lab(scenario))) == {"answered", "Overloaded"}
+
+
 def test_a_refused_call_is_never_executed():
     async def scenario(lab):
         outcomes = await start_calls(await lab.client(), work(0.4), 80)

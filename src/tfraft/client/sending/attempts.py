@@ -10,9 +10,9 @@ begin by then (see `node/service/backlog.py`), and once they are all answered, i
 import asyncio
 import re
 from collections import deque
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final, TypeAlias, TypeVar
 
 from tfraft.client.retry import is_late, is_read, own_answers
 from tfraft.client.sending.leader_search import MAX_UNANSWERED_READS, Deadline
@@ -32,6 +32,9 @@ MAX_OPEN_WRITES: Final = 3
 """How many open attempts of a write one server gets. They may have been lost, but each adds to the load."""
 STILL_OPEN: Final = Answer(AnswerStatus.TIMEOUT)
 """Stands for the answer of an attempt that may still get one. Compare it with `is`."""
+
+T = TypeVar("T")
+Reply: TypeAlias = tuple[ServerId, Answer]
 
 _SCRIPT: Final = re.compile(rb"EVAL|FCALL", re.IGNORECASE)
 _SCRIPT_WITHIN: Final = 32
@@ -94,9 +97,51 @@ class OpenAttempts:
     def __bool__(self) -> bool:
         return bool(self._servers)
 
+    async def begin(
+        self,
+        server: ServerId,
+        attempt: Awaitable[Answer],
+        wait_s: float,
+        go_on: Callable[[Reply], Coroutine[Any, Any, T]],
+    ) -> T:
+        """Make the first attempt, and return the result of `go_on` for its answer, or for `STILL_OPEN` after `wait_s`.
+
+        Unlike `ask`, it needs a task only in the second case. One for each write made a lone caller 5 % slower."""
+        interruption = asyncio.timeout(None)
+        search: asyncio.Task[T] | None = None
+        is_waiting = True
+
+        def start_search() -> None:
+            nonlocal search
+            self._servers.append(server)
+            search = self._loop.create_task(go_on((server, STILL_OPEN)), name="request of a tf-raft client")
+            search.add_done_callback(interrupt)
+
+        def interrupt(_: object) -> None:
+            if is_waiting:
+                interruption.reschedule(0)
+
+        timer = self._loop.call_later(wait_s, start_search)
+        try:
+            try:
+                async with interruption:
+                    answer = await attempt
+            except TimeoutError:
+                answer = Answer(AnswerStatus.TIMEOUT)
+            finally:
+                is_waiting = False
+                timer.cancel()
+            if search is None:
+                return await go_on((server, answer))
+            self._add(server, answer)
+            return await search
+        finally:
+            if search is not None:
+                search.cancel()
+
     async def ask(
         self, server: ServerId, request: NodeRequest, send: Callable[[], Awaitable[Answer]], wait_s: float
-    ) -> tuple[ServerId, Answer]:
+    ) -> Reply:
         """Make an attempt at `server`, if that is of any use. Returns the next answer of any attempt, with its server;
         `STILL_OPEN` if there is none within `wait_s`."""
         count = self._servers.count(server)
@@ -106,7 +151,7 @@ class OpenAttempts:
             self._tasks.append(self._loop.create_task(self._attempt(server, send), name="request of a tf-raft client"))
         return await self.next_answer(wait_s) or (server, STILL_OPEN)
 
-    async def next_answer(self, wait_s: float | None = None) -> tuple[ServerId, Answer] | None:
+    async def next_answer(self, wait_s: float | None = None) -> Reply | None:
         """The next answer, with its server; None if there is none within `wait_s`."""
         if not self._answers:
             self._arrival = self._loop.create_future()
@@ -145,8 +190,11 @@ class OpenAttempts:
         except Exception as error:
             answer = error
         finally:
-            self._answers.append((server, answer))
-            self._wake()
+            self._add(server, answer)
+
+    def _add(self, server: ServerId, answer: Answer | Exception) -> None:
+        self._answers.append((server, answer))
+        self._wake()
 
     def _wake(self) -> None:
         if self._arrival is not None and not self._arrival.done():

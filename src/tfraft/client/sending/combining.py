@@ -13,11 +13,13 @@ from functools import partial
 from typing import Final, TypeAlias
 
 from tfraft.client.retry import Result, result_or_raise
-from tfraft.errors import TfRaftError
+from tfraft.errors import TOO_LATE_TO_BEGIN, Overloaded, TfRaftError
 
 MAX_BATCH_CALLS: Final = 64
 SAME_TIMEOUT_S: Final = 0.002
 """Timeouts that differ by less count as equal, as do those of calls with a common deadline."""
+MIN_SHARE_LEFT: Final = 0.25
+"""With less of its timeout left, a call is not sent again. A busy leader could not even refuse it in time."""
 
 Outcomes: TypeAlias = Sequence[Result | None]
 """The result of each call of a batch; None for one that was not executed, and must be sent alone."""
@@ -64,9 +66,12 @@ class Combiner:
                 if batch not in self.unsent and all(one.cancelled() for one in batch.futures):
                     batch.task.cancel()
                 raise
-            if result is None:
-                return await self._send_alone(command, max(0.0, began + timeout_s - loop.time()))
-            return result_or_raise(result)
+            if result is not None:
+                return result_or_raise(result)
+            left_s = began + timeout_s - loop.time()
+            if left_s < MIN_SHARE_LEFT * timeout_s:
+                raise Overloaded(f"{TOO_LATE_TO_BEGIN}: it has waited {timeout_s - left_s:.1f} s behind other requests")
+            return await self._send_alone(command, left_s)
         finally:
             self._calls -= 1
 

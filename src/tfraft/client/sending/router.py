@@ -32,6 +32,7 @@ from tfraft.client.retry import (
 from tfraft.client.sending.attempts import (
     STILL_OPEN,
     OpenAttempts,
+    Reply,
     may_queue,
     may_try_again,
     with_timeout,
@@ -63,6 +64,9 @@ class _Asking:
     request: NodeRequest
     deadline: Deadline
     cluster_id: str
+    is_bound: bool
+    """Whether it must not be sent to a cluster that replaces this one."""
+    revise: Revise | None
     may_repeat: bool
     attempts: OpenAttempts | None
     """None if each attempt is given up before the next one."""
@@ -72,6 +76,12 @@ class _Asking:
     search: LeaderSearch
     has_timed_out: bool = False
     """Whether an attempt of a write has ended without an answer."""
+
+    def next_request(self, left_s: float) -> NodeRequest:
+        request = self.request
+        if self.revise is not None and isinstance(request, ClientRequest):
+            request = replace(request, command=self.revise())
+        return with_timeout(request, left_s) if self.attempts is not None and self.states_timeout else request
 
     @property
     def maybe_executed(self) -> bool:
@@ -182,34 +192,51 @@ class Router:
             request,
             deadline,
             cluster_id=self.cluster_id if cluster_id is None else cluster_id,
+            is_bound=cluster_id is not None,
+            revise=revise,
             may_repeat=is_idempotent or may_retry(request),
             attempts=OpenAttempts() if may_queue(request) else None,
             states_timeout=not is_idempotent,
             preferred=self._rotation.next(self._members) if answered_anywhere(request) else None,
             search=LeaderSearch(),
         )
+        leader = self._leader
+        left_s = deadline.left_s
+        is_usual = leader is not None and asking.preferred is None and asking.cluster_id == self.cluster_id
+        if asking.attempts is None or not is_usual or self._closed or not self._may_move_on(asking, leader, left_s):
+            return await self._search(asking, None)
+        server = asking.search.next(leader, self._members)
+        assert server is not None, "a known leader is asked first"
+        attempt = self._peer(server).request(asking.next_request(left_s), left_s)
+        return await asking.attempts.begin(server, attempt, left_s / 2, partial(self._search, asking))
+
+    async def _search(self, asking: _Asking, reply: Reply | None) -> tuple[Answer, bool]:
+        """The result of `_ask`, given the reply to the first attempt, if there has been one."""
         answer = NO_ANSWER
         try:
-            while (deadline.left_s > 0 or asking.attempts) and not self._closed:
+            while True:
+                if reply is not None:
+                    server, answer = reply
+                    if answer.status is _OK and server == self._leader and type(asking.request) in _PLAIN:
+                        return answer, asking.has_timed_out  # There is nothing to learn from it.
+                    answer = await self._learn_from(asking, server, answer)
+                    if answer.status in DEFINITE:
+                        return answer, asking.maybe_executed
+                has_time = asking.deadline.left_s > 0 or bool(asking.attempts)
+                if self._closed or not has_time or (asking.has_timed_out and not asking.may_repeat):
+                    return self._without_result(answer, asking), asking.maybe_executed
                 if asking.cluster_id != self.cluster_id:
-                    if cluster_id is not None:
+                    if asking.is_bound:
                         return REPLACED, asking.maybe_executed
                     self._start_again(asking)
-                reply = await self._next_reply(asking, revise)
-                if reply is None:
-                    continue
-                server, answer = reply
-                if answer.status is _OK and server == self._leader and type(request) in _PLAIN:  # Nothing to learn.
-                    return answer, asking.has_timed_out
-                answer = await self._learn_from(asking, server, answer)
-                if answer.status in DEFINITE:
-                    return answer, asking.maybe_executed
-                if asking.has_timed_out and not asking.may_repeat:
-                    break
-            return self._without_result(answer, asking), asking.maybe_executed
+                reply = await self._next_reply(asking)
         finally:
             if asking.attempts:
                 asking.attempts.cancel()
+
+    def _may_move_on(self, asking: _Asking, server: ServerId | None, left_s: float) -> bool:
+        """Whether other servers are asked when `server` has not answered after half of the time that is left."""
+        return asking.may_repeat and left_s > 2 * MIN_ATTEMPT_S and not self._stays_at(server, asking.request)
 
     def _start_again(self, asking: _Asking) -> None:
         """Continue in the cluster that has replaced the earlier one."""
@@ -220,7 +247,7 @@ class Router:
             asking.attempts.cancel()
             asking.attempts = OpenAttempts()
 
-    async def _next_reply(self, asking: _Asking, revise: Revise | None) -> tuple[ServerId, Answer] | None:
+    async def _next_reply(self, asking: _Asking) -> Reply | None:
         """Ask the next server, or pause. Returns the next answer, if there is one, with its server."""
         attempts = asking.attempts
         left_s = asking.deadline.left_s
@@ -234,15 +261,11 @@ class Router:
                 return await attempts.next_answer(pause_s)
             await self._pause(pause_s)
             return None
-        request = asking.request
-        if revise is not None and isinstance(request, ClientRequest):
-            request = replace(request, command=revise())
-        may_move_on = asking.may_repeat and left_s > 2 * MIN_ATTEMPT_S and not self._stays_at(server, request)
+        request = asking.next_request(left_s)
+        may_move_on = self._may_move_on(asking, server, left_s)
         wait_s = left_s / 2 if may_move_on else left_s
         if attempts is None:
             return server, await self._peer(server).request(request, wait_s)
-        if asking.states_timeout:
-            request = with_timeout(request, left_s)
         if not may_move_on and not attempts:
             return server, await self._peer(server).request(request, left_s)
         known = self.cluster_id, self._announced
@@ -284,7 +307,7 @@ class Router:
             return NO_ANSWER
         return await self._peer(server).request(request, timeout_s)
 
-    def _stays_at(self, server: ServerId, request: NodeRequest) -> bool:
+    def _stays_at(self, server: ServerId | None, request: NodeRequest) -> bool:
         """Whether `request` is a read that only `server` can answer, until another leader is announced."""
         return server == self._announced and is_read(request) and not answered_anywhere(request)
 
