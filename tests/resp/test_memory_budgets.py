@@ -97,3 +97,18 @@ async def test_large_read_is_repeated_when_there_is_memory_and_keeps_its_place()
         assert one.server.state.statistics.output_bytes == len(b"+OK\r\n")
         other.unread_bytes = 0
         await client.expect(BULK + b":%d\r\n:1\r\n" % len(VALUE))
+
+
+@on_both_loops
+async def test_large_reply_to_a_transaction_of_reads_waits_for_memory():
+    """The pipelines of redis-py are transactions by default."""
+    async with lab() as one:
+        client = await one.client()
+        await client.ask(SET, b"+OK\r\n")
+        other = FullReader()
+        one.server.state.reply_budget.admit(other)
+        await client.ask(request("MULTI") + request("GET", "key") + request("EXEC"), b"+OK\r\n+QUEUED\r\n")
+        await one.asked(2)
+        assert one.server.state.statistics.output_bytes < len(VALUE)
+        other.unread_bytes = 0
+        await client.expect(b"*1\r\n" + BULK)

@@ -108,7 +108,7 @@ class Cluster(Protocol):
         for a read without an answer; the text names what could not be reached."""
 
     async def status(self, server_id: ServerId) -> NodeStatus | None:
-        """The status of a node; None if it is not running or does not answer within a second."""
+        """The status of a node; None if it is down, or silent for a second. A remote leader gets five."""
 
     async def log(self, server_id: ServerId, first: int, last: int) -> list[LogEntry]:
         """The entries of a node's log from `first` to `last`, as far as it has them."""

@@ -210,6 +210,11 @@ class ReplyQueue:
             self._write([query], read.on_write if read.command in _SCRIPT_CALLS else read.on_logged_read)
 
 
+def _outdated_if_write(answer: Answer) -> Answer:
+    """If the leader has refused a query as a write, it gets an index older than any state, so that it is repeated."""
+    return replace(answer, index=-1) if is_refused_write(answer.response) else answer
+
+
 class ReplySlot:
     """The place of one reply in `queue`, to which it adds itself. `command` is the name of the command, empty if none
     was executed. If `is_silent`, the client has turned this reply off."""
@@ -326,19 +331,15 @@ class ReplySlot:
             queue.release_reads()
 
     def _is_postponed(self, answer: Answer) -> bool:
-        """A script is not postponed, since it might write when it is repeated."""
-        return (
-            bool(self.query) and self.command not in _SCRIPT_CALLS and self._queue.postpones(self, len(answer.response))
-        )
+        return bool(self.query) and self._queue.postpones(self, len(answer.response))
 
     def on_repeated_read(self, answer: Answer) -> None:
         """Like `on_read`, for a read that was postponed."""
-        self._queue.hold(self, answer)
+        self._queue.hold(self, _outdated_if_write(answer))
 
     def on_script_read(self, answer: Answer) -> None:
         """Like `on_read`, for a script that only seems to read. It is repeated as a write if the leader refuses it."""
-        # No state is that old, so the command is repeated.
-        self.on_read(replace(answer, index=-1) if is_refused_write(answer.response) else answer)
+        self.on_read(_outdated_if_write(answer))
 
     def on_write(self, answer: Answer) -> None:
         """Handle the answer to a write that was counted as open."""

@@ -21,6 +21,11 @@ class ClusterStatus:
         return max(leaders, key=lambda one: one.current_term, default=None)
 
     @property
+    def followed(self) -> set[ServerId]:
+        """The leaders that the servers name. One that does not answer in time is probably only busy."""
+        return {status.leader_id for status in self.statuses.values() if status.leader_id}
+
+    @property
     def latest(self) -> NodeStatus | None:
         """The most recent status: the leader's, otherwise the one with the highest term and index."""
         rest = max(self.statuses.values(), key=lambda one: (one.current_term, one.last_index), default=None)

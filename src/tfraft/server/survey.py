@@ -63,9 +63,10 @@ class Survey:
         return self._admins[address]
 
     async def first_query(self) -> ClusterStatus:
-        """Like `query`, but if no server answers, they are asked again with a longer timeout."""
+        """Like `query`, but asks again with a longer timeout if no server answers, or not the leader that they follow."""
         status = await self.query()
-        return status if status.statuses or self._refusals else await self.query(FIRST_CONTACT_TIMEOUT_S)
+        is_complete = bool(status.statuses) and (status.leader is not None or not status.followed)
+        return status if is_complete or self._refusals else await self.query(FIRST_CONTACT_TIMEOUT_S)
 
     async def query(self, timeout_s: float | None = None) -> ClusterStatus:
         """Query all known servers at the same time; by default, it takes about a second if one does not answer."""

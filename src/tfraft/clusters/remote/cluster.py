@@ -34,7 +34,7 @@ from tfraft.core.requests import (
 from tfraft.errors import SettingError, Unavailable
 from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus
 from tfraft.server.cluster_status import ClusterStatus, members_of
-from tfraft.server.survey import FIRST_CONTACT_TIMEOUT_S, Presence, Survey
+from tfraft.server.survey import FIRST_CONTACT_TIMEOUT_S, STATUS_TIMEOUT_S, Presence, Survey
 from tfraft.trace.step_observers import StepObservers
 from tfraft.trace.traced_raft import OnStep
 
@@ -110,8 +110,9 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
 
     async def status(self, server_id: ServerId) -> NodeStatus | None:
         address = self._require(server_id)
+        timeout_s = FIRST_CONTACT_TIMEOUT_S if server_id in self._status.followed else STATUS_TIMEOUT_S
         try:
-            status = await self._survey.admin(address).status()
+            status = await self._survey.admin(address).status(timeout_s)
         except Unavailable:
             return None
         # Meanwhile a server of another cluster may be listening at this address.

@@ -25,6 +25,9 @@ SHARE_OF_TIMEOUT: Final = 0.25
 """Neither the margin nor the estimated time in a socket takes more than this share of a short timeout."""
 DECAY: Final = 0.9
 """The duration of a slow request counts less by this factor after each time slice."""
+PAUSE_SHARE: Final = 0.05
+"""The pause after a long slice, as a share of its duration. A commit, a new connection or a request for the status
+needs many iterations of the event loop, and would otherwise wait for a slice in each."""
 LONG_WAIT_S: Final = 2.0
 REMEMBERED_S: Final = 60.0
 """See `Backlog.is_overloaded`. A refusal counts long enough for the next scrape of the metrics."""
@@ -100,6 +103,10 @@ class Backlog(Generic[Q]):
         self._slice_ended_at = self._time()
         self._slice_s = self._slice_ended_at - began_at
         self.recent_s = max(self._slice_s, DECAY * self.recent_s)
+
+    def note_sockets_read(self) -> None:
+        """Note that all requests that arrived during the last slice have been read."""
+        self._slice_s = 0.0
 
     def remove(self, is_chosen: Callable[[Q], bool]) -> list[Q]:
         """Remove and return the chosen requests."""

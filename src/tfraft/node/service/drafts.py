@@ -21,6 +21,7 @@ from tfraft.core.entry import EntryKind
 from tfraft.core.replication import overload
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.core.state import Role
+from tfraft.node.service.backlog import PAUSE_SHARE
 from tfraft.node.service.held_writes import HeldWrite, HeldWrites
 from tfraft.node.service.plain import NodeParts
 from tfraft.ports import OnAnswer
@@ -35,7 +36,7 @@ ROUND_S: Final = 0.05
 HALVED_FROM_S: Final = 0.002
 """A first round that takes this long leaves half of its requests to the second, which runs while it is committed."""
 SLOW_S: Final = 0.1
-"""While rounds take this long, the plain writes before a script are committed before it begins."""
+"""A round that takes this long is followed by a pause, and plain writes are committed before the next script."""
 MAX_ROUND_TRIPS: Final = 32
 """Writes are also held while the followers need this many round trips for the log. There, no timeout could end them."""
 KEPT_BYTES: Final = 1024 * 1024
@@ -134,6 +135,9 @@ class DraftStage:
         self._now_ms = node.clock.now_ms
         self._clock = node.work_clock
         self._time = node.loop.time
+        self._call_at = node.loop.call_at
+        self._schedule_turn = node.schedule_turn
+        self._is_pausing = False
         self._writes: HeldWrites[Preparer] = HeldWrites(node.raft.state, node.sessions, node.loop.time)
         self.hold = self._writes.add
         """Proposes a write after all that are held; with a preparer, its effects instead."""
@@ -178,7 +182,9 @@ class DraftStage:
         raft = self._raft.state
         delays_proposals = raft.transfer is not None or not raft.has_vote
         has_state = self._is_applied() or (self._draft is not None and self._draft_position == self._position())
-        return raft.role is not Role.LEADER or is_stopping or (has_state and not delays_proposals)
+        return (
+            raft.role is not Role.LEADER or is_stopping or (has_state and not delays_proposals and not self._is_pausing)
+        )
 
     def advance(self, *, is_stopping: bool = False) -> None:
         """Run a round if that is possible, or refuse all requests if it never will be. Call this before each turn while
@@ -229,9 +235,19 @@ class DraftStage:
         self._left_s -= self._clock() - began
         if self._had_script:
             self.backlog.note_slice(began_at)
+            self._pause_after(self._time() - began_at)
         if not (is_open and draft.is_small()):
             self.drop_draft()
         return True
+
+    def _pause_after(self, took_s: float) -> None:
+        if took_s >= SLOW_S:
+            self._is_pausing = True
+            self._call_at(self._time() + min(PAUSE_SHARE * took_s, SLOW_S), self._end_pause)
+
+    def _end_pause(self) -> None:
+        self._is_pausing = False
+        self._schedule_turn()
 
     def _append_some(self, draft: Draft, time_ms: int, began: float, left_for_later: int) -> bool:
         """Propose the writes of one round. Returns whether another round may continue on the draft."""

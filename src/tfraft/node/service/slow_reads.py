@@ -12,7 +12,7 @@ from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.node.applying import ReadHolder, ReadTimeout
-from tfraft.node.service.backlog import Backlog, Queued, sender_of
+from tfraft.node.service.backlog import PAUSE_SHARE, Backlog, Queued, sender_of
 from tfraft.node.service.plain import NodeParts
 from tfraft.node.service.script_stops import LIMITS_PER_REQUEST, TOO_LATE
 from tfraft.ports import OnAnswer
@@ -20,8 +20,6 @@ from tfraft.store.scripting.finding import contains_script
 
 SLICE_S: Final = 0.1
 """It is longer than `busy.BEAT_S` and `LATE_S` together, so followers know that their reads are being worked off."""
-PAUSE_SHARE: Final = 0.05
-"""The pause after a slice, as a share of its duration. A write needs several iterations of the event loop."""
 
 
 @dataclass(slots=True, eq=False, kw_only=True)

@@ -121,6 +121,7 @@ class StoreService(Service):
 
     def before_applying(self) -> None:
         self.drafts.drop_draft()
+        self.drafts.backlog.note_sockets_read()  # The commit has taken at least one iteration of the event loop.
 
     def after_effects(self) -> None:
         self.watches.after_turn()
