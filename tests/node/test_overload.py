@@ -109,6 +109,31 @@ def test_a_lease_is_renewed_ahead_of_the_calls_of_its_own_client():
     assert in_lab(scenario) > 0
 
 
+def test_a_lease_of_three_times_the_slowest_call_survives_slow_commands_and_slow_queries():
+    async def scenario(lab):
+        holder = Contender(await lab.client(), CallSettings(), b"lock", ttl_s=3.0)
+        await holder.join(b"", 10.0)
+        client = await lab.client()
+        outcomes = await asyncio.gather(start_calls(client, work(1.0), 8), start_calls(client, look(1.0), 8))
+        is_kept = holder.remaining_s > 0
+        await holder.leave()
+        return is_kept, [set(kinds_of(some)) for some in outcomes]
+
+    assert in_lab(scenario) == (True, [{"answered", "Overloaded"}] * 2)
+
+
+def test_a_write_of_another_client_waits_only_for_the_running_call():
+    async def scenario(lab):
+        bystander = await lab.client()
+        calls = start_calls(await lab.client(), work(1.0), 6)
+        await asyncio.sleep(3.5)
+        waited_s = await duration_of(bystander.execute(SET))
+        await calls
+        return waited_s
+
+    assert in_lab(scenario) < 0.5  # In one event loop, it is sent when the running call ends.
+
+
 def test_a_pipeline_that_outlasts_its_timeout_continues_in_order():
     async def scenario(lab):
         client = await lab.client()

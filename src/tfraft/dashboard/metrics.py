@@ -48,7 +48,7 @@ METRICS: Final[Mapping[str, tuple[str, str]]] = {
         "The time from appending an entry on the leader to its commit, for a sample of entries.",
     ),
     "apply_duration_seconds": ("histogram", "The time to apply the committed entries of a turn."),
-    "overloaded": ("gauge", "Whether a request has waited 2 s behind scripts, or one was refused as late within 60 s."),
+    "overloaded": ("gauge", "Whether scripts and methods arrive faster than the node runs them, or did within 60 s."),
     "backlog_seconds": ("gauge", "How long the oldest write or read has waited behind scripts and methods."),
     "late_requests_total": ("counter", "Writes and reads that were refused because they could not begin in time."),
     "slow_command_seconds": ("gauge", "The longest duration of each command in the slow log of the node."),

@@ -6,6 +6,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration
+from tfraft.doctor.overload import is_overloaded
 from tfraft.doctor.versions import too_old
 
 
@@ -49,6 +50,8 @@ def _describe_silence(facts: Facts, server: ServerId, leader: ServerId) -> tuple
 def slow_answers(facts: Facts) -> Iterator[Diagnosis]:
     """Replies take so long that the loss of one or two messages would end the leadership."""
     leader = facts.cluster.leader
+    if leader is not None and is_overloaded(leader):  # The replies wait for its own scripts.
+        return
     for peer in leader.peers if leader is not None else ():
         if leader is None or peer.answered_s is None or not leader.election_timeout_s:
             continue

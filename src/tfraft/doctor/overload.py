@@ -11,7 +11,7 @@ from tfraft.node.status import NodeStatus
 def overloaded(facts: Facts) -> Iterator[Diagnosis]:
     """Requests wait for a long time behind scripts and methods, or have just been refused for that reason."""
     for server, status in facts.cluster.statuses.items():
-        if not any(_values(status, "overloaded")):
+        if not is_overloaded(status):
             continue
         wait_s = max(_values(status, "backlog_seconds"), default=0.0)
         late_count = int(sum(_values(status, "late_requests_total")))
@@ -20,6 +20,7 @@ def overloaded(facts: Facts) -> Iterator[Diagnosis]:
             signs.append(f"The oldest request has waited {duration(wait_s)}.")
         if late_count:
             signs.append(f"Since its start, it has refused {late_count:,} that could not begin within their timeouts.")
+        signs.append("A server runs one of them at a time.")
         yield Diagnosis(
             "overloaded",
             Severity.WARNING,
@@ -29,6 +30,11 @@ def overloaded(facts: Facts) -> Iterator[Diagnosis]:
             "More servers do not help.",
             (server,),
         )
+
+
+def is_overloaded(status: NodeStatus) -> bool:
+    """What the metric of that name says."""
+    return any(_values(status, "overloaded"))
 
 
 def _values(status: NodeStatus, metric: str) -> list[float]:

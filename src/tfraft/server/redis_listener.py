@@ -21,6 +21,8 @@ from tfraft.resp.script_commands import script_server
 from tfraft.resp.server import RespServer
 from tfraft.server.addresses import host_of, port_of
 
+SLOW_PIPELINE_S: Final = 6.0
+"""How long a server that stops waits for a pipeline of slow scripts. It must be gone after `STOP_TIMEOUT_S`."""
 FLUSH_S: Final = 0.1
 """How long to wait for the replies to aborted requests to be sent."""
 
@@ -113,7 +115,7 @@ class RedisListener:
         if self._open is None:
             return
         redis, gateway = self._open
-        await redis.drain(patience_s)
+        await redis.drain(max(patience_s, SLOW_PIPELINE_S) if gateway.has_slow_pipeline else patience_s)
         if redis.connections:
             gateway.abort_requests()
             await redis.wait_disconnected(FLUSH_S)

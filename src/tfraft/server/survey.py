@@ -63,7 +63,7 @@ class Survey:
         return self._admins[address]
 
     async def first_query(self) -> ClusterStatus:
-        """Like `query`, but asks again with a longer timeout if no server answers, or not the leader that they follow."""
+        """Like `query`, but asks again with a longer timeout if no server answers, or their leader does not."""
         status = await self.query()
         is_complete = bool(status.statuses) and (status.leader is not None or not status.followed)
         return status if is_complete or self._refusals else await self.query(FIRST_CONTACT_TIMEOUT_S)

@@ -75,6 +75,20 @@ def test_another_connection_of_the_same_server_waits_only_briefly(server, pause_
     assert in_lab(scenario) < 2
 
 
+def test_the_gateway_knows_while_the_rest_of_a_pipeline_waits():
+    """A server that stops gives it more time."""
+
+    async def scenario(lab):
+        gateway = lab.gateway("a")
+        pipeline = Connection(gateway).write(*[work(0.3)] * 10)
+        await asyncio.sleep(1.5)
+        during = gateway.has_slow_pipeline
+        await pipeline.replies()
+        return during, gateway.has_slow_pipeline
+
+    assert in_lab(scenario) == (True, False)
+
+
 def test_a_python_client_waits_only_briefly():
     async def scenario(lab):
         client = await lab.client()

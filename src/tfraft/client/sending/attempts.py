@@ -169,9 +169,9 @@ class OpenAttempts:
             raise answer
         return server, answer
 
-    async def with_other_answers(self, request: NodeRequest, server: ServerId, answer: Answer) -> Answer:
-        """If `server` is overloaded, it also answers the other attempts in time. Returns what holds after all that."""
-        while server in self._servers and _is_overloaded(request, answer):
+    async def with_other_answers(self, request: NodeRequest, answer: Answer) -> Answer:
+        """After a refusal for overload, wait for the other attempts. Returns what holds after all their answers."""
+        while self._servers and _is_overloaded(request, answer):
             other = await self.next_answer()
             assert other is not None, "each attempt ends with an answer"
             answer = merged(request, answer, other[1])

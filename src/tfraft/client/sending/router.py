@@ -277,7 +277,7 @@ class Router:
         request = asking.request
         answer = asking.search.without_foreign_refusal(server, answer, self._members)
         if asking.attempts:
-            answer = await asking.attempts.with_other_answers(request, server, answer)
+            answer = await asking.attempts.with_other_answers(request, answer)
         answer = combined_answer(request, answer)
         if server == asking.preferred and answer.status not in DEFINITE:
             self._rotation.avoid(server)

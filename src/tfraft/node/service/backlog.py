@@ -25,9 +25,6 @@ SHARE_OF_TIMEOUT: Final = 0.25
 """Neither the margin nor the estimated time in a socket takes more than this share of a short timeout."""
 DECAY: Final = 0.9
 """The duration of a slow request counts less by this factor after each time slice."""
-PAUSE_SHARE: Final = 0.05
-"""The pause after a long slice, as a share of its duration. A commit, a new connection or a request for the status
-needs many iterations of the event loop, and would otherwise wait for a slice in each."""
 LONG_WAIT_S: Final = 2.0
 REMEMBERED_S: Final = 60.0
 """See `Backlog.is_overloaded`. A refusal counts long enough for the next scrape of the metrics."""
@@ -44,6 +41,8 @@ class Queued:
     """How long the caller waits after `arrived_at`; 0 if it has not said."""
     in_order: bool = False
     """Whether it must not be executed if an earlier such request of its client was refused."""
+    is_first: bool = False
+    """Whether it goes ahead of all others."""
 
     @property
     def margin_s(self) -> float:
@@ -85,7 +84,7 @@ class Backlog(Generic[Q]):
         """Whether a request waits for a long time, or one was recently refused as late."""
         return self._time() - self._late_at < REMEMBERED_S or self.wait_s >= LONG_WAIT_S
 
-    def add(self, request: Q, *, is_first: bool = False) -> None:
+    def add(self, request: Q) -> None:
         """Add a request that has just been read."""
         if request.timeout_s:
             # If it was read just after a slice, it may have waited in its socket for all of that.
@@ -93,7 +92,7 @@ class Backlog(Generic[Q]):
                 request.timeout_s -= min(self._slice_s, SHARE_OF_TIMEOUT * request.timeout_s)
             late_at = request.arrived_at + request.timeout_s - request.margin_s
             self._first_late_at = min(self._first_late_at, late_at)
-        if is_first:
+        if request.is_first:
             self.requests.appendleft(request)
         else:
             self.requests.append(request)
@@ -120,12 +119,14 @@ class Backlog(Generic[Q]):
         self.requests.extendleft(reversed(first))
 
     def end_turn_of(self, client: object) -> None:
-        """Move the requests of `client` to the back."""
+        """Move the requests of `client` to the back, except those that go first."""
+        first = self.remove(lambda request: request.is_first)
         self._replace(with_client_last(self.requests, {client}, lambda request: request.client))
         # Those of unknown clients go to the back with every client, so later requests would overtake them forever.
         oldest_known_at = min((request.arrived_at for request in self.requests if request.client), default=-inf)
         if older := {request for request in self.requests if request.arrived_at < oldest_known_at}:
             self.move_to_front(older)
+        self.requests.extendleft(reversed(first))
 
     def remove_late(self) -> list[Q]:
         """Remove and return the requests that cannot be answered in time."""

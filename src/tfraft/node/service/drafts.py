@@ -21,7 +21,7 @@ from tfraft.core.entry import EntryKind
 from tfraft.core.replication import overload
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.core.state import Role
-from tfraft.node.service.backlog import PAUSE_SHARE
+from tfraft.node.service.breaks import Breaks, Kind
 from tfraft.node.service.held_writes import HeldWrite, HeldWrites
 from tfraft.node.service.plain import NodeParts
 from tfraft.ports import OnAnswer
@@ -35,8 +35,6 @@ ROUND_S: Final = 0.05
 """The time for all rounds on one draft. The remaining requests wait for the next, so the node can do other work."""
 HALVED_FROM_S: Final = 0.002
 """A first round that takes this long leaves half of its requests to the second, which runs while it is committed."""
-SLOW_S: Final = 0.1
-"""A round that takes this long is followed by a pause, and plain writes are committed before the next script."""
 MAX_ROUND_TRIPS: Final = 32
 """Writes are also held while the followers need this many round trips for the log. There, no timeout could end them."""
 KEPT_BYTES: Final = 1024 * 1024
@@ -128,16 +126,14 @@ class Preparer(Protocol):
 class DraftStage:
     """Holds the writes of a leader while one of them waits for a draft."""
 
-    def __init__(self, node: NodeParts, store: Store) -> None:
+    def __init__(self, node: NodeParts, store: Store, breaks: Breaks) -> None:
         self._raft = node.raft
         self._sessions = node.sessions
         self._store = store
         self._now_ms = node.clock.now_ms
         self._clock = node.work_clock
         self._time = node.loop.time
-        self._call_at = node.loop.call_at
-        self._schedule_turn = node.schedule_turn
-        self._is_pausing = False
+        self._breaks = breaks
         self._writes: HeldWrites[Preparer] = HeldWrites(node.raft.state, node.sessions, node.loop.time)
         self.hold = self._writes.add
         """Proposes a write after all that are held; with a preparer, its effects instead."""
@@ -154,8 +150,10 @@ class DraftStage:
         """The `_position` after that round."""
         self._left_s = 0.0
         """What is left of `ROUND_S`."""
-        self._had_script = True
-        """Whether the last round has got as far as a script."""
+        self._served: HeldWrite[Preparer] | None = None
+        """The write that has used up the time of the last round."""
+        breaks.is_waiting[Kind.WRITE] = lambda: bool(self.held)
+        breaks.backlogs.append(self.backlog)
 
     @property
     def held_bytes(self) -> int:
@@ -182,9 +180,20 @@ class DraftStage:
         raft = self._raft.state
         delays_proposals = raft.transfer is not None or not raft.has_vote
         has_state = self._is_applied() or (self._draft is not None and self._draft_position == self._position())
-        return (
-            raft.role is not Role.LEADER or is_stopping or (has_state and not delays_proposals and not self._is_pausing)
-        )
+        return raft.role is not Role.LEADER or is_stopping or (has_state and not delays_proposals and self._may_begin())
+
+    def _may_begin(self) -> bool:
+        return not self._breaks.is_on or self.is_plain_write_next or self._breaks.allows(Kind.WRITE)
+
+    @property
+    def is_plain_write_next(self) -> bool:
+        """Whether a write is held, and the next one has no script."""
+        return bool(self.held) and self.held[0].prepare is None
+
+    def before_applying(self) -> None:
+        """The commit of a round has taken an iteration of the event loop, so the requests from its time are here."""
+        self.drop_draft()
+        self.backlog.note_sockets_read()
 
     def advance(self, *, is_stopping: bool = False) -> None:
         """Run a round if that is possible, or refuse all requests if it never will be. Call this before each turn while
@@ -225,6 +234,7 @@ class DraftStage:
             self._draft = Draft(self._sessions, self._store, time_ms)
             self._left_s = ROUND_S
             left_for_later = len(self.held) // 2
+            self._end_turn()
             self._writes.promote_copies()
         elif self._draft is None or not self._draft.can_reach(time_ms):
             self.drop_draft()
@@ -233,42 +243,32 @@ class DraftStage:
         is_open = self._append_some(draft, time_ms, began, left_for_later)
         self._draft_position = self._position()
         self._left_s -= self._clock() - began
-        if self._had_script:
-            self.backlog.note_slice(began_at)
-            self._pause_after(self._time() - began_at)
+        self._breaks.note_slice(Kind.WRITE, began_at)
         if not (is_open and draft.is_small()):
             self.drop_draft()
         return True
 
-    def _pause_after(self, took_s: float) -> None:
-        if took_s >= SLOW_S:
-            self._is_pausing = True
-            self._call_at(self._time() + min(PAUSE_SHARE * took_s, SLOW_S), self._end_pause)
-
-    def _end_pause(self) -> None:
-        self._is_pausing = False
-        self._schedule_turn()
+    def _end_turn(self) -> None:
+        """This waits for the next round, so that the writes that have arrived during the last one go first, too."""
+        if self._served is not None:
+            self.backlog.end_turn_of(self._served.client)
+            self._served = None
 
     def _append_some(self, draft: Draft, time_ms: int, began: float, left_for_later: int) -> bool:
         """Propose the writes of one round. Returns whether another round may continue on the draft."""
         writes = self._writes
-        # Never twice in a row, or a stream of renewals would keep all scripts from running.
-        ends_at_script = self._had_script and self.backlog.recent_s >= SLOW_S and self.held[0].prepare is None
-        self._had_script = False
+        has_begun = False
         is_open = True
         while self.held and (is_open or not writes.unprepared):
-            if self.is_log_backed_up():
+            if self.is_log_backed_up() or not (has_begun or self._may_begin()):
                 return False
-            if self.held[0].prepare is not None:
-                if ends_at_script:
-                    return False
-                self._had_script = True
             write = writes.take()
+            has_begun = has_begun or write.prepare is not None
             # Writes behind the end of a round need no draft. Their deadlines must not count from before a slow script.
             is_open &= self._append(draft, write, time_ms if is_open else self._now_ms())
             took_s = self._clock() - began
-            if is_open and took_s > self._left_s and writes.unprepared:
-                self.backlog.end_turn_of(write.client)
+            if is_open and took_s > self._left_s:
+                self._served = write
             is_open &= took_s <= self._left_s and not overload(self._raft.state)
             if writes.unprepared and len(self.held) <= left_for_later and took_s >= HALVED_FROM_S:
                 if draft.is_small() and draft.can_reach(self._now_ms() + _NEXT_TURN_MS) and not self._others:

@@ -67,7 +67,8 @@ class HeldWrites(Generic[P]):
         if not is_urgent:
             write.timeout_s = request.timeout_s
             write.in_order = request.in_order
-        self.backlog.add(write, is_first=is_urgent)
+        write.is_first = is_urgent
+        self.backlog.add(write)
         self.size_bytes += len(request.command)
         self.unprepared += prepare is not None
         if request.client_id:

@@ -1,7 +1,7 @@
 """Reads with scripts take turns with all other work of a node.
 
 When scripts of reads have used up a time slice in one turn of the node, further ones wait in a `Backlog`. They have
-been confirmed (§6.4), so any later state is good for them. The node works them off one slice at a time, with a pause
+been confirmed (§6.4), so any later state is good for them. The node works them off one slice at a time, with `breaks`
 for everything else. Reads without a script do not wait, except behind a script of the same connection or batch.
 """
 
@@ -12,14 +12,16 @@ from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.node.applying import ReadHolder, ReadTimeout
-from tfraft.node.service.backlog import PAUSE_SHARE, Backlog, Queued, sender_of
+from tfraft.node.service.backlog import Backlog, Queued, sender_of
+from tfraft.node.service.breaks import Breaks, Kind
 from tfraft.node.service.plain import NodeParts
 from tfraft.node.service.script_stops import LIMITS_PER_REQUEST, TOO_LATE
 from tfraft.ports import OnAnswer
 from tfraft.store.scripting.finding import contains_script
 
-SLICE_S: Final = 0.1
-"""It is longer than `busy.BEAT_S` and `LATE_S` together, so followers know that their reads are being worked off."""
+SLICE_S: Final = 0.11
+"""It is followed by a break, and is longer than `busy.BEAT_S` and `LATE_S` together. So followers know that their reads
+are being worked off."""
 
 
 @dataclass(slots=True, eq=False, kw_only=True)
@@ -33,8 +35,9 @@ class HeldRead(Queued):
 class SlowReads(ReadHolder):
     """The reads that wait at one node."""
 
-    def __init__(self, node: NodeParts) -> None:
+    def __init__(self, node: NodeParts, breaks: Breaks) -> None:
         self._node = node
+        self._breaks = breaks
         self._raft = node.raft.state
         self._time = node.loop.time
         self.backlog: Backlog[HeldRead] = Backlog(self._time)
@@ -43,7 +46,14 @@ class SlowReads(ReadHolder):
         self._stops: Counter[object] = Counter()
         """How many of their scripts were stopped at the time limit. A pipeline may have a thousand endless ones."""
         self._spent_s = 0.0
-        self._is_pausing = False
+        self._served: HeldRead | None = None
+        """The read that has used up the last slice."""
+        breaks.is_waiting[Kind.READ] = lambda: bool(self.backlog.requests)
+        breaks.backlogs.append(self.backlog)
+        breaks.on_break = self._activate
+
+    def _activate(self) -> None:
+        self.is_active = True
 
     def before_turn(self) -> None:
         """Begin a new time slice."""
@@ -52,10 +62,8 @@ class SlowReads(ReadHolder):
     def note_script(self, took_s: float) -> None:
         """Note that the scripts of a read have taken this long."""
         self._spent_s += took_s
-        if self._spent_s >= SLICE_S and not self._is_pausing:
-            self.backlog.note_slice(self._time() - self._spent_s)
-            self.is_active = self._is_pausing = True
-            self._node.loop.call_at(self._time() + PAUSE_SHARE * self._spent_s, self._end_pause)
+        if self._spent_s >= SLICE_S and not self.is_active:
+            self._breaks.note_slice(Kind.READ, self._time() - self._spent_s)
 
     def holds(self, query: bytes, on_answer: OnAnswer, timeout: ReadTimeout, execute: Callable[[int], None]) -> bool:
         """See `ReadHolder`."""
@@ -72,28 +80,29 @@ class SlowReads(ReadHolder):
         self._counts[sender] += 1
         return True
 
-    def _end_pause(self) -> None:
-        self._is_pausing = False
-        self._node.schedule_turn()
-
-    def advance(self) -> None:
+    def advance(self, *, is_plain_write_next: bool) -> None:
         """Work for one slice, if it is time for that. Call this in each turn while `is_active`."""
         for read in self.backlog.remove_late():
             self._refuse(read, Answer(AnswerStatus.OVERLOADED, reason=read.refusal(self._time())))
-        if self._is_pausing or self._raft.installing is not None or self._node.sessions.is_advancing:
+        if self._raft.installing is not None or self._node.sessions.is_advancing:
             return
+        if not self._breaks.allows(Kind.READ) or (self._breaks.is_on and is_plain_write_next):
+            return
+        if self._served is not None:  # Only now, so that the reads that have arrived during its slice go first.
+            self.backlog.end_turn_of(self._served.client)
+            self._served = None
         self.is_active = False
         self._spent_s = 0.0
-        while self.backlog.requests:
+        while self.backlog.requests and self._spent_s < SLICE_S:
             read = self.backlog.requests.popleft()
             self._forget(read)
             read.execute(self._raft.last_applied)
             if self._spent_s >= SLICE_S:
-                self._end_turn_of(read.client)
-                return
+                self._served = read
+                self._count_stop(read.client)
+        self.is_active = self._breaks.is_on
 
-    def _end_turn_of(self, client: object) -> None:
-        self.backlog.end_turn_of(client)
+    def _count_stop(self, client: object) -> None:
         if self._spent_s < self._node.settings.script_time_limit_s or client not in self._counts:
             return
         self._stops[client] += 1

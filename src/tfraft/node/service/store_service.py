@@ -10,6 +10,7 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientQuery
 from tfraft.errors import SettingError
 from tfraft.node.counters import Sample
 from tfraft.node.service.admission import Admission
+from tfraft.node.service.breaks import Breaks
 from tfraft.node.service.cluster_version import QUESTION, ClusterVersion
 from tfraft.node.service.drafts import DraftStage
 from tfraft.node.service.equipment import Equipment
@@ -57,11 +58,12 @@ class StoreService(Service):
             store.free_in_steps(self.freeing.free)
 
         self.version = ClusterVersion(node, store)
-        self.drafts = DraftStage(node, store)
+        self._breaks = Breaks(node)
+        self.drafts = DraftStage(node, store, self._breaks)
         self.limits = Limits(node, store, self.drafts, equipment.resources)
         self.scripts = Scripts(store, node.settings, self.limits, node.work_clock, self.slow_log)
         self.scripts.connect(equipment.script_server)
-        self.slow_reads = SlowReads(node)
+        self.slow_reads = SlowReads(node, self._breaks)
         self.scripts.after_read = self.slow_reads.note_script
         self._objects = ServedObjects(node, self.scripts.methods, equipment)
         self._admission = Admission(node, store, self.version, self.limits, self.drafts, self.scripts)
@@ -120,13 +122,12 @@ class StoreService(Service):
         self.slow_reads.before_turn()
 
     def before_applying(self) -> None:
-        self.drafts.drop_draft()
-        self.drafts.backlog.note_sockets_read()  # The commit has taken at least one iteration of the event loop.
+        self.drafts.before_applying()
 
     def after_effects(self) -> None:
         self.watches.after_turn()
         if self.slow_reads.is_active:
-            self.slow_reads.advance()
+            self.slow_reads.advance(is_plain_write_next=self.drafts.is_plain_write_next)
 
     def after_turn(self, *, is_stopping: bool) -> None:
         if not self.version.is_newest:
@@ -179,7 +180,8 @@ class StoreService(Service):
         for kind, backlog in (("write", self.drafts.backlog), ("read", self.slow_reads.backlog)):
             yield "backlog_seconds", {"kind": kind}, backlog.wait_s
             yield "late_requests_total", {"kind": kind}, backlog.late_count
-        yield "overloaded", {}, int(self.drafts.backlog.is_overloaded or self.slow_reads.backlog.is_overloaded)
+        has_backlog = self.drafts.backlog.is_overloaded or self.slow_reads.backlog.is_overloaded
+        yield "overloaded", {}, int(has_backlog or self._breaks.is_saturated)
         yield "watches", {}, len(self.watches.held)
         yield "watch_resets_total", {}, self.watches.resets
         yield "locks", {}, len(self.lock_waits.locks)

@@ -286,6 +286,11 @@ class NodeGateway:
         """See `Gateway`."""
         return self._node.status(metrics=False)
 
+    @property
+    def has_slow_pipeline(self) -> bool:
+        """Whether a part of a pipeline has been executed, and the rest waits for its next turn."""
+        return self._batcher.has_rest
+
     def abort_requests(self) -> None:
         """Answer all open requests now, with what is known about them. No request may follow.
 

@@ -85,6 +85,8 @@ class WriteBatcher:
         self._unanswered: dict[_SentBatch, int] = {}
         """The batches that are sent and not yet answered, with their numbers."""
         self._sent_count = 0
+        self._rest_number = 0
+        """The number of the last batch with writes that were taken back."""
         self._answered_several = False
         """Whether the last answered batch contained more than one request."""
         self._due: asyncio.Handle | None = None
@@ -115,6 +117,11 @@ class WriteBatcher:
             self._values += values
             if values > BATCH_VALUES and not is_read:
                 self._size_bytes += BATCH_BYTES  # The batch is full.
+
+    @property
+    def has_rest(self) -> bool:
+        """Whether the rest of a batch that was cut short is still unanswered."""
+        return any(number <= self._rest_number for number in self._unanswered.values())
 
     def flush(self) -> None:
         """Send the collected writes now. Must be called before anything else is sent to the queue."""
@@ -170,6 +177,8 @@ class WriteBatcher:
         for write in with_client_last(unsent, served, lambda write: sender_of(write.on_answer)):
             if write.on_answer is not _ignore:
                 self.write(write.commands, write.on_answer, write.values, write.is_read)
+        self.flush()
+        self._rest_number = self._sent_count
 
     def _take_back_after(self, number: int) -> list[_UnsentWrite]:
         """Remove and return the writes that follow the batch with this number."""

@@ -1,0 +1,97 @@
+"""The breaks between slow scripts, in which a node does its other work.
+
+A commit, a new connection or a request for the status needs many iterations of the event loop. Without breaks, it would
+wait for a slow script in each of them. So after a slow slice, whether of writes or of reads:
+
+1. No script begins during a short pause.
+2. For a longer time, none begins while writes are being committed. So the renewal of a lease waits for only one script.
+3. Within that time, the scripts of the other kind go first, if any are waiting.
+"""
+
+from collections.abc import Callable
+from enum import Enum, auto
+from math import inf
+from typing import Any, Final
+
+from tfraft.core.state import Role
+from tfraft.node.service.backlog import Backlog
+from tfraft.node.service.plain import NodeParts
+
+SLOW_S: Final = 0.1
+"""Shorter slices need no break."""
+PAUSE_SHARE: Final = 0.05
+BREAK_SHARE: Final = 0.25
+"""The pause and the longest break, as shares of the duration of the slice."""
+COUNTED_S: Final = 2.0
+"""A longer slice is followed by the same break as one of this duration."""
+SATURATED_S: Final = 5.0
+
+
+class Kind(Enum):
+    """What the scripts of a slice belong to."""
+
+    WRITE = auto()
+    READ = auto()
+
+
+class Breaks:
+    """The breaks of one node."""
+
+    def __init__(self, node: NodeParts) -> None:
+        self._node = node
+        self._raft = node.raft.state
+        self._time = node.loop.time
+        self.is_on = False
+        """Whether a break has begun, and is not over."""
+        self.is_waiting: dict[Kind, Callable[[], bool]] = {}
+        """For each kind, whether any of its requests wait."""
+        self.backlogs: list[Backlog[Any]] = []
+        """They learn of each slice, since it delays the requests of both kinds."""
+        self.on_break: Callable[[], None] = lambda: None
+        self._last_kind = Kind.WRITE
+        self._is_pausing = False
+        self._count = 0
+        self._series_began_at = self._series_ends_at = -inf
+
+    @property
+    def is_saturated(self) -> bool:
+        """Whether slow slices have followed each other for `SATURATED_S`, with nothing but their breaks in between."""
+        return self._series_began_at + SATURATED_S <= self._time() < self._series_ends_at
+
+    def note_slice(self, kind: Kind, began_at: float) -> None:
+        """Begin a break, if the slice that ends now was slow."""
+        for backlog in self.backlogs:
+            backlog.note_slice(began_at)
+        now = self._time()
+        took_s = min(now - began_at, COUNTED_S)
+        if took_s < SLOW_S:
+            return
+        if began_at >= self._series_ends_at:
+            self._series_began_at = began_at
+        self._series_ends_at = now + BREAK_SHARE * took_s + SLOW_S
+        self._last_kind = kind
+        self.is_on = self._is_pausing = True
+        self._count += 1
+        self._node.loop.call_at(now + PAUSE_SHARE * took_s, self._end_pause, self._count)
+        self._node.loop.call_at(now + BREAK_SHARE * took_s, self._end_break, self._count)
+        self.on_break()
+
+    def allows(self, kind: Kind) -> bool:
+        """Whether a script of this kind may begin now."""
+        if not self.is_on:
+            return True
+        raft = self._raft
+        if self._is_pausing or (raft.role is Role.LEADER and raft.last_applied < raft.log.last_index):
+            return False
+        other = Kind.READ if kind is Kind.WRITE else Kind.WRITE
+        return kind is not self._last_kind or not self.is_waiting[other]()
+
+    def _end_pause(self, count: int) -> None:
+        if count == self._count:
+            self._is_pausing = False
+            self._node.schedule_turn()
+
+    def _end_break(self, count: int) -> None:
+        if count == self._count:
+            self.is_on = self._is_pausing = False
+            self._node.schedule_turn()
