@@ -43,3 +43,13 @@ def test_no_session_is_opened_while_the_followers_are_far_behind():
     lab = leader_with_slow_followers()
     lab.ask(RegisterClient())
     assert [answer.status for answer in lab.answers] == [AnswerStatus.NOT_LEADER]
+
+
+def test_a_late_request_takes_the_rest_of_its_batch_along_but_no_pipeline_with_more_time():
+    now = [0.0]
+    backlog = Backlog(lambda: now[0])
+    for arrived_at, timeout_s in ((0.0, 2.0), (0.001, 2.0), (0.001, 10.0)):
+        backlog.add(Queued(print, "a", arrived_at, timeout_s, in_order=True))
+    backlog.recent_s = now[0] = 0.75
+    backlog._first_late_at = 0.0
+    assert [request.timeout_s for request in backlog.remove_late()] == [2.0, 2.0]

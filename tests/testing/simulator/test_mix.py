@@ -144,6 +144,12 @@ def test_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("seed", [9300130, 9300218], ids=["two pipelines of a session", "overload that draws no fault"])
+def test_later_seeds_that_once_failed_break_no_rule(seed):
+    assert run_plan(plan_of(seed), Trace()).violation is None
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [8, 10, 18])
 def test_mixed_seed_gives_the_same_run_each_time(seed):
     assert len({run_plan(plan_of(seed, 8.0), Trace()).checksum for _ in range(2)}) == 1

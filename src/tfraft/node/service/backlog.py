@@ -25,6 +25,8 @@ SHARE_OF_TIMEOUT: Final = 0.25
 """Neither the margin nor the estimated time in a socket takes more than this share of a short timeout."""
 DECAY: Final = 0.9
 """The duration of a slow request counts less by this factor after each time slice."""
+SAME_BATCH_S: Final = 0.02
+"""The timeouts of two neighbours in a batch end within this time, since they are read one after the other."""
 LONG_WAIT_S: Final = 2.0
 REMEMBERED_S: Final = 60.0
 """See `Backlog.is_overloaded`. A refusal counts long enough for the next scrape of the metrics."""
@@ -40,7 +42,7 @@ class Queued:
     timeout_s: float = 0.0
     """How long the caller waits after `arrived_at`; 0 if it has not said."""
     in_order: bool = False
-    """Whether it must not be executed if an earlier such request of its client was refused."""
+    """Whether it must not be executed if an earlier request of its batch was refused."""
     is_first: bool = False
     """Whether it goes ahead of all others."""
 
@@ -135,13 +137,16 @@ class Backlog(Generic[Q]):
             return []
         late: list[Q] = []
         kept: list[Q] = []
-        interrupted: set[object] = set()
+        # For each client, when the timeout of its late batch ends. Another of its pipelines may have more time.
+        late_until: dict[object, float] = {}
         self._first_late_at = inf
         for request in self.requests:
-            if self._is_late(request, now) or (request.in_order and request.client in interrupted):
+            ends_at = request.arrived_at + request.timeout_s
+            is_in_batch = request.in_order and bool(request.client and request.timeout_s)
+            if self._is_late(request, now) or (is_in_batch and ends_at <= late_until.get(request.client, -inf)):
                 late.append(request)
-                if request.in_order and request.client:
-                    interrupted.add(request.client)
+                if is_in_batch:
+                    late_until[request.client] = ends_at + SAME_BATCH_S
                 continue
             kept.append(request)
             if request.timeout_s:

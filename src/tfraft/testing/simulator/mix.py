@@ -152,8 +152,10 @@ def with_overload(plan: Plan) -> Plan:
         script_clients=0,
         redis_clients=2,
     )
-    if not has(plan, "overload without faults"):
-        return with_drawn_faults(plan)
+    with_faults = with_drawn_faults(plan)
+    # Without a fault, no call may be refused without need. That holds only with the default limits.
+    if not has(plan, "overload without faults") and not with_faults.is_peaceful:
+        return with_faults
     plan = limited(with_healthy_cluster(plan), frozenset())
     return replace(plan, has_python_client=False, lock_clients=0, queue_clients=0, redis_programs=0, has_races=False)
 
