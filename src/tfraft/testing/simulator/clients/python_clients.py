@@ -241,6 +241,9 @@ class PythonClient(ABC):
         took_s = self._world.loop.now - sent_at
         if _is_late(result):
             return timeout_s < TIMEOUT_S or took_s >= timeout_s / 2
+        # The same refusal after a fault has left an earlier attempt unanswered, and the commands behind it.
+        if TOO_LATE_TO_BEGIN in str(result) or str(result).startswith("it was not sent: an earlier"):
+            return timeout_s < TIMEOUT_S or took_s >= 0.9 * timeout_s
         return took_s >= 0.99 * timeout_s
 
     def _record_write(self, token: bytes, result: object) -> None:
