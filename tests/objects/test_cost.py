@@ -1,5 +1,6 @@
 """The cost of a call grows with its work, not with the square of it, nor with the size of its fields."""
 
+import gc
 import sys
 from collections import Counter, OrderedDict, UserDict
 from collections.abc import MutableSequence, MutableSet
@@ -35,11 +36,13 @@ def steps_of(annotation, size, operation, times, stored_value="null", **default)
     stored.clear()
     stored.update(entries)
     Counted.lookups, profiler = calls, sys.getprofile()
+    gc.disable()  # It would run the finalizers of earlier tests.
     sys.setprofile(lambda *event: next(calls))
     try:
         one.change(lambda self: [operation(self.x) for _ in range(times)])
     finally:
         sys.setprofile(profiler)
+        gc.enable()
     return next(calls)
 
 

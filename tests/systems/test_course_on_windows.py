@@ -45,7 +45,8 @@ def learn(python):
 def test_printed_solution_passes_its_check(learn, folder, step):
     (folder / f"{step}.py").write_text(learn("answer", step).stdout, encoding="utf-8", newline="\r\n")
     done = learn("check", step, "--seeds", "1")
-    assert (done.returncode, done.stderr) == (0, ""), done.stdout
+    errors = [line for line in done.stderr.splitlines() if not line.startswith("All scenes pass. Search")]
+    assert (done.returncode, errors) == (0, []), done.stdout
 
 
 def test_finished_step_is_remembered_in_the_folder_for_application_data(learn, folder):

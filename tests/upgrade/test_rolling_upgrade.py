@@ -246,7 +246,10 @@ def test_mixed_cluster_has_the_commands_of_its_oldest_server_with_an_old_or_a_ne
     refusal = "LPUSH needs a newer version on all servers (cluster version 2): upgrade n3"
     for leader in ("n3", "n1"):
         cluster.transfer_to(leader, with_command=True)
-        assert cluster.ask("n2", "LPUSH", leader, "a") == (1 if release.cluster_version > 1 else refusal), leader
+        if release.cluster_version > 1:
+            assert cluster.ask("n2", "LPUSH", leader, "a") == 1, leader
+        else:  # If n3 was slow to tell its version, the refusal says "start n3" until it is asked again.
+            eventually(lambda: cluster.ask("n2", "LPUSH", "list", "a") == refusal, f"the refusal of {leader}")
 
 
 @with_older_cluster_version

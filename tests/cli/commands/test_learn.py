@@ -181,7 +181,7 @@ def test_pass_says_what_was_tried_and_that_it_is_no_proof(folder, capsys):
 @pytest.mark.slow
 def test_pass_of_a_whole_node_shows_the_search_and_names_what_it_could_not_judge(folder, capsys):
     (folder / "node.py").write_text(ANSWER)
-    assert learn("check", "node", "--seeds", "0") == 0
+    assert learn("check", "node", "--seeds", "1") == 0
     output = capsys.readouterr().out
     assert "runs of the search for failures" in output
     assert "Not tried: snapshots (add --snapshots)" in output

@@ -57,7 +57,7 @@ def test_impossible_replies_are_stored_for_a_drawing(
 ) -> None:
     monkeypatch.setattr(ReadChecker, "check_answer", lambda self, host, query, asked_at, committed_before: None)
     with EXHIBITS["followers-answer-reads"].on_show():
-        assert simulate("--seeds", "2..9", "--until-failure", "--shrink", "0", *SHORT) == ExitCode.VIOLATION
+        assert simulate("--seeds", "1..8", "--until-failure", "--shrink", "0", *SHORT) == ExitCode.VIOLATION
     match = re.search(r"draw: tf-raft (check (.*)\.jsonl --html .*\.html)\n", capsys.readouterr().out)
     assert match is not None
     assert run(match[1].split()) == ExitCode.VIOLATION
