@@ -55,11 +55,13 @@ def in_turns(lists):
 def verdict_of(code, path, run_limit_s=RUN_LIMIT_S):
     """Check the code in the file `path`, until its first failure. Each run of a scene has a limit on CPU time."""
 
-    def stop(*_):
-        raise Endless
+    def stop(_, frame):
+        # Elsewhere, it could hit a callback of the garbage collector, and be ignored. So the timer repeats.
+        if Path(frame.f_code.co_filename).name == path.name:
+            raise Endless
 
     path.write_text(code)
-    program = FileProgram(path, lambda: signal.setitimer(signal.ITIMER_VIRTUAL, run_limit_s))
+    program = FileProgram(path, lambda: signal.setitimer(signal.ITIMER_VIRTUAL, run_limit_s, 0.01))
     check = NodeCheck(program, NODE_WITH_SNAPSHOTS.scenes)
     handler = signal.signal(signal.SIGVTALRM, stop)
     try:
