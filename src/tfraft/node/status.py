@@ -62,6 +62,18 @@ class ObjectStatus:
     reason: str = ""
 
 
+@record
+class SetupProblem:
+    """A problem that a server has found in its own files or settings. `kind` is its code in `tf-raft doctor`.
+
+    `summary` has a few words that follow the id of the server, as in "n2 cannot restart"."""
+
+    kind: str
+    summary: str
+    why: str
+    remedy: str
+
+
 @inspected
 @record
 class NodeStatus:
@@ -124,6 +136,7 @@ class NodeStatus:
     saving_s: float = 0.0
     is_behind: bool = False
     objects: list[ObjectStatus] = field(default_factory=list)
+    setup_problems: list[SetupProblem] = field(default_factory=list)
 
 
 @inspected
