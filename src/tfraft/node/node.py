@@ -71,7 +71,7 @@ from tfraft.node.settings import NodeSettings
 from tfraft.node.shutdown import HAND_OVER_TIMEOUTS, GracefulShutdown
 from tfraft.node.snapshots import SnapshotTaker
 from tfraft.node.stale_reads import StaleReads
-from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, log_entries, status_of
+from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, SetupProblem, log_entries, status_of
 from tfraft.node.work_clock import WorkClock
 from tfraft.ports import (
     OnAnswer,
@@ -151,6 +151,8 @@ class RaftNode:
         )
         parts = state, machine.machine, self._peers, self._applier, self.service, self._compaction
         self.counters = Counters(loop.time, *parts, *metrics)
+        self.setup_checks: list[Callable[[], Iterable[SetupProblem]]] = []
+        self.shared_settings: Callable[[], dict[str, str]] = dict
 
     def _create_compaction(self, snapshots: SnapshotStore, settings: NodeSettings) -> Compaction:
         return Compaction(
@@ -547,11 +549,15 @@ class RaftNode:
     # --- Status, snapshots and log ---
 
     def status(self, *, metrics: bool = True) -> NodeStatus:
-        """The current status. Collecting the metrics takes longer than all the rest, because of the disk."""
+        """The current status. Without `metrics` it also lacks the setup: both are slow, because they use the disk."""
         samples = self.counters.samples() if metrics else ()
         local = self._peers.heard_s(), self._clock, self._applier.fingerprints.by_index, self.lag
         hanging_s = 0.0 if self._compaction is None else self._compaction.watch.hanging_s
-        return self.service.added_to(status_of(self.raft.state, self._loop.time(), samples, *local, hanging_s))
+        status = self.service.added_to(status_of(self.raft.state, self._loop.time(), samples, *local, hanging_s))
+        if not metrics:
+            return status
+        problems = [problem for check in self.setup_checks for problem in check()]
+        return replace(status, setup_problems=problems, shared_settings=self.shared_settings())
 
     @property
     def snapshot_taker(self) -> SnapshotTaker | None:

@@ -96,6 +96,9 @@ class NodeStatus:
 
     `objects` says for each class of a replicated object whether the node could serve the stored data.
 
+    `setup_problems` are what the server has found wrong with its own files and settings. `shared_settings` has what it
+    has loaded for each setting that must be equal on all servers, with a digest in place of the contents of a file.
+
     Fields that an older release does not send are empty or 0."""
 
     server_id: ServerId
@@ -137,6 +140,7 @@ class NodeStatus:
     is_behind: bool = False
     objects: list[ObjectStatus] = field(default_factory=list)
     setup_problems: list[SetupProblem] = field(default_factory=list)
+    shared_settings: dict[str, str] = field(default_factory=dict)
 
 
 @inspected
