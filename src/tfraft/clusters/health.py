@@ -10,6 +10,7 @@ from tfraft.node.status import NodeStatus
 from tfraft.record import record
 from tfraft.server.cluster_status import awaits_first_contact, shortages_among
 from tfraft.server.object_problems import ObjectProblem, describe_object, object_problems
+from tfraft.server.setup_problems import ServerProblem, setup_problems
 from tfraft.trace.step import Network
 
 SILENT_S = 1.0
@@ -45,6 +46,11 @@ class ClusterHealth:
     def object_problems(self) -> list[ObjectProblem]:
         """The reasons for which a deploy of replicated objects must stop or wait, starting with the most serious."""
         return object_problems(status for status in self.statuses.values() if status is not None)
+
+    @property
+    def setup_problems(self) -> list[ServerProblem]:
+        """What is wrong with the files and settings that the servers have loaded."""
+        return setup_problems(status for status in self.statuses.values() if status is not None)
 
     @property
     def voters(self) -> tuple[ServerId, ...]:
@@ -167,11 +173,12 @@ def are_connected(network: Network, one: ServerId, other: ServerId) -> bool:
 
 
 def is_healthy(health: ClusterHealth, quorum: Quorum) -> bool:
-    """Whether there is a leader that accepts writes, every voter runs, answers, and can reach the others, and no
-    replicated object has a problem."""
+    """Whether there is a leader that accepts writes, every voter runs, answers, and can reach the others, and
+    neither a replicated object nor the setup of a server has a problem."""
     all_answer = all(health.statuses.get(voter) for voter in quorum.voters)
     takes_writes = health.leader is not None and not _shortage_in(health)
-    return takes_writes and quorum.connected == quorum.voters and all_answer and not health.object_problems
+    has_problems = health.object_problems or health.setup_problems
+    return takes_writes and quorum.connected == quorum.voters and all_answer and not has_problems
 
 
 def _shortage_in(health: ClusterHealth) -> str:
@@ -185,9 +192,20 @@ def describe_health(health: ClusterHealth, quorum: Quorum) -> str:
     voters = len(quorum.voters)
     if not quorum.holds:
         return f"no quorum · {len(quorum.connected)} of {voters} voters connected, {quorum.majority} needed"
-    state = "healthy" if is_healthy(health, quorum) else "degraded" if health.leader else "no leader"
-    if health.leader and (problems := health.object_problems):
-        state = f"{describe_object(problems[0].status)} on {' '.join(problems[0].servers)}"
-    state = _shortage_in(health) or state
+    size = f"quorum {quorum.majority} of {voters}"
+    if health.leader is None:
+        return f"no leader · {size}"
+    # A wrong setup shows at the next failure, so no number of tolerated failures can be promised.
+    if problems := health.setup_problems:
+        return f"{_state_of(health, quorum)} · {size} · {problems[0].summary}"
     nodes = "1 node" if quorum.spare == 1 else f"{quorum.spare} nodes"
-    return f"{state} · quorum {quorum.majority} of {voters} · can lose {nodes}"
+    return f"{_state_of(health, quorum)} · {size} · can lose {nodes}"
+
+
+def _state_of(health: ClusterHealth, quorum: Quorum) -> str:
+    """The state of a cluster that has a leader."""
+    if shortage := _shortage_in(health):
+        return shortage
+    if problems := health.object_problems:
+        return f"{describe_object(problems[0].status)} on {' '.join(problems[0].servers)}"
+    return "healthy" if is_healthy(health, quorum) else "degraded"

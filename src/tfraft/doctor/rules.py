@@ -23,6 +23,7 @@ from tfraft.doctor.mismatches import (
 from tfraft.doctor.objects import deploy_blocked
 from tfraft.doctor.overload import overloaded
 from tfraft.doctor.quorum import down, nobody_answers, too_few_voters
+from tfraft.doctor.setup import wrong_setup
 from tfraft.doctor.slow_commands import slow_commands
 from tfraft.doctor.versions import held_back, too_old, versions
 
@@ -31,7 +32,7 @@ Rule = Callable[[Facts], Iterable[Diagnosis]]
 RULES: Final[tuple[Rule, ...]] = (
     *(nobody_answers, no_leader, too_few_voters, writes_refused, diverged, two_clusters, too_old, damaged_data),
     *(down, hanging_disk, cut_off, never_catches_up, lagging, repairing, no_member, expiring_certificates),
-    *(deploy_blocked, objects_missing, overloaded),
+    *(wrong_setup, deploy_blocked, objects_missing, overloaded),
     *(slow_disk, full_disk, slow_answers, clocks_apart, clock_behind, timeouts_apart),
     *(slow_commands, versions, held_back, comparison_overdue, removed_server, data_remarks),
 )

@@ -36,13 +36,16 @@ def read_secret(path: Path) -> bytes:
     return text
 
 
-def file_version(*paths: Path) -> tuple[tuple[int, int, int], ...]:
-    """A value that changes whenever one of `paths` is modified or deleted."""
-    versions = []
-    for path in paths:
-        try:
-            status = path.stat()
-            versions.append((status.st_ino, status.st_mtime_ns, status.st_size))
-        except OSError:
-            versions.append((0, 0, 0))
-    return tuple(versions)
+def file_version(*paths: Path) -> tuple[tuple[int, ...], ...]:
+    """A value that changes whenever one of `paths` is modified or deleted, or gets other permissions."""
+    return tuple(map(_version_of, paths))
+
+
+def _version_of(path: Path) -> tuple[int, ...]:
+    try:
+        status = path.stat()
+    except OSError:
+        return ()
+    # A copy may keep the size and the time of modification, but not the time of the change. That time is coarse.
+    times = (status.st_mtime_ns, status.st_ctime_ns)
+    return (status.st_ino, status.st_size, status.st_mode, status.st_uid, status.st_gid, *times)

@@ -8,7 +8,8 @@ the addresses that clients connect to; the certificate of a client contains neit
 
 import logging
 import ssl
-from collections.abc import Callable
+import time
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -16,7 +17,9 @@ from typing import Any, Final, TypeVar
 
 from tfraft.errors import SettingError
 from tfraft.record import record
-from tfraft.security.secret_files import file_version, read_secret
+from tfraft.security.certificate_checks import authorities_digest, expiries_of, trial_handshake
+from tfraft.security.reloading import Reloading
+from tfraft.security.secret_files import read_secret
 from tfraft.user_text import UTF16_MARKS, as_utf8
 
 T = TypeVar("T")
@@ -24,6 +27,8 @@ T = TypeVar("T")
 logger = logging.getLogger(__name__)
 
 WARN_BEFORE: Final = timedelta(days=30)
+TRIAL_INTERVAL_S: Final = 5.0
+"""How long the result of a trial handshake is kept. It changes with the time, too, when a certificate expires."""
 _HTTP2: Final = "h2"
 """gRPC clients require that the server negotiates its protocol (RFC 7301)."""
 _HTTP1: Final = "http/1.1"
@@ -48,30 +53,50 @@ class Pem:
 
 @record
 class _Contexts:
-    """The contexts made from one version of the files: for clients; for servers, by whether a certificate is required
-    from clients; and the files themselves. Without a certificate there are no server contexts."""
+    """The contexts made from one version of the files, and the files themselves. `server` and `http_server` are keyed
+    by whether clients need a certificate. They are empty if we have none."""
 
     client: ssl.SSLContext
     server: dict[bool, ssl.SSLContext]
+    http_server: dict[bool, ssl.SSLContext]
     pem: Pem
 
 
 class Tls:
-    """The current certificates in these files; clients may have none of their own.
+    """The current certificates in these files; clients may have none of their own. A server passes its `names`: its id,
+    followed by the hosts at which clients reach it.
 
-    Raises `SettingError` if they are invalid. If they become invalid later, the previous ones stay in use, and this is
-    logged."""
+    Raises `SettingError` if the files are invalid. If they become invalid later, or lose one of the names, the previous
+    ones stay in use, and this is logged."""
 
-    def __init__(self, authority: Path, certificate: Path | None = None, key: Path | None = None) -> None:
+    def __init__(
+        self, authority: Path, certificate: Path | None = None, key: Path | None = None, names: Sequence[str] = ()
+    ) -> None:
         if (certificate is None) != (key is None):
             raise SettingError("a certificate and its key must be given together")
-        self._authority, self._certificate, self._key = authority, certificate, key
-        self._files = [path for path in (authority, certificate, key) if path is not None]
-        self._file_version = file_version(*self._files)
-        self._contexts = self._load_contexts()
-        self.version = 0
-        """Changes whenever new files are loaded."""
+        self._authority = authority
+        self._certificate = certificate
+        self._key = key
+        self._names = names
+        paths = [path for path in (authority, certificate, key) if path is not None]
+        self._files = Reloading("certificates", paths, self._load_contexts)
         self._expiries: tuple[int, dict[str, datetime]] = -1, {}
+        self._trial_result = ""
+        self._next_trial_at_s = 0.0
+
+    @property
+    def version(self) -> int:
+        """Changes whenever new files are loaded."""
+        return self._files.version
+
+    @property
+    def refusal(self) -> str:
+        """Why the files were refused when they were last read; empty if they are in use."""
+        return self._files.refusal
+
+    @property
+    def _contexts(self) -> _Contexts:
+        return self._files.value
 
     # --- Contexts for connections ---
 
@@ -94,16 +119,11 @@ class Tls:
     def reloading_server(self, *, require_certificates: bool) -> ssl.SSLContext:
         """Like `server`, for an HTTP/1.1 server that gets only one context: each connection still uses the current
         certificates."""
-        verify_mode = ssl.CERT_REQUIRED if require_certificates else ssl.CERT_OPTIONAL
-        first = self._server_context(verify_mode, _HTTP1)
-        latest = {self.version: first}
+        first = self._contexts.http_server[require_certificates]
 
         def follow(connection: ssl.SSLObject, name: str | None, first: ssl.SSLContext) -> None:
             self.refresh()
-            if self.version not in latest:
-                latest.clear()
-                latest[self.version] = self._server_context(verify_mode, _HTTP1)
-            connection.context = latest[self.version]
+            connection.context = self._contexts.http_server[require_certificates]
 
         first.sni_callback = follow
         return first
@@ -112,37 +132,38 @@ class Tls:
 
     def refresh(self) -> None:
         """Load the files again if one has changed."""
-        version = file_version(*self._files)
-        if version == self._file_version:
-            return
-        self._file_version = version
-        try:
-            self._contexts = self._load_contexts()
-            self.version += 1
-            logger.info("reloaded the certificates: %s", ", ".join(map(str, self._files)))
-            if warning := self.warning():
-                logger.warning("%s", warning)
-        except SettingError as error:  # For example, while only one of the files has been replaced.
-            logger.warning("the new certificates are invalid, and the old ones remain in use: %s", error)
+        if self._files.refresh():
+            self._after_loading()
+
+    def reload(self) -> None:
+        """Load the files again in any case."""
+        if self._files.reload():
+            self._after_loading()
+
+    def _after_loading(self) -> None:
+        self._next_trial_at_s = 0.0
+        if warning := self.warning():
+            logger.warning("%s", warning)
+
+    # --- The certificates in use ---
 
     def expiries(self) -> dict[str, datetime]:
         """When the certificate in use expires ("server"), and the first of those that vouch for it ("authority")."""
         if self._expiries[0] != self.version:
-            self._expiries = self.version, _expiries_in(self._contexts.pem)
+            pem = self._contexts.pem
+            self._expiries = self.version, expiries_of(pem.certificate or b"", pem.authority)
         return self._expiries[1]
 
-    def lacks_name(self, name: str) -> bool:
-        """Whether our certificate is known not to be valid for this name."""
-        from cryptography import x509  # Slow to import.
+    def why_unusable(self) -> str:
+        """Why a server that trusts the same authorities would refuse our certificate; empty if it would not."""
+        if self._names and time.monotonic() >= self._next_trial_at_s:
+            self._next_trial_at_s = time.monotonic() + TRIAL_INTERVAL_S
+            self._trial_result = self._why_refused(self._contexts, self._names[0])
+        return self._trial_result
 
-        try:
-            own = x509.load_pem_x509_certificate(self._contexts.pem.certificate or b"")
-            names = own.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-        except x509.ExtensionNotFound:
-            return True
-        except ValueError:  # OpenSSL accepts more.
-            return False
-        return name not in names.get_values_for_type(x509.DNSName)
+    def authorities_digest(self) -> str:
+        """A digest of the authorities that we trust."""
+        return authorities_digest(self._contexts.client)
 
     def samples(self) -> list[tuple[str, dict[str, str], float]]:
         """The expiry times as metrics."""
@@ -167,18 +188,39 @@ class Tls:
 
     # --- Loading ---
 
-    def _load_contexts(self) -> _Contexts:
+    def _load_contexts(self, previous: _Contexts | None) -> _Contexts:
         client = self._load_into(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
         if self._certificate is None or self._key is None:
-            return _Contexts(client, {}, Pem(_read(self._authority), None, None))
-        server = {True: self._server_context(ssl.CERT_REQUIRED), False: self._server_context(ssl.CERT_OPTIONAL)}
-        return _Contexts(
-            client, server, Pem(_read(self._authority), _read(self._certificate), as_utf8(read_secret(self._key)))
-        )
+            return _Contexts(client, {}, {}, Pem(_read(self._authority), None, None))
+        server = {required: self._server_context(required, _HTTP2) for required in (True, False)}
+        http_server = {required: self._server_context(required, _HTTP1) for required in (True, False)}
+        pem = Pem(_read(self._authority), _read(self._certificate), as_utf8(read_secret(self._key)))
+        contexts = _Contexts(client, server, http_server, pem)
+        if previous is not None:
+            self._refuse_lost_names(previous, contexts)
+        return contexts
 
-    def _server_context(self, verify_mode: ssl.VerifyMode, protocol: str = _HTTP2) -> ssl.SSLContext:
+    def _refuse_lost_names(self, previous: _Contexts, new: _Contexts) -> None:
+        """Raise `SettingError` if a connection that works with the previous files would fail with the new ones."""
+        for name in self._names:
+            reason = self._why_refused(new, name)
+            if reason and not self._why_refused(previous, name):
+                raise SettingError(reason)
+
+    def _why_refused(self, contexts: _Contexts, name: str) -> str:
+        """Why a connection to this server under `name` would fail; empty if it would work."""
+        is_id = name == self._names[0]
+        # Servers also present their certificates when they connect to each other.
+        reason = trial_handshake(contexts.client, contexts.server[is_id], name)
+        if not reason:
+            return ""
+        if "mismatch" in reason:
+            return f"{self._certificate} is not valid for the {'id' if is_id else 'host'} {name}"
+        return f"{self._certificate} cannot be verified with {self._authority}: {reason}"
+
+    def _server_context(self, require_certificates: bool, protocol: str) -> ssl.SSLContext:
         context = self._load_into(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER))
-        context.verify_mode = verify_mode
+        context.verify_mode = ssl.CERT_REQUIRED if require_certificates else ssl.CERT_OPTIONAL
         # No session resumption: the client must present its certificate again, since that may have expired or be
         # distrusted.
         context.num_tickets = 0
@@ -211,34 +253,6 @@ def server_ids_of(connection: Any) -> frozenset[str]:
     """The DNS names in the SAN of the peer's certificate, which has been verified."""
     certificate: dict[str, Any] = (connection and connection.getpeercert()) or {}
     return frozenset(name for kind, name in certificate.get("subjectAltName", ()) if kind == "DNS")
-
-
-def _expiries_in(pem: Pem) -> dict[str, datetime]:
-    """See `Tls.expiries`. Other authorities in the files do not count, nor does one that was renewed."""
-    from cryptography import x509  # Slow to import.
-    from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
-
-    def certificates_in(data: bytes) -> list[x509.Certificate]:
-        try:
-            return x509.load_pem_x509_certificates(data)
-        except ValueError:  # OpenSSL accepts more.
-            return []
-
-    def has_signed(issuer: x509.Certificate, certificate: x509.Certificate) -> bool:
-        with suppress(ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
-            certificate.verify_directly_issued_by(issuer)
-            return True
-        return False
-
-    own = certificates_in(pem.certificate or b"")
-    chain, others = own[:1], own[1:] + certificates_in(pem.authority)
-    while chain and chain[-1].issuer != chain[-1].subject:
-        issuers = [one for one in others if one not in chain and has_signed(one, chain[-1])]
-        if not issuers:
-            break
-        chain.append(max(issuers, key=lambda one: one.not_valid_after_utc))
-    parts = {"server": chain[:1], "authority": chain[1:]}
-    return {kind: min(one.not_valid_after_utc for one in part) for kind, part in parts.items() if part}
 
 
 def _read(path: Path) -> bytes:

@@ -16,7 +16,6 @@ import asyncio
 import hashlib
 import hmac
 import json
-import logging
 import re
 import secrets
 import time
@@ -34,10 +33,9 @@ from tfraft.record import inspected, record
 from tfraft.security.login_delays import LoginQueues
 from tfraft.security.passwords import HASHED_PATTERN, matches, unmatchable_hash
 from tfraft.security.rank import ROLES, Rank
-from tfraft.security.secret_files import file_version, read_secret
+from tfraft.security.reloading import Reloading
+from tfraft.security.secret_files import read_secret
 from tfraft.user_text import text_of
-
-logger = logging.getLogger(__name__)
 
 NAME_PATTERN: Final = r"[A-Za-z0-9_][A-Za-z0-9_.@-]{0,62}"
 NAME_RULE: Final = "1 to 63 characters of A-Z, a-z, 0-9 and _.@-, starting with a letter, a digit or _"
@@ -112,10 +110,8 @@ class Users:
     If it becomes unreadable later, the users stay the same, and the error is logged."""
 
     def __init__(self, path: Path) -> None:
-        self._path = path
-        self._file_version = file_version(path)
-        self._by_name = read_users(path)
-        self._reloads = 0
+        self._file: Reloading[dict[str, User]] = Reloading("users", [path], lambda previous: read_users(path))
+        self._digest = -1, ""
         self._refresh_at_s = time.monotonic() + REFRESH_INTERVAL_S
         self._queues = LoginQueues[User]()
         self._check_lock = asyncio.Lock()
@@ -128,6 +124,18 @@ class Users:
         """The names of all users, sorted."""
         return sorted(self._current())
 
+    @property
+    def refusal(self) -> str:
+        """Why the file was refused when it was last read; empty if it is in use."""
+        return self._file.refusal
+
+    def digest(self) -> str:
+        """A digest of the users in use. It cannot confirm a guessed password, because it depends on secret salts."""
+        if self._digest[0] != self._file.version:
+            users = sorted(self._file.value.values(), key=lambda user: user.name)
+            self._digest = self._file.version, hashlib.sha256(write_users(users)).hexdigest()
+        return self._digest[1]
+
     def is_current(self, user: User) -> bool:
         """Whether a user who has logged in still exists, with the same role and the password of that login."""
         now = self._current().get(user.name)
@@ -138,7 +146,7 @@ class Users:
 
         This is no coroutine, because a guess must be in its queue before the next one is compared with the cache."""
         self._current()  # A password that was wrong may be correct in a new file.
-        queue, fingerprint, version = self._queues.of(address), self._fingerprint(name, password), self._reloads
+        queue, fingerprint, version = self._queues.of(address), self._fingerprint(name, password), self._file.version
         result: asyncio.Future[User | None] = asyncio.get_running_loop().create_future()
         if queue.is_wrong(fingerprint, version):
             result.set_result(None)
@@ -162,16 +170,11 @@ class Users:
     def refresh(self) -> None:
         """Read the file again if it has changed."""
         self._refresh_at_s = time.monotonic() + REFRESH_INTERVAL_S
-        version = file_version(self._path)
-        if version == self._file_version:
-            return
-        self._file_version = version
-        try:
-            self._by_name = read_users(self._path)
-            self._reloads += 1
-            logger.info("reloaded the users from %s", self._path)
-        except SettingError as error:
-            logger.error("the new users are invalid, and the old ones remain in use: %s", error)
+        self._file.refresh()
+
+    def reload(self) -> None:
+        """Read the file again in any case."""
+        self._file.reload()
 
     async def _check(self, name: str, password: bytes, fingerprint: bytes) -> User | None:
         if user := self._cached(name, fingerprint):
@@ -190,7 +193,7 @@ class Users:
         """The user, if this password was correct before; takes microseconds."""
         for password_hash in self._hashes_of(name):
             if hmac.compare_digest(self._verified.get((name, password_hash), b""), fingerprint):
-                return User(name, self._by_name[name].rank, password_hash)
+                return User(name, self._file.value[name].rank, password_hash)
         return None
 
     def _hashes_of(self, name: str) -> tuple[str, ...]:
@@ -200,7 +203,7 @@ class Users:
     def _current(self) -> dict[str, User]:
         if time.monotonic() >= self._refresh_at_s:
             self.refresh()
-        return self._by_name
+        return self._file.value
 
     def _fingerprint(self, name: str, password: bytes) -> bytes:
         return hmac.digest(self._key, ascii(name).encode() + password, hashlib.sha256)

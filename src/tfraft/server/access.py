@@ -12,6 +12,7 @@ from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.record import record
 from tfraft.security.tls import Tls
 from tfraft.security.users import Users
+from tfraft.server.addresses import host_of
 from tfraft.server.settings import ServeSettings
 
 logger = logging.getLogger(__name__)
@@ -35,7 +36,7 @@ class Guards:
         """The guards for these settings. Raises `SettingError` if one of the files cannot be used."""
         tls = None
         if settings.tls_ca and settings.tls_cert and settings.tls_key:
-            tls = Tls(Path(settings.tls_ca), Path(settings.tls_cert), Path(settings.tls_key))
+            tls = Tls(Path(settings.tls_ca), Path(settings.tls_cert), Path(settings.tls_key), _names_of(settings))
         users = None if settings.users is None else Users(Path(settings.users))
         guard = Guard(tls, users, settings.client_certificates)
         redis = guard if settings.resp_tls else replace(guard, tls=None)
@@ -48,12 +49,12 @@ class Guards:
         tls = self.servers.tls
         return None if tls is None else tls.reloading_server(require_certificates=False)
 
-    def refresh(self) -> None:
-        """Reload users and certificates if they have changed."""
+    def reload(self) -> None:
+        """Read the users and certificates again."""
         if self.servers.tls is not None:
-            self.servers.tls.refresh()
+            self.servers.tls.reload()
         if self.servers.users is not None:
-            self.servers.users.refresh()
+            self.servers.users.reload()
 
     async def warn(self) -> None:
         """Log warnings about expiring certificates and insecure settings, as long as the server runs."""
@@ -62,13 +63,20 @@ class Guards:
                 "there are users, but no certificates: anyone who can connect to the port for servers can act as "
                 "a server   (--tls-cert, --tls-key, --tls-ca)"
             )
-        if self.servers.tls is not None and self.servers.tls.lacks_name(own := self.credentials.server_id):
-            text = "the certificate is not valid for the id %s, so other servers refuse this one   (tf-raft cert %s)"
-            logger.warning(text, own, own)
+        if self.servers.tls is not None and (reason := self.servers.tls.why_unusable()):
+            logger.warning(
+                "%s, so other servers refuse this one   (tf-raft cert %s)", reason, self.credentials.server_id
+            )
         while self.servers.tls is not None:
             if warning := self.servers.tls.warning():
                 logger.warning("%s", warning)
             await asyncio.sleep(EXPIRY_CHECK_INTERVAL_S)
+
+
+def _names_of(settings: ServeSettings) -> list[str]:
+    """The names under which others connect to this server, starting with its id."""
+    addresses = filter(None, (settings.address, settings.resp_advertise))
+    return [settings.id, *map(host_of, addresses)]
 
 
 NO_GUARDS: Final = Guards()

@@ -43,10 +43,9 @@ def read_settings(
     `config` is the settings file, by default the one in TFRAFT_CONFIG, if any. Variables for which
     `is_of_other_command` is true are ignored. Raises SettingError, which names the source, for an unknown setting, an
     invalid value, or a missing required setting."""
-    config = config or environ.get(CONFIG_VARIABLE)
     values: Values = {}
-    if config:
-        values |= from_file(Path(with_home(config)))
+    if path := config_path(config, environ):
+        values |= from_file(path)
     values |= from_environment(environ, is_of_other_command)
     values |= from_options(options)
     for setting in SETTINGS.values():
@@ -56,6 +55,12 @@ def read_settings(
                 f"{setting.key} in the file of --config"
             )
     return ServeSettings(**values)  # type: ignore[arg-type]  # Each has been converted to the type of its field.
+
+
+def config_path(config: str | None, environ: Mapping[str, str]) -> Path | None:
+    """The settings file: `config`, or else the one in TFRAFT_CONFIG, if any."""
+    name = config or environ.get(CONFIG_VARIABLE)
+    return Path(with_home(name)) if name else None
 
 
 def from_file(path: Path) -> Values:

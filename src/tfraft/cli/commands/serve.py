@@ -3,9 +3,10 @@
 import logging
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from inspect import Parameter, Signature
+from pathlib import Path
 from typing import Annotated, cast
 
 import typer
@@ -14,7 +15,7 @@ from typer.core import TyperGroup
 from tfraft.cli.exit_codes import ExitCode, exit_code_of_server
 from tfraft.errors import TfRaftError
 from tfraft.server.logs import log_to
-from tfraft.server.setting_sources import read_settings
+from tfraft.server.setting_sources import config_path, read_settings
 from tfraft.server.settings import SETTINGS, ServeSettings, Setting
 
 logger = logging.getLogger(__name__)
@@ -40,7 +41,8 @@ Exit codes:
 
 def command(context: typer.Context, config: str | None, **options: object) -> int:
     """It logs to standard error, as text on a terminal and otherwise as JSON."""
-    return serve(settings_of(context, config, options))
+    read = partial(settings_of, context, config, options)
+    return serve(read(), config_path(config, os.environ), read)
 
 
 def settings_of(context: typer.Context, config: str | None, options: Mapping[str, object]) -> ServeSettings:
@@ -77,20 +79,27 @@ command.__signature__ = Signature(  # type: ignore[attr-defined]
 )
 
 
-def serve(settings: ServeSettings) -> ExitCode:
-    """Run one node until it stops. Logs to standard error; the last line says why it stopped."""
+def serve(
+    settings: ServeSettings, config: Path | None = None, read_again: Callable[[], ServeSettings] | None = None
+) -> ExitCode:
+    """Run one node until it stops. Logs to standard error; the last line says why it stopped.
+
+    The node calls `read_again` when its settings file `config` changes."""
     # Imported only here: gRPC takes long to load, and errors in settings should be reported at once.
     from tfraft.dashboard.of_server import run_dashboard_and_trace
     from tfraft.server.event_loop import run
     from tfraft.server.serve import serve as serve_until_end
+    from tfraft.server.settings_file import SettingsFile
 
+    # A pipe, as in `--config <(…)`, can be read only once.
+    file = SettingsFile(config, read_again) if config and read_again and config.is_file() else None
     # All files that the server creates are private to its user.
     os.umask(0o077)
     # Standard error may be closed.
     stream = sys.stderr or open(os.devnull, "w")  # noqa: SIM115 -- it is open to the end
     log_to(stream, settings.log_format, settings.log_level, server_id=settings.id)
     try:
-        run(serve_until_end(settings, partial(run_dashboard_and_trace, settings)))
+        run(serve_until_end(settings, partial(run_dashboard_and_trace, settings), file))
     except TfRaftError as error:
         logger.error("%s", error)
         return exit_code_of_server(error)

@@ -67,7 +67,8 @@ def _exit_code_of_status(now: health.ClusterHealth) -> ExitCode:
     problems = now.object_problems
     if not all(problem.is_temporary for problem in problems):
         return ExitCode.DATA_REFUSED
-    if not (now.leader and health.quorum_in(now).holds):
+    is_split = any(found.problem.kind == "two-clusters" for found in now.setup_problems)
+    if is_split or not (now.leader and health.quorum_in(now).holds):
         return ExitCode.UNHEALTHY
     is_migrating = any(problem.status.condition != ObjectCondition.UNKNOWN for problem in problems)
     return ExitCode.TRY_AGAIN if is_migrating else ExitCode.OK

@@ -13,6 +13,7 @@ from tfraft.node.status import NodeStatus, PeerStatus
 from tfraft.server.addresses import host_of, is_loopback, port_of
 from tfraft.server.cluster_status import cluster_version_of, describe_version, shortage_of
 from tfraft.server.object_problems import describe_object
+from tfraft.server.setup_problems import servers_by_problem
 
 _COLUMNS = ("node", "role", "term", "log", "commit", "applied", "match", "health")
 _CHANGES_WITHIN_S = 600.0
@@ -36,6 +37,8 @@ async def status(context: Context, args: list[str]) -> None:
     for problem in now.object_problems:
         if problem.status.reason:
             context.output.say(f"{' '.join(problem.servers)}: {problem.status.reason}")
+    for setup_problem, servers in servers_by_problem(now.setup_problems).items():
+        context.output.say(f"{' '.join(servers)}: {setup_problem.why}")
 
 
 async def _after_entries_in_flight(cluster: Cluster) -> tuple[ClusterHealth, int]:
@@ -102,17 +105,19 @@ def _rows(now: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
         match = status.last_index if is_leader else peers[server_id].match_index if server_id in peers else None
         numbers = (status.current_term, status.last_index, status.commit_index, status.last_applied, match)
         health = _health(status, leader, peers.get(server_id), goal_index)
-        health = _with_objects(health, status, now)
+        health = _with_problems(health, status, now)
         if server_id not in now.voters:
             is_learner = leader is not None and server_id in leader.learners
             health = f"{'learner' if is_learner else 'no vote'}, {health}"
         yield TableRow((server_id, status.role, *numbers, health), "leader" if is_leader else "")
 
 
-def _with_objects(health: str, status: NodeStatus, now: ClusterHealth) -> str:
-    """The `health` of a node, followed by its objects that are not ready. It is not `ok` if one is a problem."""
-    parts = [text for text in map(describe_object, status.objects) if text]
-    has_problem = any(status.server_id in problem.servers for problem in now.object_problems)
+def _with_problems(health: str, status: NodeStatus, now: ClusterHealth) -> str:
+    """The `health` of a node, followed by the problems of its setup and its objects that are not ready."""
+    summaries = [found.problem.summary for found in now.setup_problems if found.server_id == status.server_id]
+    parts = list(dict.fromkeys(summaries))
+    has_problem = bool(parts) or any(status.server_id in problem.servers for problem in now.object_problems)
+    parts += filter(None, map(describe_object, status.objects))
     if not (has_problem and health.startswith("ok")):
         parts.insert(0, health)
     return ", ".join(parts)

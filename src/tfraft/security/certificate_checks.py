@@ -1,0 +1,74 @@
+"""What the certificates of a server are good for: whether others accept them, and when they expire."""
+
+import hashlib
+import ssl
+from contextlib import suppress
+from datetime import datetime
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from cryptography import x509
+
+_HANDSHAKE_STEPS: Final = 4
+"""Each side sends at most twice, in TLS 1.2 and 1.3."""
+
+
+def trial_handshake(client: ssl.SSLContext, server: ssl.SSLContext, name: str) -> str:
+    """Why `client` cannot connect to `server` under this name; empty if it can. The handshake runs in memory."""
+    to_client = ssl.MemoryBIO()
+    to_server = ssl.MemoryBIO()
+    try:
+        sides = (
+            client.wrap_bio(to_client, to_server, server_hostname=name),
+            server.wrap_bio(to_server, to_client, server_side=True),
+        )
+        for _ in range(_HANDSHAKE_STEPS):
+            for side in sides:
+                with suppress(ssl.SSLWantReadError):
+                    side.do_handshake()
+    except ssl.SSLCertVerificationError as error:
+        return error.verify_message.rstrip(".")
+    except (ssl.SSLError, ValueError) as error:  # ValueError: TLS does not allow this name.
+        return str(error)
+    return ""
+
+
+def authorities_digest(context: ssl.SSLContext) -> str:
+    """A digest of the authorities that `context` trusts, independent of their order and of the layout of the file."""
+    certificates = sorted(set(context.get_ca_certs(binary_form=True)))
+    return hashlib.sha256(b"".join(certificates)).hexdigest()
+
+
+def expiries_of(certificate_pem: bytes, authority_pem: bytes) -> dict[str, datetime]:
+    """When a certificate expires ("server"), and the first of those that vouch for it ("authority").
+
+    Other authorities in the files do not count, nor does one that was renewed."""
+    own = _certificates_in(certificate_pem)
+    chain = own[:1]
+    others = own[1:] + _certificates_in(authority_pem)
+    while chain and chain[-1].issuer != chain[-1].subject:
+        issuers = [one for one in others if one not in chain and _has_signed(one, chain[-1])]
+        if not issuers:
+            break
+        chain.append(max(issuers, key=lambda one: one.not_valid_after_utc))
+    parts = {"server": chain[:1], "authority": chain[1:]}
+    return {kind: min(one.not_valid_after_utc for one in part) for kind, part in parts.items() if part}
+
+
+def _certificates_in(pem: bytes) -> "list[x509.Certificate]":
+    from cryptography import x509  # Slow to import.
+
+    try:
+        return x509.load_pem_x509_certificates(pem)
+    except ValueError:  # OpenSSL accepts more.
+        return []
+
+
+def _has_signed(issuer: "x509.Certificate", certificate: "x509.Certificate") -> bool:
+    from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
+
+    try:
+        certificate.verify_directly_issued_by(issuer)
+    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
+        return False
+    return True
