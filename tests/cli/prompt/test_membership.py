@@ -9,10 +9,24 @@ from tfraft.core.requests import Answer, AnswerStatus, UpdateServer
 
 def test_add_explains_an_even_number_of_voters(shell: Shell) -> None:
     assert shell.type("ADD") == (
-        "n4 added: it has caught up and is now a voter (§4.2.1). 4 voters, quorum 3: this tolerates no more "
-        "failures than 3."
+        "n4 added: it has caught up and is now a voter (§4.2.1). 4 voters, quorum 3: the cluster tolerates 1 failure, "
+        "as it would with 3 voters."
     )
     assert shell.type("ADD n9").endswith("5 voters, quorum 3.")
+
+
+@pytest.mark.parametrize(
+    ("count", "ending"),
+    [
+        (1, "the only voter, by joint consensus (§4.3). 1 voter, quorum 1: the cluster tolerates no failure."),
+        (2, "2 voters, quorum 2: the cluster tolerates no failure."),
+        (3, "3 voters, quorum 2."),
+        (6, "6 voters, quorum 4: the cluster tolerates 2 failures, as it would with 5 voters."),
+    ],
+)
+def test_a_change_says_how_many_failures_are_tolerated(shell, count, ending):
+    voters = ",".join(f"n{number + 1}" for number in range(count))
+    assert shell.type(f"CHANGE {voters}").endswith(ending)
 
 
 def test_removing_the_leader_shows_the_election(shell: Shell) -> None:

@@ -38,7 +38,8 @@ async def change(context: Context, args: list[str]) -> None:
     answer = await context.cluster.change(voters, context.timeout_s)
     raise_unless_ok(answer, "the voters were not changed")
     quorum = await health.quorum_of(context.cluster)
-    context.output.say(f"{' '.join(quorum.voters)} are now the voters, by joint consensus (§4.3). {_voters(quorum)}")
+    now = "is now the only voter" if len(quorum.voters) == 1 else "are now the voters"
+    context.output.say(f"{' '.join(quorum.voters)} {now}, by joint consensus (§4.3). {_voters(quorum)}")
 
 
 async def update(context: Context, args: list[str]) -> None:
@@ -66,9 +67,17 @@ async def remove(context: Context, args: list[str]) -> None:
 
 
 def _voters(quorum: Quorum) -> str:
+    """The size of the cluster, with a remark if it tolerates fewer failures than one might expect."""
     count = len(quorum.voters)
-    text = f"{count} voters, quorum {quorum.majority}"
-    return f"{text}." if count % 2 else f"{text}: this tolerates no more failures than {count - 1}."
+    tolerated = count - quorum.majority
+    voters = "1 voter" if count == 1 else f"{count} voters"
+    size = f"{voters}, quorum {quorum.majority}"
+    if tolerated <= 0:
+        return f"{size}: the cluster tolerates no failure."
+    if count % 2:
+        return f"{size}."
+    failures = "1 failure" if tolerated == 1 else f"{tolerated} failures"
+    return f"{size}: the cluster tolerates {failures}, as it would with {count - 1} voters."
 
 
 async def transfer(context: Context, args: list[str]) -> None:
