@@ -108,6 +108,11 @@ def hosts_in(certificate: bytes) -> list[str] | None:
     return [str(name.value) for name in names if isinstance(name, x509.DNSName | x509.IPAddress)]
 
 
+def expiry_of(certificate: bytes) -> datetime:
+    """When a certificate in PEM expires, in UTC."""
+    return x509.load_pem_x509_certificate(certificate).not_valid_after_utc
+
+
 def _certificate_builder(
     name: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateKey, days: int, now: datetime | None
 ) -> x509.CertificateBuilder:

@@ -14,7 +14,7 @@ from tests.cli.test_main import restored_logging
 from tests.support.people import cheap
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
-from tfraft.security.authority import hosts_in
+from tfraft.security.authority import expiry_of, hosts_in
 from tfraft.security.passwords import matches
 from tfraft.security.tls import Tls
 from tfraft.security.users import read_users
@@ -43,7 +43,10 @@ def test_users_are_added_changed_listed_and_removed(capsys: Captured, monkeypatc
     for line, role in ((b"one\nmore\n", "read"), (b"two\r\n", "admin")):
         type_in(monkeypatch, line)
         assert main(["user", "add", "ada", "--role", role]) == 0
-    assert capsys.readouterr().out == "ada may read: users.toml\nada may admin: users.toml\n"
+    assert capsys.readouterr().out.splitlines() == [
+        "ada was added to users.toml with the role read",
+        "ada now has the role admin and only the new password in users.toml",
+    ]
     path = Path("users.toml")
     assert matches(b"two", read_users(path)["ada"].password_hash)
     assert path.stat().st_mode & 0o777 == 0o600
@@ -115,8 +118,6 @@ def test_invalid_users_and_certificates_are_refused_in_one_line(
 def test_created_certificates_can_be_used(capsys: Captured) -> None:
     assert main(["cert", "n1", "n2", "--host", "10.0.0.1, n1.example"]) == 0
     assert main(["cert", "--client", "ada", "--days", "9"]) == 0
-    files = [f"certs/{name}.{kind}" for name in ("n1", "n2", "ada") for kind in ("crt", "key")]
-    assert capsys.readouterr().out.split() == files
     for name in ("n1", "n2", "ada"):
         assert Tls(Path("certs/ca.crt"), Path(f"certs/{name}.crt"), Path(f"certs/{name}.key")).version == 0
     assert all(path.stat().st_mode & 0o777 == 0o600 for path in Path("certs").iterdir())
@@ -154,7 +155,7 @@ def test_a_password_is_typed_twice_and_not_shown(tmp_path: Path) -> None:
         for question in ("new password of ada: ", "repeat the password: "):
             typing.expect(question)
             typing.sendline("hunter2")
-        typing.expect("ada may read: users.toml")
+        typing.expect("ada was added to users.toml")
     assert matches(b"hunter2", read_users(tmp_path / "users.toml")["ada"].password_hash)
 
 
@@ -172,3 +173,42 @@ def test_a_renewed_certificate_keeps_its_kind_and_hosts_unless_others_are_given(
     assert main(["cert", "a", *again.split()]) == 0
     after = Path("certs/a.crt").read_bytes()
     assert (after != before, hosts_in(after)) == (True, hosts)
+
+
+def test_cert_prints_the_hosts_and_the_expiry_of_each_certificate(capsys):
+    assert main(["cert", "n1", "--host", "10.0.0.1"]) == 0
+    assert main(["cert", "--client", "ada", "--days", "9"]) == 0
+    n1, ca, ada = (expiry_of(Path(f"certs/{name}.crt").read_bytes()).date() for name in ("n1", "ca", "ada"))
+    assert capsys.readouterr() == (
+        f"certs/n1.crt  certs/n1.key  expires on {n1}, for the hosts n1, localhost, 127.0.0.1, ::1, 10.0.0.1\n"
+        f"certs/ca.crt  certs/ca.key  expires on {ca}, a new authority\n"
+        f"certs/ada.crt  certs/ada.key  expires on {ada}, for a client\n",
+        "",
+    )
+
+
+@pytest.mark.parametrize("missing", ["ca.key", "ca.crt"])
+def test_cert_asks_for_a_missing_file_of_the_authority_and_changes_nothing(missing, capsys):
+    assert main(["cert", "n1"]) == 0
+    Path("certs", missing).unlink()
+    before = {path: path.read_bytes() for path in Path("certs").iterdir()}
+    assert main(["cert", "n1"]) == ExitCode.USAGE
+    assert f"certs/{missing} is missing: copy it back" in capsys.readouterr().err
+    assert {path: path.read_bytes() for path in Path("certs").iterdir()} == before
+
+
+@pytest.mark.parametrize(
+    ("missing", "options", "warning"),
+    [
+        (["n1.crt"], [], "warning: there was no certificate in certs/n1.crt to take the hosts from"),
+        (["n1.crt"], ["--host", "10.0.0.1"], ""),
+        (["ca.crt", "ca.key"], [], "warning: certs had certificates but no authority"),
+        ([], [], ""),
+    ],
+)
+def test_cert_warns_if_a_renewal_lacks_an_old_file(missing, options, warning, capsys):
+    assert main(["cert", "n1", "--host", "10.0.0.1"]) == 0
+    for name in missing:
+        Path("certs", name).unlink()
+    assert main(["cert", "n1", *options]) == 0
+    assert capsys.readouterr().err.partition(",")[0] == warning

@@ -6,9 +6,11 @@ from typing import Annotated
 
 import typer
 
-from tfraft.cli.output.results import print_result
+from tfraft.cli.output.results import print_line
 from tfraft.errors import SettingError
-from tfraft.server.certificate_files import CertificateFiles
+from tfraft.server.certificate_files import CertificateFiles, WrittenCertificate
+from tfraft.terminal.escapes import safe
+from tfraft.terminal.streams import print_to_stderr
 from tfraft.user_text import items_in
 
 EPILOG = """
@@ -22,7 +24,7 @@ Examples:
 \b
 The first call also creates the certificate authority, ca.crt and ca.key. With ca.key anyone can create a valid server,
 so keep it away from the servers. A repeated call for the same name renews the certificate, and keeps its hosts
-unless --host gives others. Running servers load it.
+unless --host gives others. That needs ca.key again, and the old certificate. Running servers load the new one.
 """
 
 
@@ -42,6 +44,16 @@ def command(
         raise SettingError("--host is only for servers, not for clients")
     files = CertificateFiles(Path(directory), days)
     create = files.client if client else partial(files.server, hosts=hosts) if hosts else files.renew
-    made = [create(name) for name in names]
-    print_result({}, [f"{pair[0]}  {pair[1]}" for pair in made], as_json=False)
+    for name in names:
+        written = create(name)
+        purpose = "for a client" if written.hosts is None else f"for the hosts {', '.join(written.hosts)}"
+        _print_certificate(written, purpose)
+    if files.new_authority is not None:
+        _print_certificate(files.new_authority, "a new authority")
+    for warning in files.warnings:
+        print_to_stderr(safe(f"warning: {warning}"))
     return 0
+
+
+def _print_certificate(written: WrittenCertificate, purpose: str) -> None:
+    print_line(f"{written.certificate}  {written.key}  expires on {written.expires_at.date()}, {purpose}")

@@ -63,8 +63,12 @@ def add_command(
     users_in(Path(users))  # Report an unusable file before asking for the password.
     user = User(name, ROLES[role], hash_password(new_password(name)))  # Not under the lock: typing may take long.
     with edit_users(Path(users)) as all_users:
+        is_new = name not in all_users
         all_users[name] = user
-    print_line(f"{name} may {role}: {users}")
+    if is_new:
+        print_line(f"{name} was added to {users} with the role {role}")
+    else:
+        print_line(f"{name} now has the role {role} and only the new password in {users}")
     return 0
 
 
@@ -78,7 +82,7 @@ def add_password_command(name: Name, users: File = _USERS) -> int:
         if matches(password, user.password_hash):
             raise SettingError(f"{name} already has this password; nothing was changed")
         all_users[name] = replace(user, new_password_hash=hash_password(password))
-    print_line(f"{name} has two passwords: {users}")
+    print_line(f"{name} now has two passwords in {users}")
     return 0
 
 
@@ -96,7 +100,7 @@ def remove_password_command(
                 f"{name} has only one password; nothing was changed   (tf-raft user add-password {name})"
             )
         all_users[name] = User(name, user.rank, user.password_hash if new else user.new_password_hash)
-    print_line(f"{name} has only the {'old' if new else 'new'} password: {users}")
+    print_line(f"{name} now has only the {'old' if new else 'new'} password in {users}")
     return 0
 
 
