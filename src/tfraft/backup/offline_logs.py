@@ -137,7 +137,7 @@ def _finding_of_log(server_id: ServerId, report: LogReport) -> LogFinding:
         remarks.append(
             f"the last save, in {segment_name(torn.segment.number)} from byte {torn.offset} on, is incomplete. "
             "This is normal after a crash. "
-            "It was never acknowledged, and the next start removes it"
+            f"The next start cuts it off, and keeps the entries up to {report.last_index}"
         )
     if report.repair_note is not None:
         remarks.append(

@@ -36,7 +36,8 @@ _REPAIR: Final = "its log was damaged and set aside, and has not recovered the m
 class Remains:
     """What is left at one server. `known_committed` is the highest index that is known to be committed.
 
-    `damage` is the position of any damage in the log: only the entries before it are left."""
+    `damage` is the position of any damage in the log: only the entries before it are left. `torn` is that
+    of an incomplete last record."""
 
     cluster_id: str
     server_id: ServerId
@@ -45,6 +46,7 @@ class Remains:
     last_index: int
     configuration: Configuration
     damage: str = ""
+    torn: str = ""
 
     @property
     def address(self) -> str:
@@ -140,6 +142,7 @@ class Recovery:
             last_index,
             configuration,
             "" if report.damage is None else f"byte {report.damage.offset} of {Path(report.damage.segment).name}",
+            "" if report.torn is None else report.torn.place,
         )
 
     def _last_of_log(self, report: LogReport) -> tuple[Configuration, int]:

@@ -50,9 +50,16 @@ def test_torn_end_is_removed_with_a_copy_and_a_remark() -> None:
     saved, kept, remark = after_recovery(files)
     assert (saved, kept) == (WITHOUT_LAST, torn)
     assert remark == (
-        f"{SECOND}: the save at byte {LAST.start} is incomplete, which is normal after a crash, and was never "
-        f"acknowledged: it was moved to 0000000002.wal.torn-{LAST.start}"
+        f"{SECOND}: cutting off {len(torn)} bytes at byte {LAST.start}; the last index kept is "
+        f"{WITHOUT_LAST.base.index + len(WITHOUT_LAST.entries)}, and 0000000002.wal.torn-{LAST.start} has a copy. "
+        "The last record was incomplete, which is normal after a crash. If the disk has lost a part of it instead, it "
+        "may have been acknowledged"
     )
+
+
+def test_cut_is_logged_once_as_a_warning(caplog: pytest.LogCaptureFixture) -> None:
+    _, _, remark = after_recovery(with_zeros(SECOND, LAST.start + 700, LAST.end))
+    assert [(one.levelname, one.message) for one in caplog.records] == [("WARNING", remark)]
 
 
 def test_copy_of_a_torn_end_is_kept_when_the_same_position_is_torn_again() -> None:

@@ -72,6 +72,19 @@ def test_removed_part_of_a_damaged_log_is_kept_in_separate_files(tmp_path: Path)
     assert (tmp_path / "damaged-1" / SECOND.name).read_bytes() == FILES[SECOND]
 
 
+def test_each_removed_part_of_a_damaged_log_is_logged(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    place = PLACES[2]
+    written(tmp_path, flipped(place.path, place.start, 1))
+    truncate_at_damage(tmp_path, LogFiles())
+    size = (tmp_path / f"{FIRST.name}.torn-{place.start}").stat().st_size
+    kept = f"the last index kept is {len(state_after(SAVES[:2]).entries)}"
+    cut = caplog.messages[0]
+    assert cut.startswith(f"{tmp_path / FIRST.name}: cutting off {size} bytes at byte {place.start}; {kept},")
+    assert any(
+        line.startswith(f"{tmp_path / SECOND.name}: moving it to damaged-1; {kept}.") for line in caplog.messages
+    )
+
+
 def test_cutting_an_intact_log_changes_nothing(tmp_path: Path) -> None:
     written(tmp_path, FILES)
     truncate_at_damage(tmp_path, LogFiles())

@@ -36,7 +36,7 @@ class LogReport:
     base: Base
     last_index: int
     torn: Torn | None
-    """An unacknowledged save that a crash interrupted. This is normal, and the next start will cut it off."""
+    """An incomplete last save. This is normal after a crash, and the next start will cut it off."""
     damage: CorruptLog | None
     """The first damage, by segment, offset and index."""
     snapshot: Snapshot | None

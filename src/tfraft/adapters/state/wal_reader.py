@@ -63,6 +63,11 @@ class Torn:
     offset: int
     end: int
 
+    @property
+    def place(self) -> str:
+        """The size and the position, for messages."""
+        return f"{self.end - self.offset} bytes at byte {self.offset} of {segment_name(self.segment.number)}"
+
 
 @record
 class LogEnd:

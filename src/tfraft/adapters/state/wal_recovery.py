@@ -7,6 +7,7 @@ written again, because after a failed sync the system considers the page clean.
 
 from functools import partial
 from pathlib import Path
+from typing import Final
 
 from tfraft.adapters.state.files import as_data_error, replace_file
 from tfraft.adapters.state.metadata import Metadata, decode
@@ -27,6 +28,11 @@ from tfraft.adapters.state.wal_reader import LogEnd, LogReader, Torn
 from tfraft.adapters.state.wal_writer import LogWriter, segment_size
 from tfraft.core.effects import Saved
 from tfraft.record import record
+
+_TORN: Final = (
+    "The last record was incomplete, which is normal after a crash. If the disk has lost a part of it instead, it may "
+    "have been acknowledged"
+)
 
 
 @record
@@ -78,8 +84,10 @@ def open_log(files: LogFiles, directory: Path, metadata: Metadata, largest_segme
         replay.apply(logged.save)
     end = reader.end
     with as_data_error(directory, "written"):
-        remark = "" if reader.torn is None else cut_off(files, directory, reader.torn)
-        if reader.torn is None and end.last_size:
+        remark = ""
+        if reader.torn is not None:
+            remark = cut_off(files, directory, reader.torn, end.last_index, _TORN)
+        elif end.last_size:
             _rewrite_last_record(files, directory, end)
         _remove_leftovers(files, directory, metadata)
         writer = LogWriter(files, directory, metadata, end, reader.ends, largest_segment)
@@ -87,25 +95,28 @@ def open_log(files: LogFiles, directory: Path, metadata: Metadata, largest_segme
     return OpenLog(replay.saved() if was_used else None, writer, remark)
 
 
-def cut_off(files: LogFiles, directory: Path, torn: Torn) -> str:
-    """Copy the torn record to a file of its own, then overwrite it with zeros; returns a message about it.
+def cut_off(files: LogFiles, directory: Path, torn: Torn, last_index: int, why: str) -> str:
+    """Copy the torn record to a file of its own, log that, then overwrite it with zeros; returns the logged message.
+    `last_index` is that of the last entry that is kept.
 
     The header is overwritten last: until then the rest still looks torn, even if this is interrupted by a crash."""
     path = directory / segment_name(torn.segment.number)
     kept = torn_path(files, directory, torn.segment, torn.offset)
     with opened(files, path) as file:
         replace_file(files, kept, files.read_at(file, torn.offset, torn.end - torn.offset))
+        message = (
+            f"{path}: cutting off {torn.end - torn.offset} bytes at byte {torn.offset}; the last index kept is "
+            f"{last_index}, and {kept.name} has a copy. {why}"
+        )
+        # Logged first: after a crash in the next steps, nothing may be left for the next start to notice.
+        files.report_cut(message)
         body = torn.offset + HEADER_BYTES
         if torn.end > body:
             files.write_at(file, body, bytes(torn.end - body))
             files.sync_data(file)
         files.write_at(file, torn.offset, bytes(HEADER_BYTES))
         files.sync_data(file)
-    return (
-        f"{path}: the save at byte {torn.offset} is incomplete, which is normal after a crash, and was never "
-        "acknowledged: "
-        f"it was moved to {kept.name}"
-    )
+    return message
 
 
 def _rewrite_last_record(files: LogFiles, directory: Path, end: LogEnd) -> None:

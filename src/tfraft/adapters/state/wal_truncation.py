@@ -6,6 +6,7 @@ The rest is moved to a separate directory. Acknowledged entries in it are lost, 
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import Final
 
 from tfraft.adapters.state.files import as_data_error, replace_file
 from tfraft.adapters.state.metadata import LogPosition, Metadata
@@ -23,6 +24,8 @@ from tfraft.adapters.state.wal_reader import LogReader, Torn
 from tfraft.adapters.state.wal_recovery import cut_off, read_metadata
 from tfraft.adapters.state.wal_repair import create_damaged_directory
 from tfraft.errors import CorruptState
+
+_DAMAGED: Final = "The log is damaged, and acknowledged entries may be lost"
 
 
 def truncate_at_damage(directory: Path, files: LogFiles) -> None:
@@ -42,12 +45,12 @@ def truncate_at_damage(directory: Path, files: LogFiles) -> None:
         lock.release()
 
 
-def _find_damage(files: LogFiles, directory: Path, metadata: Metadata) -> LogPosition | None:
-    """The position of the first damage; None if there is none."""
+def _find_damage(files: LogFiles, directory: Path, metadata: Metadata) -> CorruptLog | None:
+    """The first damage; None if there is none."""
     try:
         _read(files, directory, metadata)
     except CorruptLog as damage:
-        return int(Path(damage.segment).stem), damage.offset
+        return damage
     return None
 
 
@@ -58,16 +61,17 @@ def _read(files: LogFiles, directory: Path, metadata: Metadata, minimum_end: Log
     return reader
 
 
-def _truncate(files: LogFiles, directory: Path, metadata: Metadata, damage: LogPosition) -> None:
+def _truncate(files: LogFiles, directory: Path, metadata: Metadata, damage: CorruptLog) -> None:
     """Remove everything from `damage` on. The metadata, which show what is missing, are written last."""
-    number, offset = damage
+    number, offset = int(Path(damage.segment).stem), damage.offset
+    last_index = damage.index - 1
     # If the preamble is damaged, the whole segment is removed.
     last = number if offset >= FIRST_RECORD else number - 1
     if last < metadata.first_segment:
         raise CorruptState(f"no part of the log in {directory} can be read: restore a backup")
     if last == number:
-        _overwrite(files, directory, metadata, damage)
-    _move_away(files, directory, [number for number in segment_numbers(files, directory) if number > last])
+        _overwrite(files, directory, metadata, (number, offset), last_index)
+    _move_away(files, directory, [number for number in segment_numbers(files, directory) if number > last], last_index)
     # The log is now intentionally shorter than when it was closed.
     files.remove(directory / END_NAME)
     shorter = metadata.with_last_segment(last)
@@ -77,21 +81,23 @@ def _truncate(files: LogFiles, directory: Path, metadata: Metadata, damage: LogP
     replace_file(files, directory / METADATA_NAME, shorter.encode())
 
 
-def _overwrite(files: LogFiles, directory: Path, metadata: Metadata, position: LogPosition) -> None:
+def _overwrite(files: LogFiles, directory: Path, metadata: Metadata, position: LogPosition, last_index: int) -> None:
     """Overwrite the segment with zeros from `position` on, and keep a copy of the data."""
     number, offset = position
     with opened(files, directory / segment_name(number)) as file:
         size = files.size(file)
         end = end_of_data(partial(files.read_at, file), offset, size)
     if end > offset:
-        cut_off(files, directory, Torn(Segment(metadata.mark, number, size), offset, end))
+        cut_off(files, directory, Torn(Segment(metadata.mark, number, size), offset, end), last_index, _DAMAGED)
 
 
-def _move_away(files: LogFiles, directory: Path, numbers: list[int]) -> None:
+def _move_away(files: LogFiles, directory: Path, numbers: list[int], last_index: int) -> None:
     """Move these segments away, the last one first, so that segments are only ever missing at the end."""
     if numbers:
         target = create_damaged_directory(files, directory)
         for number in reversed(numbers):
-            files.rename(directory / segment_name(number), target / segment_name(number))
+            path = directory / segment_name(number)
+            files.report_cut(f"{path}: moving it to {target.name}; the last index kept is {last_index}. {_DAMAGED}")
+            files.rename(path, target / path.name)
         files.sync_directory(target)
         files.sync_directory(directory)

@@ -82,6 +82,8 @@ def warnings(remains: Remains) -> list[str]:
             "They are moved "
             "to a separate file."
         )
+    if remains.torn:
+        lines.append(f"An incomplete record follows, {remains.torn}. It is moved to a separate file.")
     if remains.uncommitted:
         first, last = remains.known_committed + 1, remains.last_index
         lines.append(

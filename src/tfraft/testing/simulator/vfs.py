@@ -269,6 +269,9 @@ class VirtualFiles(LogFiles):
         """See `LogFiles`."""
         return VirtualLock(self._locked, directory / name)
 
+    def report_cut(self, message: str) -> None:
+        """Log nothing: a simulation tears thousands of records on purpose."""
+
     def ensure_directory(self, path: Path) -> None:
         """See `LogFiles`."""
 
