@@ -8,6 +8,7 @@ import asyncio
 import logging
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
+from functools import partial
 from typing import Final
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
@@ -26,9 +27,9 @@ from tfraft.ports import OnAnswer, OnReply, PeerFactory
 from tfraft.server.access import Guards
 from tfraft.server.addresses import host_of, port_of
 from tfraft.server.cluster_status import ClusterStatus, members_of
+from tfraft.server.leader_search import ANSWER_TIMEOUT_S, LeaderSearch, Rounds
 from tfraft.server.logs import untrusted
 from tfraft.server.settings import ServeSettings
-from tfraft.server.survey import Survey
 
 
 async def find_cluster_of_founders(settings: ServeSettings, guards: Guards, on_ready: Callable[[], None]) -> str | None:
@@ -39,22 +40,26 @@ async def find_cluster_of_founders(settings: ServeSettings, guards: Guards, on_r
     if not others:
         return None
     retry_pauses = RetryPauses(settings.id, FOUNDER_PAUSE_S)
+    rounds = Rounds(partial(_cluster_id_at, credentials=guards.credentials))
     async with report_not_joined(settings, guards.servers, on_ready):
-        while True:
-            answers = await asyncio.gather(*(_cluster_id_at(address, guards.credentials) for address in others))
-            if any(answers):
-                return await find_cluster(others, settings.id, guards.credentials)
-            silent = [address for address, answer in zip(others, answers, strict=True) if answer is None]
-            if first == settings.address and not silent:
-                return None
-            missing = f"no answer from {', '.join(silent)}" if silent else "all are running"
-            await retry_pauses.next(f"{first} creates the cluster when all founders are running; {missing}")
+        try:
+            while True:
+                await rounds.run(lambda: others, lambda: any(rounds.answers.values()))
+                if any(rounds.answers.values()):
+                    return await find_cluster(others, settings.id, guards.credentials)
+                silent = [address for address in others if address not in rounds.answers]
+                if first == settings.address and not silent:
+                    return None
+                missing = f"no answer from {', '.join(silent)}" if silent else "all are running"
+                await retry_pauses.next(f"{first} creates the cluster when all founders are running; {missing}")
+        finally:
+            await rounds.reset()
 
 
 async def _cluster_id_at(address: str, credentials: Credentials) -> str | None:
     """The id of the cluster of the server at `address`; empty if it has none yet, None if it does not answer."""
     try:
-        return (await identify(address, credentials=credentials)).cluster_id
+        return (await identify(address, ANSWER_TIMEOUT_S, credentials)).cluster_id
     except Unavailable:
         return None
 
@@ -102,28 +107,29 @@ async def find_cluster(seeds: Sequence[str], server_id: ServerId, credentials: C
     """The id of the cluster at `seeds`, which the new server `server_id` can join. Waits until it has a leader.
 
     Raises SettingError if a member already has this id: that server has lost its data, including its vote."""
-    survey, retry_pauses = Survey(seeds, credentials=credentials), RetryPauses(server_id)
+    search = LeaderSearch(server_id, seeds, "", credentials)
+    retry_pauses = RetryPauses(server_id)
     try:
         while True:
-            status = await survey.query()
+            status = await search.query()
             leader = status.leader
             if leader is None or leader.server_id not in status.addresses:
-                await retry_pauses.next(why_no_leader(status, survey))
+                await retry_pauses.next(search.why_no_leader(status))
                 continue
             refuse_existing_member(leader, server_id)
-            try:
-                address = status.addresses[leader.server_id]
-                return (await identify(address, credentials=credentials)).cluster_id
-            except Unavailable as error:
-                await retry_pauses.next(str(error))
+            address = status.addresses[leader.server_id]
+            if cluster_id := leader.cluster_id or await _cluster_id_at(address, credentials):
+                return cluster_id
+            await retry_pauses.next(f"the node at {address} does not answer")
     finally:
-        await survey.close()
+        await search.close()
 
 
 class JoinProcess:
     """Makes the server `server_id` at `address` a voter of the cluster at `seeds`.
 
-    A server that `is_new` must not be a member yet; one that continues an interrupted join may be."""
+    A server that `is_new` must not be a member yet; one that continues an interrupted join may be. With a `cluster_id`,
+    seeds of other clusters are ignored."""
 
     def __init__(
         self,
@@ -133,11 +139,12 @@ class JoinProcess:
         connect: PeerFactory,
         *,
         is_new: bool,
+        cluster_id: str = "",
         credentials: Credentials = NO_CREDENTIALS,
     ) -> None:
         self._server_id = server_id
         self._address = address
-        self._survey = Survey(seeds, credentials=credentials)
+        self._search = LeaderSearch(server_id, seeds, cluster_id, credentials)
         self._client = ClusterClient(connect, {})
         self._retry_pauses = RetryPauses(server_id)
         self._has_asked = not is_new
@@ -146,9 +153,9 @@ class JoinProcess:
         """Return once this server votes. Raises SettingError if it never can with this id or address."""
         try:
             while True:
-                status = await self._survey.query()
+                status = await self._search.query()
                 if status.leader is None:
-                    await self._retry_pauses.next(why_no_leader(status, self._survey))
+                    await self._retry_pauses.next(self._search.why_no_leader(status))
                     continue
                 if not self._has_asked:
                     refuse_existing_member(status.leader, self._server_id)
@@ -158,10 +165,10 @@ class JoinProcess:
                 await self._request(request, status)
         finally:
             await self._client.close()
-            await self._survey.close()
+            await self._search.close()
 
     async def _request(self, request: AddServer, status: ClusterStatus) -> None:
-        """Request one step from the leader. The next survey shows whether it has happened."""
+        """Request one step from the leader. The next query shows whether it has happened."""
         self._has_asked = True
         self._client.set_members(status.addresses)
         answer = await self._client.ask(request, CHANGE_TIMEOUT_S)
@@ -233,13 +240,6 @@ def refusal_reason(answer: Answer) -> str:
     return answer.reason or ("there is no leader now" if answer.status is AnswerStatus.NOT_LEADER else "no answer")
 
 
-def why_no_leader(status: ClusterStatus, survey: Survey) -> str:
-    """Why no leader can be asked."""
-    if not status.statuses:
-        return survey.failure_reason
-    return f"there is no leader now, according to {' '.join(sorted(status.statuses))}"
-
-
 ASK_AFTER_TIMEOUTS: Final = 5
 """A server asks the others after this many election timeouts without a leader, and again after the same time."""
 
@@ -256,18 +256,18 @@ async def removed_while_away(
     addresses = [raft.configuration.address_of(server) for server in raft.configuration.members]
     own = raft.configuration.address_of(raft.server_id)
     others = [address for address in dict.fromkeys((*addresses, *known)) if address != own]
-    survey = Survey(others, cluster_id, credentials)
+    search = LeaderSearch(raft.server_id, others, cluster_id, credentials)
     try:
         while raft.leader_id is None:
             await asyncio.sleep(ASK_AFTER_TIMEOUTS * raft.config.election_timeout_s)
-            status = await survey.query() if others and raft.leader_id is None else ClusterStatus({}, {})
+            status = await search.query() if others and raft.leader_id is None else ClusterStatus({}, {})
             if status.leader is not None and excludes(status.leader, raft):
                 address = status.addresses.get(status.leader.server_id, "")
                 if address and await belongs_to_cluster(cluster_id, address, credentials):
                     logger.info("%s says that %s was removed", status.leader.server_id, raft.server_id)
                     return True
     finally:
-        await survey.close()
+        await search.close()
     return False
 
 
@@ -280,7 +280,4 @@ def excludes(leader: NodeStatus, raft: RaftState) -> bool:
 
 async def belongs_to_cluster(cluster_id: str, address: str, credentials: Credentials = NO_CREDENTIALS) -> bool:
     """Whether the server at `address` belongs to this cluster: another cluster may have taken over the address."""
-    try:
-        return (await identify(address, credentials=credentials)).cluster_id == cluster_id
-    except Unavailable:
-        return False
+    return await _cluster_id_at(address, credentials) == cluster_id

@@ -1,0 +1,71 @@
+"""Neither a busy server nor a dead one holds up a join."""
+
+import asyncio
+from dataclasses import replace
+
+from tests.server.test_join import LEADER
+from tests.support.cluster_lab import run
+from tests.support.hosted import CLUSTER, Hosted
+from tests.support.recorder import run_virtually
+from tests.support.relay import Relay
+from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
+from tfraft.adapters.network.wire.identity import related_id
+from tfraft.server.leader_search import ROUND_S, LeaderSearch, Rounds, choose_cluster
+
+
+async def answer_after(address):
+    """The address is the number of seconds that its answer takes."""
+    await asyncio.sleep(float(address))
+    return "answer"
+
+
+def test_answer_that_takes_longer_than_a_round_counts_in_a_later_one():
+    async def main():
+        rounds = Rounds(answer_after)
+        slow = str(2.5 * ROUND_S)
+        counts = []
+        for _ in range(3):
+            await rounds.run(lambda: [slow], lambda: False)
+            counts.append(len(rounds.answers))
+        assert counts == [0, 0, 1]
+
+    run_virtually(main())
+
+
+def test_round_with_enough_answers_does_not_wait_for_a_dead_server():
+    async def main():
+        rounds = Rounds(answer_after)
+        began = asyncio.get_running_loop().time()
+        await rounds.run(lambda: ["3600", "0"], lambda: bool(rounds.answers))
+        assert asyncio.get_running_loop().time() - began < ROUND_S / 2
+        await rounds.reset()
+
+    run_virtually(main())
+
+
+def test_leader_is_found_through_a_follower_beside_a_frozen_seed_and_another_cluster():
+    async def main():
+        async with Hosted("n1", "n2") as hosted, Hosted("m1", cluster_id="d" * 32) as other:
+            await other.leader()
+            leader = await hosted.leader()
+            (follower,) = hosted.nodes.keys() - {leader}
+            async with Relay(hosted.address(leader)) as frozen:
+                frozen.flowing.clear()
+                seeds = [other.address("m1"), frozen.address, hosted.address(follower)]
+                search = LeaderSearch("n3", seeds, CLUSTER, NO_CREDENTIALS)
+                status = await search.query()
+                for _ in range(30):
+                    if status.leader is None:
+                        status = await search.query()
+                await search.close()
+            assert status.leader.server_id == leader
+
+    run(main())
+
+
+def test_emptied_server_passes_over_the_old_cluster_only_for_one_that_was_made_from_it():
+    old = replace(LEADER, cluster_id=CLUSTER)
+    restored = replace(LEADER, cluster_id=related_id(CLUSTER, "1" * 32), voters={"n1": "a:1"})
+    unrelated = replace(restored, cluster_id="2" * 32)
+    assert choose_cluster([old, restored], "n2") == restored.cluster_id
+    assert choose_cluster([old, unrelated], "n2") == CLUSTER
