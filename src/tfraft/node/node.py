@@ -153,6 +153,7 @@ class RaftNode:
         self.counters = Counters(loop.time, *parts, *metrics)
         self.setup_checks: list[Callable[[], Iterable[SetupProblem]]] = []
         self.shared_settings: Callable[[], dict[str, str]] = dict
+        self.why_not_ready: Callable[[], str] = str
 
     def _create_compaction(self, snapshots: SnapshotStore, settings: NodeSettings) -> Compaction:
         return Compaction(
@@ -557,7 +558,8 @@ class RaftNode:
         if not metrics:
             return status
         problems = [problem for check in self.setup_checks for problem in check()]
-        return replace(status, setup_problems=problems, shared_settings=self.shared_settings())
+        shared = self.shared_settings()
+        return replace(status, setup_problems=problems, shared_settings=shared, why_not_ready=self.why_not_ready())
 
     @property
     def snapshot_taker(self) -> SnapshotTaker | None:

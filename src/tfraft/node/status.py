@@ -98,6 +98,7 @@ class NodeStatus:
 
     `setup_problems` are what the server has found wrong with its own files and settings. `shared_settings` has what it
     has loaded for each setting that must be equal on all servers, with a digest in place of the contents of a file.
+    `why_not_ready` is set while the setup of the server is a reason to keep clients away from it.
 
     Fields that an older release does not send are empty or 0."""
 
@@ -141,6 +142,7 @@ class NodeStatus:
     objects: list[ObjectStatus] = field(default_factory=list)
     setup_problems: list[SetupProblem] = field(default_factory=list)
     shared_settings: dict[str, str] = field(default_factory=dict)
+    why_not_ready: str = ""
 
 
 @inspected

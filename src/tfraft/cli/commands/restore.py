@@ -53,8 +53,8 @@ def command(
     check_only: Annotated[bool, typer.Option("--check", help="Only check the backup, and describe it.")] = False,
     as_json: AsJson = False,
 ) -> int:
-    """Its directory must be empty. Other servers can then join it. The new cluster has a new id, so servers of the old
-    one cannot connect to it."""
+    """Its directory must be empty. Restore on one machine only: the other servers then join it. The new cluster has a
+    new id, so servers of the old one cannot connect to it."""
     where = place_of(place)
     if check_only:
         return check_backup(where, as_json=as_json)
@@ -110,6 +110,7 @@ async def restore_backup(
                 f"{data_dir} is now the data directory of {server_id} at {address}, the first server of the new "
                 "cluster "
                 f"{restored.cluster_id}. Servers of the old cluster cannot connect to it",
+                "Do not restore on the other machines: their servers join with empty data directories",
                 *next_steps(server_id, data_dir, address),
             ],
             as_json=as_json,

@@ -1,0 +1,155 @@
+"""Notices that an address in `founders` or `join` leads to another cluster, as after a restore on each machine.
+
+A load balancer takes these servers for one cluster, so a write that one of them has answered is missing at the next.
+Each server therefore keeps asking at these addresses. A server of another cluster that can accept writes is reported
+in the log and in the status. It is also a *rival*, unless it is left over from before a restore or a recovery.
+
+A server is ready only if its cluster has more voters than it has rivals. So a stray server takes only itself out of
+service, and of two clusters of equal size neither is ready. After the start, each address counts as a rival until the
+first request to it has ended. Servers listen before they ask, so of two that start together, one sees the other.
+
+An address without an answer is no rival, since its machine may be gone for good.
+"""
+
+import asyncio
+import logging
+from collections.abc import Sequence
+from typing import Final
+
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.adapters.network.grpc.server import identify
+from tfraft.adapters.network.wire.identity import Identification, are_related
+from tfraft.core.configuration import Configuration, ServerId
+from tfraft.errors import Unavailable
+from tfraft.node.node import RaftNode
+from tfraft.node.status import SetupProblem
+from tfraft.server.logs import printable, untrusted
+from tfraft.server.survey import FIRST_CONTACT_TIMEOUT_S
+
+logger = logging.getLogger(__name__)
+
+SHORT_PAUSE_S: Final = 0.5
+"""The pause between two requests to an address whose answer may decide whether this server is ready."""
+LONG_PAUSE_S: Final = 5.0
+FORGET_AFTER_S: Final = 10.0
+"""A rival still counts for this long after it has stopped or lost its leader, because it may only be restarting."""
+
+_REMEDY: Final = (
+    "Keep the cluster that clients have written to, or any one if each has only the same backup. Stop each server of "
+    "the others, move its data directory away, and start it again, so that it joins. It needs a new id if the cluster "
+    "that you keep has or had its id. If the other cluster is intended, remove its addresses from founders and join."
+)
+
+
+class OtherClusters:
+    """What the server `server_id` at `own_address` has found at the `addresses` of its settings. No I/O here."""
+
+    def __init__(self, server_id: ServerId, cluster_id: str, own_address: str, addresses: Sequence[str]) -> None:
+        self._server_id = server_id
+        self._cluster_id = cluster_id
+        self._own_address = own_address
+        self._unasked = set(addresses)
+        self._foreign: dict[str, Identification] = {}
+        self._seen_at: dict[str, float] = {}
+
+    def record(self, address: str, answer: Identification | None, now: float) -> None:
+        """Record the answer at `address`, or that there was none."""
+        self._unasked.discard(address)
+        if answer is not None and answer.cluster_id in ("", self._cluster_id):
+            self._foreign.pop(address, None)
+        elif answer is not None and _may_accept_writes(answer):
+            self._foreign[address] = answer
+            self._seen_at[address] = now
+        elif address not in self._rivals() or now - self._seen_at[address] >= FORGET_AFTER_S:
+            self._foreign.pop(address, None)
+
+    def is_foreign(self, address: str) -> bool:
+        """Whether this address leads to another cluster."""
+        return address in self._foreign
+
+    def why_not_ready(self, configuration: Configuration) -> str:
+        """Why clients must not use this server, which has this configuration; empty if they may."""
+        rivals = len(self._rivals())
+        voters = sum(address not in self._foreign for _, address in configuration.voters)
+        if rivals and rivals >= voters:
+            return f"{self._describe()} {_REMEDY}"
+        if self._unasked and rivals + len(self._unasked) >= voters:
+            return f"{self._server_id} is checking that no other cluster runs at {', '.join(sorted(self._unasked))}"
+        return ""
+
+    def problems(self) -> list[SetupProblem]:
+        """The problem for the status, if another cluster was found."""
+        if not self._foreign:
+            return []
+        return [SetupProblem("two-clusters", "finds another cluster", self._describe(), _REMEDY)]
+
+    def _rivals(self) -> list[str]:
+        return [address for address, answer in self._foreign.items() if not self._is_left_over(answer)]
+
+    def _is_left_over(self, answer: Identification) -> bool:
+        """Whether the other cluster has the same origin as ours, and still counts our address among its members."""
+        peers = [address for server, address in answer.members if server != answer.server_id]
+        return are_related(self._cluster_id, answer.cluster_id) and self._own_address in peers
+
+    def _describe(self) -> str:
+        others = ", and ".join(
+            f"{untrusted(answer.server_id)} at {address} to cluster {printable(answer.cluster_id[:8])}"
+            for address, answer in sorted(self._foreign.items())
+        )
+        return (
+            f"{self._server_id} belongs to cluster {self._cluster_id[:8]}, but {others}. A write to one cluster is "
+            "missing in the other. Each restore, recover and --bootstrap creates a separate cluster."
+        )
+
+
+def _may_accept_writes(answer: Identification) -> bool:
+    """Whether the server has a leader, or needs no other server to become one."""
+    return bool(answer.leader_hint) or len(answer.members) <= 1
+
+
+class OtherClusterWatch:
+    """Makes the status and the readiness of `node` depend on what `run` finds at `addresses`."""
+
+    def __init__(
+        self, node: RaftNode, cluster_id: str, own_address: str, addresses: Sequence[str], credentials: Credentials
+    ) -> None:
+        self._node = node
+        self._addresses = addresses
+        self._credentials = credentials
+        self._found = OtherClusters(node.server_id, cluster_id, own_address, addresses)
+        self._logged = ""
+        node.setup_checks.append(self._found.problems)
+        node.why_not_ready = self._why_not_ready
+
+    async def run(self) -> None:
+        """Keep asking at all addresses, until cancelled."""
+        async with asyncio.TaskGroup() as tasks:
+            for address in self._addresses:
+                tasks.create_task(self._keep_asking(address))
+
+    def _why_not_ready(self) -> str:
+        return self._found.why_not_ready(self._node.raft.state.configuration)
+
+    async def _keep_asking(self, address: str) -> None:
+        while True:
+            try:
+                answer = await identify(address, FIRST_CONTACT_TIMEOUT_S, self._credentials)
+            except Unavailable:
+                answer = None
+            self._found.record(address, answer, asyncio.get_running_loop().time())
+            self._log_change()
+            is_alone = len(self._node.raft.state.configuration.voters) <= 1
+            await asyncio.sleep(SHORT_PAUSE_S if is_alone or self._found.is_foreign(address) else LONG_PAUSE_S)
+
+    def _log_change(self) -> None:
+        message = ""
+        for problem in self._found.problems():
+            readiness = ", and is not ready" if self._why_not_ready() else ""
+            message = f"{self._node.server_id} {problem.summary}{readiness}: {problem.why} {problem.remedy}"
+        if message == self._logged:
+            return
+        self._logged = message
+        if message:
+            logger.error("%s", message)
+        else:
+            logger.info("%s no longer finds another cluster", self._node.server_id)

@@ -1,0 +1,73 @@
+"""Which answers at the addresses of its founders keep a server from being ready."""
+
+import pytest
+
+from tfraft.adapters.network.wire.identity import Identification, related_id
+from tfraft.core.configuration import Configuration
+from tfraft.server.other_clusters import FORGET_AFTER_S, OtherClusters
+
+OLD = "0" * 32
+OURS = related_id(OLD, "1" * 32)
+SIBLING = related_id(OLD, "2" * 32)
+UNRELATED = "3" * 32
+ALL = {"n1": "a:1", "n2": "a:2", "n3": "a:3"}
+ALONE = Configuration.of({"n1": "a:1"})
+RESTORED = Identification(SIBLING, "n2", "n2", members=(("n2", "a:2"),))
+
+
+def member_of(cluster_id, leader):
+    return Identification(cluster_id, "n2", leader, members=tuple(ALL.items()))
+
+
+def having_found(answer):
+    found = OtherClusters("n1", OURS, "a:1", ["a:2", "a:3"])
+    found.record("a:2", answer, 0)
+    found.record("a:3", None, 0)
+    return found
+
+
+@pytest.mark.parametrize(
+    ("answer", "is_ready", "kinds"),
+    [
+        pytest.param(None, True, [], id="stopped"),
+        pytest.param(Identification("", "n2"), True, [], id="empty"),
+        pytest.param(Identification(OURS, "n2"), True, [], id="joining"),
+        pytest.param(member_of(OLD, ""), True, [], id="old, without a leader"),
+        pytest.param(member_of(OLD, "n3"), True, ["two-clusters"], id="old, with a leader"),
+        pytest.param(RESTORED, False, ["two-clusters"], id="also restored"),
+        pytest.param(Identification(SIBLING, "n2"), False, ["two-clusters"], id="also restored, starting"),
+        pytest.param(member_of(UNRELATED, "n3"), False, ["two-clusters"], id="unrelated"),
+    ],
+)
+def test_single_server_judges_the_answer_of_a_founder(answer, is_ready, kinds):
+    found = having_found(answer)
+    assert (not found.why_not_ready(ALONE), [problem.kind for problem in found.problems()]) == (is_ready, kinds)
+
+
+def test_majority_reports_a_stray_server_and_stays_ready():
+    found = having_found(RESTORED)
+    assert (found.why_not_ready(Configuration.of(ALL)), len(found.problems())) == ("", 1)
+
+
+def test_single_server_is_not_ready_before_it_has_tried_each_address():
+    found = OtherClusters("n1", OURS, "a:1", ["a:2", "a:3"])
+    found.record("a:2", None, 0)
+    assert (found.why_not_ready(ALONE), found.problems()) == ("n1 is checking that no other cluster runs at a:3", [])
+
+
+def test_member_of_a_majority_is_ready_before_it_has_asked():
+    assert OtherClusters("n1", OURS, "a:1", ["a:2", "a:3"]).why_not_ready(Configuration.of(ALL)) == ""
+
+
+def test_rival_that_has_stopped_counts_for_the_time_of_a_restart():
+    found = having_found(RESTORED)
+    found.record("a:2", None, FORGET_AFTER_S - 1)
+    assert found.why_not_ready(ALONE)
+    found.record("a:2", None, FORGET_AFTER_S)
+    assert (found.why_not_ready(ALONE), found.problems()) == ("", [])
+
+
+def test_rival_that_returns_without_data_is_forgotten_at_once():
+    found = having_found(RESTORED)
+    found.record("a:2", Identification("", "n2"), 0)
+    assert (found.why_not_ready(ALONE), found.problems()) == ("", [])
