@@ -48,7 +48,7 @@ async def identify_service(address: str, credentials: Credentials) -> str:
         answer = b""
         with suppress(OSError, ValueError):  # A timeout is an OSError as well.
             async with asyncio.timeout(PROBE_TIMEOUT_S):
-                answer = await _probe(address, tls)
+                answer = await probe(address, tls)
         if _OUR_ERROR.encode() in answer:
             return ""
         if answer.startswith(b"HTTP/"):
@@ -58,9 +58,11 @@ async def identify_service(address: str, credentials: Credentials) -> str:
     return ""
 
 
-async def _probe(address: str, tls: dict[str, Any]) -> bytes:
+async def probe(address: str, tls: dict[str, Any], timeout_s: float = PROBE_TIMEOUT_S) -> bytes:
+    """The first bytes that `address` answers to a PING, on a connection with these `tls` arguments. `timeout_s` limits
+    only the time to connect. Raises OSError, or ValueError for an invalid address."""
     host, _, port = address.rpartition(":")
-    sock = await connect_socket(host.strip("[]"), int(port), PROBE_TIMEOUT_S)
+    sock = await connect_socket(host.strip("[]"), int(port), timeout_s)
     with handed_to_loop(sock):
         reader, writer = await asyncio.open_connection(sock=sock, **tls)
     try:

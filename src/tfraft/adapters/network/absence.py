@@ -1,0 +1,18 @@
+"""The errors with which a request for a status says why a running server has none to give."""
+
+from typing import Final
+
+from tfraft.errors import Unavailable
+
+STILL_STARTING: Final = "the node is still starting"
+"""The reason that a server gives until it has a node. Clients of all releases take it for a missing answer."""
+LOADING: Final = "it is loading its snapshot and its log"
+
+
+class StillStarting(Unavailable):
+    """The server runs, but is still loading its data."""
+
+
+def reason_at(address: str, error: Unavailable) -> str:
+    """The text of `NotLetIn` or `StillStarting`, without the `address` that it begins with."""
+    return str(error).removeprefix(f"{address}: ")
