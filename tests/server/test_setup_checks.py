@@ -1,0 +1,185 @@
+"""What a server reports about its files and settings, and how the reports of several are compared."""
+
+import asyncio
+import re
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from tests.support import people
+from tests.support.certificates import DAYS, HERE, authority, long_ago, write
+from tests.support.recorder import run
+from tests.support.servers import server
+from tfraft.doctor.facts import Facts
+from tfraft.doctor.setup import wrong_setup
+from tfraft.node.status import NodeStatus
+from tfraft.security.rank import Rank
+from tfraft.server.access import Guards
+from tfraft.server.cluster_status import ClusterStatus
+from tfraft.server.moved_members import MovedMembers
+from tfraft.server.setting_sources import read_settings
+from tfraft.server.settings import ServeSettings
+from tfraft.server.settings_file import SettingsFile, SettingsFileCheck
+from tfraft.server.setup_checks import SetupChecks
+
+MEMBERS = {"n1": "127.0.0.1:7001", "n2": "127.0.0.1:7002"}
+
+
+class Machine:
+    """The files of n1, and the checks of a server that has loaded them."""
+
+    def __init__(self, path, pair=None, members=MEMBERS, **settings):
+        self.path = path
+        write(path, "n1", pair or authority().server("n1", HERE, DAYS))
+        self.users = people.users_file(path / "users.toml")
+        files = {"tls_ca": "n1-ca.crt", "tls_cert": "n1.crt", "tls_key": "n1.key", "users": "users.toml"}
+        self.settings = ServeSettings(
+            "n1", "data", **{key: str(path / name) for key, name in files.items()}, **settings
+        )
+        self.guards = Guards.of(self.settings)
+        self.moved = MovedMembers()
+        self.checks = SetupChecks(self.settings, self.guards, self.moved, SimpleNamespace(raft=server("n1", members)))
+
+    def kinds(self):
+        return [problem.kind for problem in self.checks.problems()]
+
+
+@pytest.fixture(autouse=True)
+def cheap_passwords(monkeypatch):
+    people.cheap(monkeypatch)
+
+
+WRONG_PAIRS = {
+    "not valid for the id n1": lambda: authority().server("n2", HERE, DAYS),
+    "not valid for the host 127.0.0.1": lambda: authority().server("n1", ["localhost"], DAYS),
+    "unable to get local issuer|signature failure|self-signed": lambda: authority("other").server("n1", HERE, DAYS),
+    "has expired": lambda: authority().server("n1", HERE, 1, long_ago()),
+    "unsu.* certificate purpose": lambda: authority().client("n1", DAYS),
+}
+
+
+@pytest.mark.parametrize("reason", WRONG_PAIRS)
+def test_renewal_that_others_would_refuse_is_reported_and_not_loaded(reason, tmp_path):
+    machine = Machine(tmp_path)
+    tls = machine.guards.servers.tls
+    before = tls.pem()
+    write(tmp_path, "n1", WRONG_PAIRS[reason]())
+    (problem,) = machine.checks.problems()
+    assert (problem.kind, tls.pem()) == ("restart-fails", before)
+    assert re.search(reason, problem.why)
+
+
+def test_http_port_keeps_the_previous_certificate_after_a_wrong_renewal(tmp_path):
+    async def story():
+        machine = Machine(tmp_path)
+        listener = await asyncio.start_server(lambda _, w: w.close(), "127.0.0.1", 0, ssl=machine.guards.http_context())
+        write(tmp_path, "n1", authority().server("n1", HERE, DAYS))
+        client = machine.guards.servers.tls.client()
+        write(tmp_path, "n1", authority().server("n2", HERE, DAYS))
+        address = listener.sockets[0].getsockname()
+        _, writer = await asyncio.open_connection(*address, ssl=client, server_hostname="n1")
+        writer.close()
+        listener.close()
+        await listener.wait_closed()
+
+    run(story())
+
+
+def test_correct_renewal_ends_the_problem(tmp_path):
+    machine = Machine(tmp_path, authority().server("n2", HERE, DAYS))
+    assert machine.kinds() == ["certificate-refused"]
+    write(tmp_path, "n1", authority().server("n1", HERE, DAYS))
+    assert machine.kinds() == []
+
+
+def test_single_server_needs_no_certificate_for_its_id(tmp_path):
+    machine = Machine(tmp_path, authority().server("other", HERE, DAYS), members={"n1": MEMBERS["n1"]})
+    write(tmp_path, "n1", authority().server("other", HERE, DAYS))
+    assert (machine.kinds(), machine.guards.servers.tls.version) == ([], 1)
+
+
+@pytest.mark.parametrize("file", ["n1.key", "users.toml"])
+def test_wrong_mode_of_a_loaded_file_is_reported(file, tmp_path):
+    machine = Machine(tmp_path)
+    (tmp_path / file).chmod(0o644)
+    assert machine.kinds() == ["restart-fails"]
+
+
+def test_users_are_loaded_once_their_mode_is_corrected(tmp_path):
+    machine = Machine(tmp_path)
+    people.users_file(machine.users, {"ada": Rank.ADMIN}).chmod(0o644)
+    assert machine.kinds() == ["restart-fails"]
+    machine.users.chmod(0o600)
+    assert (machine.kinds(), machine.guards.servers.users.names()) == ([], ["ada"])
+
+
+def test_reload_reads_files_that_look_unchanged(tmp_path):
+    machine = Machine(tmp_path)
+    machine.guards.reload()
+    assert machine.guards.servers.tls.version == 1
+
+
+def test_digest_of_users_ignores_the_layout_of_the_file(tmp_path):
+    machine = Machine(tmp_path)
+    before = machine.checks.shared_settings()
+    head, *users = machine.users.read_text().split("\n\n")
+    machine.users.write_bytes("\n\n".join([head, *reversed(users)]).replace("\n", "\r\n").encode())
+    assert (machine.kinds(), machine.checks.shared_settings()) == ([], before)
+
+
+def test_digest_of_users_cannot_be_computed_from_their_passwords(tmp_path):
+    digests = {Machine(tmp_path).checks.shared_settings()["users"] for _ in range(2)}
+    assert len(digests) == 2
+
+
+def test_server_that_has_moved_asks_for_an_update(tmp_path):
+    machine = Machine(tmp_path)
+    machine.moved.record("n1", MEMBERS["n1"], "127.0.0.1:8001")
+    assert [problem.remedy for problem in machine.checks.problems()] == ["Run tf-raft update n1 127.0.0.1:8001"]
+
+
+@pytest.mark.parametrize(
+    ("addition", "kinds"),
+    [
+        ("# A comment.", []),
+        ("bootstrap = true", []),
+        ("lease_reads = true", ["restart-needed"]),
+        ("lease_read = true", ["restart-fails"]),
+        ('users = "missing.toml"', ["restart-fails"]),
+    ],
+)
+def test_changed_settings_file_is_reported(addition, kinds, tmp_path):
+    path = tmp_path / "n1.toml"
+    path.write_text('id = "n1"\ndata_dir = "data"\n')
+    file = SettingsFile(path, lambda: read_settings({}, {}, config=str(path)))
+    check = SettingsFileCheck(file, file.read())
+    assert list(check.problems()) == []
+    path.write_text(path.read_text() + addition)
+    assert [problem.kind for problem in check.problems()] == kinds
+
+
+def findings(*shared_settings):
+    empty = NodeStatus("", "follower", 1, None, None, 1, 1, 1, 1, {}, [])
+    statuses = {
+        f"n{number}": replace(empty, server_id=f"n{number}", shared_settings=shared)
+        for number, shared in enumerate(shared_settings, 1)
+    }
+    return [diagnosis.what for diagnosis in wrong_setup(Facts(ClusterStatus({}, statuses)))]
+
+
+def test_doctor_names_the_server_with_other_users():
+    assert findings({"users": "a"}, {"users": "b"}, {"users": "a"}) == ["n2 differs in users."]
+
+
+def test_doctor_names_all_servers_if_no_value_is_the_most_common():
+    assert findings({"lease_reads": "true"}, {"lease_reads": "false"}) == ["Each of n1, n2 differs in lease_reads."]
+
+
+def test_older_server_that_reports_no_settings_is_not_compared():
+    assert findings({"users": "a"}, {}, {"users": "a"}) == []
+
+
+def test_order_of_patterns_is_no_difference(tmp_path):
+    one, other = (Machine(tmp_path, at_most_once_keys=keys).checks for keys in (("a", "b"), ("b", "a")))
+    assert one.shared_settings()["at_most_once_keys"] == other.shared_settings()["at_most_once_keys"]
