@@ -6,7 +6,8 @@ Host header must be known. IP addresses are safe: they cannot be redirected.
 
 If the node has users or certificates, its own access control applies as well: browsers log in with user name and
 password. Probes can present neither a password nor a certificate. So the TLS handshake accepts clients without a
-certificate, and this guard refuses them everything but the probes if the node requires one.
+certificate, and this guard refuses them everything but the probes if the node requires one. A response that
+is still open when its user loses access is broken off.
 """
 
 import hmac
@@ -18,7 +19,8 @@ from typing import Final
 from starlette.datastructures import Headers, MutableHeaders
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from tfraft.adapters.network.access.guard import NO_GUARD
+from tfraft.adapters.network.access.access_watch import AccessEnded, while_admitted
+from tfraft.adapters.network.access.guard import FULL_ACCESS, NO_GUARD, Admission
 from tfraft.adapters.network.access.guard import Guard as NodeGuard
 from tfraft.dashboard.problems import RequestRefused
 from tfraft.dashboard.responses import problem_response
@@ -71,9 +73,13 @@ class HttpGuard:
             return
 
         extra_headers = {**_HEADERS}
+        admission = FULL_ACCESS
+        has_started = False
 
         async def send_with_headers(message: Message) -> None:
+            nonlocal has_started
             if message["type"] == "http.response.start":
+                has_started = True
                 MutableHeaders(scope=message).update(extra_headers)
             await send(message)
 
@@ -85,11 +91,18 @@ class HttpGuard:
                 self._check_certificate(scope)
                 self._check(scope["method"], path, headers)
                 if self._node_guard.is_needed:
-                    extra_headers[ROLE_HEADER] = (await self._log_in(scope, headers, required)).name.lower()
+                    admission = await self._log_in(scope, headers, required)
+                    extra_headers[ROLE_HEADER] = admission.rank.name.lower()
         except RequestRefused as refusal:
             await problem_response(refusal)(scope, receive, send_with_headers)
             return
-        await self._app(scope, receive, send_with_headers)
+        try:
+            async with while_admitted(self._node_guard, admission):
+                await self._app(scope, receive, send_with_headers)
+        except AccessEnded as error:
+            # The web server closes the connection if a response is incomplete.
+            if not has_started:
+                await problem_response(error)(scope, receive, send_with_headers)
 
     def _check_certificate(self, scope: Scope) -> None:
         """Raise `RequestRefused` if the node requires a certificate, and the client has none."""
@@ -123,8 +136,8 @@ class HttpGuard:
             hint = f"send {TOKEN_HEADER}; the page at / contains it: <meta name=tfraft-token>"
             raise RequestRefused(403, "the token is missing", "changes need the token of this run", hint)
 
-    async def _log_in(self, scope: Scope, headers: Headers, required: Rank) -> Rank:
-        """The rank of the client. Raises `RequestRefused` if it is unknown or below `required`."""
+    async def _log_in(self, scope: Scope, headers: Headers, required: Rank) -> Admission:
+        """The user and the rank of the client. Raises `RequestRefused` if it is unknown or below `required`."""
         host, _ = scope["client"] or ("", 0)
         try:
             admission = await self._node_guard.admit_http(host, headers.get("authorization", ""))
@@ -134,7 +147,7 @@ class HttpGuard:
             ) from None
         if why := why_forbidden(admission.rank, required):
             raise RequestRefused(403, "this user may not do that", why)
-        return admission.rank
+        return admission
 
     def _is_ours(self, authority: str) -> bool:
         """Whether the host is a loopback address or a known name."""

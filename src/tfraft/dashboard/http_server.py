@@ -33,6 +33,8 @@ MAX_REQUESTS: Final = 256
 
 logger = logging.getLogger(__name__)
 logger.setLevel(logging.ERROR)  # The warnings of uvicorn are about invalid requests, and clients could fill the log.
+# We break off some responses on purpose, such as the event stream of a user who was removed.
+logger.addFilter(lambda record: record.msg != "ASGI callable returned without completing response.")
 
 
 class HttpConnection(H11Protocol):

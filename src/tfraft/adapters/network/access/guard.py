@@ -41,6 +41,7 @@ class Admission:
 
 
 FULL_ACCESS: Final = Admission(Rank.NODE)
+OUTDATED: Final = "this user was removed, or has a new password or role"
 
 
 @record
@@ -106,7 +107,7 @@ class Guard:
         if admission.rank is Rank.NODE:
             return ""
         if self.is_outdated(admission):
-            return "this user was removed, or has a new password or role"
+            return OUTDATED
         return why_forbidden(admission.rank, minimum_rank(request))
 
 

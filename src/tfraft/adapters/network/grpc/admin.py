@@ -23,6 +23,7 @@ import msgspec
 from grpc import StatusCode
 
 from tfraft.adapters.network import raft_pb2 as pb
+from tfraft.adapters.network.absence import LOADING, STILL_STARTING, StillStarting
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.grpc.backups import PART_TIMEOUT_S, BackupHandler, receive_backup, send_backup
 from tfraft.adapters.network.grpc.calls import Calls
@@ -30,6 +31,7 @@ from tfraft.adapters.network.grpc.channel import Context, GrpcChannel, cancelled
 from tfraft.adapters.network.grpc.interceptor import GrpcGate
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.raft_pb2_grpc import AdminServicer, add_AdminServicer_to_server
+from tfraft.adapters.network.tls_probe import tls_problem
 from tfraft.adapters.network.wire.messages import MalformedMessage
 from tfraft.adapters.network.wrong_port import identify_service
 from tfraft.core.base import Snapshot
@@ -45,6 +47,7 @@ if TYPE_CHECKING:
     from tfraft.adapters.network.raft_pb2_grpc import AdminAsyncStub
 
 _REFUSALS: Final = (StatusCode.PERMISSION_DENIED, StatusCode.RESOURCE_EXHAUSTED)
+_ENDED_CONNECTION: Final = ("handshake", "Handshake", "Verification", "Socket closed", "reset", "Broken pipe", "SSL")
 
 
 def refusal_reason(error: grpc.aio.AioRpcError, credentials: Credentials) -> str:
@@ -53,21 +56,20 @@ def refusal_reason(error: grpc.aio.AioRpcError, credentials: Credentials) -> str
     if error.code() in _REFUSALS:
         return f"it refuses: {details}"
     if error.code() is StatusCode.UNAUTHENTICATED:
-        advice = "" if credentials.login else "   (--user NAME)"
-        return f"it requires authentication: {details}{advice}"
+        advice = "check the password, and the file of users on that server" if credentials.login else "--user NAME"
+        return f"it requires authentication: {details}   ({advice})"
     if match := re.search(r"CERTIFICATE_VERIFY_FAILED: ([^:]*)", details):
         hint = "renew it, for example with tf-raft cert" if "expired" in match[1] else "--tls-ca FILE"
         return f"its certificate is not trusted: {match[1]}   ({hint})"
     if "Hostname Verification Check failed" in details:
         return "its certificate is not valid for this address"
-    if "Tls handshake failed" in details:
-        return "the TLS handshake failed: it may not use TLS"
-    if any(text in details for text in ("Socket closed", "Connection reset", "Broken pipe", "CERTIFICATE_REQUIRED")):
-        if credentials.tls is None:
-            return "it closed the connection: it may require TLS   (--tls-ca FILE)"
-        if credentials.tls.pem().certificate is None:
-            return "it closed the connection: it may require a client certificate   (--tls-cert FILE --tls-key FILE)"
     return ""
+
+
+def _may_be_tls(error: grpc.aio.AioRpcError) -> bool:
+    """Whether the call failed although something accepts connections at the address."""
+    details = error.details() or ""
+    return error.code() is StatusCode.UNAVAILABLE and any(text in details for text in _ENDED_CONNECTION)
 
 
 BATCH_INTERVAL_S: Final = 0.05
@@ -194,7 +196,7 @@ class AdminServer:
 
     def _require_node(self) -> AdminHandler:
         if self._node is None:
-            raise Unavailable("the node is still starting")
+            raise Unavailable(STILL_STARTING)
         return self._node
 
 
@@ -240,14 +242,12 @@ class _Service(AdminServicer):
         return await self._answer(context, "links", lambda: self._admin.break_links(_read(request, Network)))
 
     async def watch(self, request: pb.Json, context: Context) -> AsyncIterator[pb.Json]:
-        async with self._calls.finite(context):
-            await self._gate.admit(context, "watch")
+        async with self._calls.finite(context), self._gate.admitted(context, "watch"):
             async for event in self._admin.watch():
                 yield _write(event)
 
     async def steps(self, request: pb.Json, context: Context) -> AsyncIterator[pb.Json]:
-        async with self._calls.finite(context):
-            await self._gate.admit(context, "steps")
+        async with self._calls.finite(context), self._gate.admitted(context, "steps"):
             try:
                 async with aclosing(self._admin.steps()) as batches:
                     async for batch in batches:
@@ -256,8 +256,7 @@ class _Service(AdminServicer):
                 await context.abort(StatusCode.UNAVAILABLE, str(error))
 
     async def backup(self, request: pb.Json, context: Context) -> AsyncIterator[pb.Backup]:
-        async with self._calls.finite(context):
-            await self._gate.admit(context, "backup")
+        async with self._calls.finite(context), self._gate.admitted(context, "backup"):
             try:
                 async with aclosing(self._admin.backup()) as parts:
                     async for part in parts:
@@ -266,8 +265,7 @@ class _Service(AdminServicer):
                 await context.abort(StatusCode.UNAVAILABLE, str(error))
 
     async def _answer(self, context: Context, call: str, handler: Callable[[], object]) -> pb.Json:
-        async with self._calls.finite(context):
-            await self._gate.admit(context, call)
+        async with self._calls.finite(context), self._gate.admitted(context, call):
             try:
                 return _write(handler())
             except msgspec.MsgspecError as error:
@@ -287,9 +285,12 @@ class AdminClient:
         self._has_answered = False
 
     async def status(self, timeout_s: float = 1.0) -> NodeStatus:
-        """The current status. Raises `Unavailable` if the node does not run or does not answer in time."""
+        """The current status. Raises `Unavailable` if the node does not run or does not answer in time; if the
+        reason is known, that is `NotLetIn` or `StillStarting`."""
         try:
             status = await self._ask("status", None, NodeStatus, timeout_s)
+        except StillStarting:
+            raise
         except Unavailable:
             if not self._has_answered and (other := await identify_service(self._address, self._credentials)):
                 raise NotLetIn(f"{self._address}: {other}") from None
@@ -364,6 +365,7 @@ class AdminClient:
         try:
             async with asyncio.timeout(timeout_s):
                 await self._connection.look_up()
+                await self._connection.renew()
         except TimeoutError:
             raise Unavailable(f"the node at {self._address} does not answer: its name is not resolved yet") from None
         return self._connection.admin_stub
@@ -371,13 +373,20 @@ class AdminClient:
     async def _ask(self, name: str, body: object, kind: type[T], timeout_s: float) -> T:
         with self._convert_errors():
             method: Method = getattr(await self._stub(timeout_s), name)
-            return _read(await method(_write(body), timeout=timeout_s, metadata=self._metadata), kind)
+            try:
+                return _read(await method(_write(body), timeout=timeout_s, metadata=self._metadata), kind)
+            except grpc.aio.AioRpcError as error:
+                if _may_be_tls(error) and (problem := await tls_problem(self._address, self._credentials)):
+                    raise NotLetIn(f"{self._address}: {problem}") from None
+                raise
 
     @contextmanager
     def _convert_errors(self) -> Iterator[None]:
         try:
             yield
         except grpc.aio.AioRpcError as error:
+            if error.details() == STILL_STARTING:
+                raise StillStarting(f"{self._address}: {LOADING}") from None
             if why := refusal_reason(error, self._credentials):
                 raise (RoleMissing if REQUIRES_ROLE in why else NotLetIn)(f"{self._address}: {why}") from None
             raise Unavailable(f"the node at {self._address} does not answer: {error.details()}") from None

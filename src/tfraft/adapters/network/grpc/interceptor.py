@@ -1,10 +1,12 @@
 """Access control for gRPC calls: identifies the caller, and ends calls that are not permitted."""
 
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import AsyncIterator
+from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
 from typing import NoReturn, Protocol
 
 from grpc import StatusCode
 
+from tfraft.adapters.network.access.access_watch import AccessEnded, while_admitted
 from tfraft.adapters.network.access.credentials import LOGIN_KEY
 from tfraft.adapters.network.access.guard import NO_GUARD, Admission, Denied, Guard, Remote
 from tfraft.adapters.network.grpc.channel import Context
@@ -50,9 +52,19 @@ class GrpcGate:
         self.guard = guard
         self._callers = callers or AddressOnly()
 
-    async def admit(self, context: Context, call: str) -> Admission:
-        """Return if the caller may make the call named `call` (see permissions.py) to this server; otherwise end the
-        call."""
+    @asynccontextmanager
+    async def admitted(self, context: Context, call: str) -> AsyncIterator[Admission]:
+        """A context for the call named `call` (see permissions.py). It ends the call if the caller may not make it to
+        this server, or loses its access meanwhile."""
+        admission = await self._admit(context, call)
+        try:
+            async with while_admitted(self.guard, admission):
+                yield admission
+        except AccessEnded as error:
+            # Clients take UNAUTHENTICATED to mean that nothing was executed.
+            await _abort(context, StatusCode.UNAVAILABLE, str(error))
+
+    async def _admit(self, context: Context, call: str) -> Admission:
         metadata = tuple(context.invocation_metadata() or ())
         claim = Claim.in_metadata(metadata)
         if call != "identify":  # An `identify` call may come from any cluster.

@@ -111,9 +111,8 @@ class Service(RaftNodeServicer):
     # --- The stream ---
 
     async def exchange(self, request_iterator: AsyncIterator[pb.Batch], context: Context) -> AsyncIterator[pb.Batch]:
-        async with self._calls.endless(context):
+        async with self._calls.endless(context), self._gate.admitted(context, "exchange"):
             claim = Claim.in_metadata(context.invocation_metadata() or ())
-            await self._gate.admit(context, "exchange")
             # Tells the client that the stream is accepted; otherwise it would find out only by losing a message.
             yield pb.Batch()
             try:
@@ -129,9 +128,9 @@ class Service(RaftNodeServicer):
         """A context for one call: checks access, and reports malformed messages to the client."""
         async with self._calls.finite(context):
             with self._gate.executing(context):
-                admission = await self._gate.admit(context, call)
                 try:
-                    yield admission
+                    async with self._gate.admitted(context, call) as admission:
+                        yield admission
                 except wire.MalformedMessage as error:
                     await context.abort(StatusCode.INVALID_ARGUMENT, str(error))
 

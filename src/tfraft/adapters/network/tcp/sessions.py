@@ -16,6 +16,7 @@ from functools import partial
 from time import monotonic
 from typing import Final, cast
 
+from tfraft.adapters.network.access.access_watch import AccessWatch
 from tfraft.adapters.network.access.guard import Admission, Denied, Guard, Remote
 from tfraft.adapters.network.access.handshake_limit import (
     IDENTIFICATION_TIMEOUT_S,
@@ -180,6 +181,7 @@ class PeerSession(asyncio.Protocol):
         self._claim: Claim | None = None
         self._login_task: asyncio.Task[None] | None = None
         self._admission: Admission | None = None
+        self._access_watch: AccessWatch | None = None
         self._is_node = self._is_refused = False
         self._open_requests = 0
         self._timed: set[int] = set()
@@ -233,6 +235,8 @@ class PeerSession(asyncio.Protocol):
     def connection_lost(self, exc: Exception | None) -> None:
         if self._login_task is not None:
             self._login_task.cancel()
+        if self._access_watch is not None:
+            self._access_watch.stop()
         self._detector.handshake_timeout.end()
         self._context.announcements.forget(self)
         self._patience.release()
@@ -299,6 +303,7 @@ class PeerSession(asyncio.Protocol):
     def _accept(self, admission: Admission) -> None:
         self._detector.on_authenticated(self._claim)
         self._admission = admission
+        self._access_watch = AccessWatch(self._context.guard, admission, self._transport.abort)
         self._is_node = admission.rank is Rank.NODE
         self._reader.max_frame_bytes = MAX_FRAME_BYTES
         self._transport.write(frame(FrameKind.WELCOME))

@@ -1,0 +1,115 @@
+"""Streams and waiting requests on every port of a real server end when their user loses access, though all are idle."""
+
+import asyncio
+from contextlib import AsyncExitStack, suppress
+from dataclasses import replace
+from functools import partial
+from urllib.parse import urlsplit
+
+import pytest
+
+import tfraft
+from tests.process.test_serve_dashboard import url_of
+from tests.support.people import cheap, password_of, users_file
+from tests.support.recorder import run
+from tests.support.server_processes import CALM, Site
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.errors import Refused, Unavailable
+from tfraft.security.login import Login
+from tfraft.security.passwords import hash_password
+from tfraft.security.rank import Rank
+from tfraft.server.user_file import edit_users
+
+pytestmark = pytest.mark.process
+
+CHANGES = {
+    "removed": lambda users: users.pop("bob"),
+    "role": lambda users: users.update(bob=replace(users["bob"], rank=Rank.READ)),
+    "password": lambda users: users.update(bob=replace(users["bob"], password_hash=hash_password(b"another"))),
+}
+
+
+async def raw(stack, address, request, accepted):
+    """Send a request, and wait for the reply `accepted`. Returns a function that reads until the connection ends."""
+    reader, writer = await asyncio.open_connection(*address.split(":"))
+    stack.callback(writer.close)
+    writer.write(request.encode())
+    await reader.readuntil(accepted)
+
+    async def until_closed():
+        with suppress(ConnectionError):
+            await reader.read()
+
+    return until_closed
+
+
+async def grpc_stream(stream):
+    await anext(stream)
+
+    async def until_ended():
+        with pytest.raises(Unavailable, match="this user was removed, or has a new password or role"):
+            async for _ in stream:
+                pass
+
+    return until_ended
+
+
+async def open_streams(stack, site, http, name):
+    """For each stream of this user, a function that returns when it has ended."""
+    password = password_of(name)
+    redis = partial(raw, stack, site.address("redis"))
+    auth = f'AUTH {name} "{password}"\r\n'
+    events = (
+        f"GET /v1/events HTTP/1.1\r\nAuthorization: {Login(name, password.encode()).header()}\r\nHost: [::1]\r\n\r\n"
+    )
+    admin = AdminClient(site.address("n1"), Credentials.of(name, password))
+    stack.push_async_callback(admin.close)
+    return {
+        "/v1/events": await raw(stack, http, events, b"event: header"),
+        "SUBSCRIBE": await redis(f"{auth}SUBSCRIBE news\r\n", b"news"),
+        "MONITOR": await redis(f"{auth}MONITOR\r\n", b"+OK\r\n+OK"),
+        "BLPOP": await redis(f"{auth}BLPOP jobs 0\r\n", b"+OK"),
+        "XREAD": await redis(f"{auth}XREAD BLOCK 0 STREAMS log $\r\n", b"+OK"),
+        "gRPC watch": await grpc_stream(admin.watch()),
+        "gRPC steps": await grpc_stream(admin.steps()),
+    }
+
+
+@pytest.fixture
+def site(tmp_path, monkeypatch):
+    cheap(monkeypatch)
+    path = users_file(tmp_path / "users.toml", {"ada": Rank.ADMIN, "bob": Rank.ADMIN})
+    with Site(tmp_path) as site:
+        site.serve("n1", "--bootstrap", CALM, "--users", str(path), "--resp-listen", site.address("redis"))
+        site.servers[0].wait_until_it_leads()
+        yield site
+
+
+@pytest.mark.parametrize("change", [pytest.param("removed", marks=pytest.mark.ci), "role", "password"])
+def test_streams_end_for_the_changed_user_only(site, change):
+    http = urlsplit(url_of(site.servers[0])).netloc
+
+    async def story():
+        async with AsyncExitStack() as stack:
+            of_ada = [asyncio.create_task(end()) for end in (await open_streams(stack, site, http, "ada")).values()]
+            for task in of_ada:
+                stack.callback(task.cancel)
+            of_bob = await open_streams(stack, site, http, "bob")
+            with edit_users(site.path / "users.toml") as users:
+                CHANGES[change](users)
+            for until_ended in of_bob.values():
+                await until_ended()
+            assert not any(task.done() for task in of_ada)
+
+    run(story())
+    assert [line for line in site.servers[0].lines if line["level"].lower() == "error"] == []
+
+
+def test_idle_watch_of_the_python_client_ends_with_its_user(site):
+    with tfraft.connect(site.address("n1"), user="bob", password=password_of("bob")) as bob, bob.watch("k") as changes:
+        assert changes.get(0) is None  # The poll waits at the server from now on.
+        with edit_users(site.path / "users.toml") as users:
+            del users["bob"]
+        with pytest.raises(Refused):
+            changes.get(30)
