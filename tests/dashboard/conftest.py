@@ -1,5 +1,6 @@
-"""The static website, built once for all tests that need it, and the end of the browser."""
+"""The static website, built once for all tests that need it, the end of the browser, and errors of the server."""
 
+import logging
 import os
 import shutil
 import subprocess
@@ -25,6 +26,29 @@ def end_of_the_browser():
     """End the browser after the last test of a module."""
     yield
     CHROMIUM.close()
+
+
+class Tracebacks(logging.Handler):
+    """Collects the log records that have an exception, as text."""
+
+    def __init__(self):
+        super().__init__()
+        self.texts = []
+
+    def emit(self, record):
+        if record.exc_info:
+            self.texts.append(self.format(record))
+
+
+@pytest.fixture(autouse=True)
+def tracebacks():
+    """Fail with the traceback if the server had an internal error: a browser reports only the status 500."""
+    handler, logger = Tracebacks(), logging.getLogger("tfraft.dashboard")
+    logger.addHandler(handler)
+    yield handler.texts
+    logger.removeHandler(handler)
+    if handler.texts:
+        pytest.fail("\n".join(handler.texts), pytrace=False)
 
 
 @pytest.fixture(scope="session")

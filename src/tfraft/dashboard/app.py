@@ -1,6 +1,7 @@
 """The dashboard as an ASGI application: the page, the event stream, the API, and the health checks."""
 
 import asyncio
+import logging
 import secrets
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from contextlib import aclosing
@@ -11,7 +12,7 @@ from typing import Any, Final
 import msgspec
 from starlette.applications import Starlette
 from starlette.exceptions import HTTPException
-from starlette.requests import Request
+from starlette.requests import ClientDisconnect, Request
 from starlette.responses import FileResponse, HTMLResponse, PlainTextResponse, Response, StreamingResponse
 from starlette.routing import BaseRoute, Route
 from starlette.types import ASGIApp
@@ -26,11 +27,13 @@ from tfraft.dashboard.guard import HttpGuard, has_certificate
 from tfraft.dashboard.openapi import description
 from tfraft.dashboard.operations import OPERATIONS, PREFIX, RESOURCES, ApiOperation, OperationCall
 from tfraft.dashboard.page_files import index_page, page_files, without_caching
-from tfraft.dashboard.problems import RequestRefused
+from tfraft.dashboard.problems import RequestRefused, is_unexpected
 from tfraft.dashboard.responses import Download, download_response, json_response, problem_response
-from tfraft.errors import SettingError
+from tfraft.errors import SettingError, TfRaftError
 from tfraft.node.status import NodeStatus
 from tfraft.version import __version__
+
+logger = logging.getLogger(__name__)
 
 
 async def server_sent(feed: Feed, last_event_id: str) -> AsyncIterator[bytes]:
@@ -95,6 +98,8 @@ def endpoint_of(operation: ApiOperation, view: ClusterView) -> Callable[[Request
             done = await operation.run(call)
             return download_response(done) if isinstance(done, Download) else json_response(done)
         except Exception as error:
+            if is_unexpected(error):
+                logger.exception("%s %s%s has failed", operation.method, PREFIX, operation.path)
             return problem_response(error)
 
     return endpoint
@@ -103,11 +108,16 @@ def endpoint_of(operation: ApiOperation, view: ClusterView) -> Callable[[Request
 async def _body(request: Request, type_: type) -> object:
     """The request body as an instance of `type_`; an empty one counts as {}. Raises `RequestRefused` if too long."""
     body = b""
-    async for part in request.stream():
-        body += part
-        if len(body) > MAX_BODY_BYTES:
-            raise RequestRefused(413, "the body is too long", f"the limit is {MAX_BODY_BYTES:,} bytes")
-    return msgspec.json.decode(body or b"{}", type=type_)
+    try:
+        async for part in request.stream():
+            body += part
+            if len(body) > MAX_BODY_BYTES:
+                raise RequestRefused(413, "the body is too long", f"the limit is {MAX_BODY_BYTES:,} bytes")
+        return msgspec.json.decode(body or b"{}", type=type_)
+    except ClientDisconnect:
+        raise RequestRefused(400, "the body is invalid", "the connection was closed before its end") from None
+    except UnicodeDecodeError:
+        raise RequestRefused(400, "the body is invalid", "it is not UTF-8") from None
 
 
 def _number(request: Request, name: str, default: int) -> int:
@@ -208,7 +218,8 @@ def _guarded(
     page: list[BaseRoute] = [Route("/", index), *page_files()]
     handlers: dict[Any, Callable[[Request, Exception], Awaitable[Response]]] = {
         HTTPException: partial(_on_http, routes, hint),
-        Exception: _on_error,
+        TfRaftError: _on_error,
+        Exception: _on_error,  # Starlette then raises it again, and the web server logs it.
     }
     app = Starlette(routes=[*routes, *page], exception_handlers=handlers)
     return without_caching(HttpGuard(app, token, hosts, node_guard))

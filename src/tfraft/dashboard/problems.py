@@ -70,3 +70,8 @@ def problem_of(error: Exception) -> Problem:
         if isinstance(error, kind):
             return problem(status, title, str(error) or title, hint)
     return problem(500, "it failed", "unexpected error; see the log of this process")
+
+
+def is_unexpected(error: Exception) -> bool:
+    """Whether the exception is a bug, and not an outcome that a request can have."""
+    return not any(isinstance(error, kind) for kind, *_ in _KINDS)

@@ -59,6 +59,9 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
         self._client = ClusterClient(connect, {}, self._reachability)
         self._roster = Roster(on_leader=self._client.believe, on_stopped=self._client.drop)
         self._step_observers = StepObservers(self._watch_nodes)
+        # These are still running according to the roster, but `Nodes` no longer has them.
+        self._ending: set[ServerId] = set()
+        self._is_closed = False
         # Serialises operations on nodes.
         self._change_lock = asyncio.Lock()
 
@@ -102,13 +105,18 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
             self._nodes.watch(on_step)
 
     async def status(self, server_id: ServerId) -> NodeStatus | None:
-        if self._roster.require(server_id).state is not NodeState.RUNNING:
+        if self._roster.require(server_id).state is not NodeState.RUNNING or server_id in self._ending:
             return None
         return await self._running_nodes.status(server_id)
 
     async def log(self, server_id: ServerId, first: int, last: int) -> list[LogEntry]:
-        self._roster.require(server_id, NodeState.RUNNING)
+        self._require_running(server_id)
         return await self._running_nodes.log(server_id, first, last)
+
+    def _require_running(self, server_id: ServerId) -> None:
+        self._roster.require(server_id, NodeState.RUNNING)
+        if server_id in self._ending:
+            raise SettingError(f"{server_id} is stopping, not running")
 
     def _reachability(self) -> str:
         """Possible reasons for a missing answer, for error messages."""
@@ -185,6 +193,7 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
             await self._drain()
             await run_all(self._end(server_id, NodeState.STOPPED, EndMode.STOP) for server_id in self._roster.alive)
         finally:
+            self._is_closed = True
             await self._client.close()
             if self._nodes is not None:
                 await self._nodes.close()
@@ -226,7 +235,7 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
             self._trace_action("Resume", f"{server_id} resumed", server_id, paused=False)
 
     def backup(self, server_id: ServerId) -> AsyncGenerator[Snapshot | bytes, None]:
-        self._roster.require(server_id, NodeState.RUNNING)
+        self._require_running(server_id)
         return self._running_nodes.backup(server_id)
 
     @property
@@ -336,9 +345,11 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
         self._roster.set_state(server_id, NodeState.RUNNING)
 
     async def _end(self, server_id: ServerId, state: NodeState, mode: EndMode) -> None:
+        self._ending.add(server_id)
         try:
             await self._running_nodes.end(server_id, mode)
         finally:
+            self._ending.discard(server_id)
             self._roster.set_state(server_id, state)
 
     async def _remove_node(self, server_id: ServerId) -> None:
@@ -361,12 +372,20 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
 
     async def _break_links(self) -> None:
         nodes, network = self._running_nodes, self.network
-        await run_all(nodes.break_links(server_id, network) for server_id in self._roster.running)
+
+        async def tell(server_id: ServerId) -> None:
+            # Checked in the task, because a node may begin to end before the task starts.
+            if server_id in self._roster.running and server_id not in self._ending:
+                await nodes.break_links(server_id, network)
+
+        await run_all(map(tell, self._roster.running))
 
     @property
     def _running_nodes(self) -> Nodes:
         if self._nodes is None:
             raise SettingError("the cluster has not been started: use it in `async with`")
+        if self._is_closed:  # An operation may still be waiting when the cluster ends.
+            raise SettingError("the cluster has ended")
         return self._nodes
 
 
