@@ -12,7 +12,7 @@ from website.frame import navigation, stylesheet
 TREE: Final = {
     "Learn": "README tutorial/index prompt dashboard learn node-protocol teaching site systems",
     "Build": "client outcomes watch locks objects fields changing-a-class embedded library redis queues commands",
-    "Run": "operations deploy security limits overload backup move upgrades",
+    "Run": "operations deploy replace security limits overload backup move upgrades",
     "Reference": "reference/index CHANGELOG",
     "Internals": "reading-the-code architecture testing simulator chaos histories trace SECURITY benchmarks comparison "
     "CONTRIBUTING",

@@ -24,7 +24,9 @@ FIRST = the_block("docs/deploy.md", "$ tf-raft cert n1 n2 n3").text
 BACKUP = the_block("docs/deploy.md", "$ kubectl exec -it tf-raft-0 -- tf-raft backup").text
 RESTORE = the_block("docs/deploy.md", "$ tf-raft restore --check").text
 REPLACING = the_block("docs/reference/deploy.md", "$ kubectl exec").text
+RENEWAL = the_block("docs/reference/deploy.md", "$ cp ca.key").text
 PASSWORD = "a secret"
+SHOW_CERTIFICATE = "import ssl; print(ssl.get_server_certificate(('127.0.0.1', 6379)), end='')"
 
 
 class Pods:
@@ -164,6 +166,20 @@ def test_pod_that_lost_its_volume_is_replaced_as_documented(pods: Pods) -> None:
     servers["tf-raft-0.toml"] = servers["tf-raft-0.toml"].replace("n1", "n4")
     pods.start("tf-raft-0")
     eventually(lambda: pods.are_healthy("n2", "n3", "n4"), "n4 to vote")
+
+
+def test_certificates_are_renewed_as_documented(pods: Pods) -> None:
+    def presented() -> list[str]:
+        return [pods[name].run("python", "-c", SHOW_CERTIFICATE).stdout for name in pods.kubernetes.pods()]
+
+    old = presented()
+    prepared(RENEWAL, pods.directory)
+    secret = put_secret(RENEWAL, pods.directory)
+    assert "ca.key" not in os.listdir(secret)
+    new = [(secret / f"{server}.crt").read_text() for server in ("n1", "n2", "n3")]
+    assert not set(old) & set(new)
+    eventually(lambda: presented() == new, "all to present their new certificates")
+    eventually(lambda: pods.tf_raft("tf-raft-0", "doctor").returncode == 0, "the doctor to find nothing")
 
 
 def follow(commands: str, pods: Pods) -> None:
