@@ -9,6 +9,7 @@ import pytest
 
 from tests.support import people
 from tests.support.certificates import DAYS, HERE, authority, long_ago, write
+from tests.support.project import ROOT
 from tests.support.recorder import run
 from tests.support.servers import server
 from tfraft.doctor.facts import Facts
@@ -21,7 +22,7 @@ from tfraft.server.moved_members import MovedMembers
 from tfraft.server.setting_sources import read_settings
 from tfraft.server.settings import ServeSettings
 from tfraft.server.settings_file import SettingsFile, SettingsFileCheck
-from tfraft.server.setup_checks import SetupChecks
+from tfraft.server.setup_checks import SHARED_REDIS_SETTINGS, SHARED_SETTINGS, SetupChecks
 
 MEMBERS = {"n1": "127.0.0.1:7001", "n2": "127.0.0.1:7002"}
 
@@ -183,3 +184,9 @@ def test_older_server_that_reports_no_settings_is_not_compared():
 def test_order_of_patterns_is_no_difference(tmp_path):
     one, other = (Machine(tmp_path, at_most_once_keys=keys).checks for keys in (("a", "b"), ("b", "a")))
     assert one.shared_settings()["at_most_once_keys"] == other.shared_settings()["at_most_once_keys"]
+
+
+def test_reference_lists_the_settings_that_must_be_equal():
+    page = (ROOT / "docs/reference/servers.md").read_text()
+    paragraph = page.partition("These settings must be equal")[2].partition("\n\n")[0]
+    assert re.findall(r"`(\w+)`", paragraph) == [*SHARED_SETTINGS, *SHARED_REDIS_SETTINGS, "tls_ca", "users"]

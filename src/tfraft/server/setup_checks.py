@@ -35,8 +35,6 @@ SHARED_REDIS_SETTINGS: Final = (
     "sentinel_master",
 )
 """The same, among the servers that have a port for Redis clients."""
-SHARED_FILES: Final = ("tls_ca", "users")
-"""Settings whose files must have the same contents."""
 _DIGEST_LENGTH: Final = 12
 
 
