@@ -87,7 +87,7 @@ def unreadable() -> Iterator[bytes]:
 @pytest.mark.parametrize(
     ("node", "told"),
     [
-        (None, "the node is still starting"),
+        (None, "it is still loading"),
         (NodeWithSnapshot(snapshot=Unavailable("n1 has no leader")), "n1 has no leader"),
         (NodeWithSnapshot(pieces=unreadable), "the snapshot of the node cannot be read: the disk is bad"),
         (NodeWithSnapshot(pieces=lambda: iter(PIECES[:2])), "received 1,000,001 of 1,000,257 bytes"),

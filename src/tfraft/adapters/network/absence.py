@@ -6,7 +6,7 @@ from tfraft.errors import Unavailable
 
 STILL_STARTING: Final = "the node is still starting"
 """The reason that a server gives until it has a node. Clients of all releases take it for a missing answer."""
-LOADING: Final = "it is loading its snapshot and its log"
+LOADING: Final = "it is still loading its snapshot and its log"
 
 
 class StillStarting(Unavailable):

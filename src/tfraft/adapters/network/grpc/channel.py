@@ -141,6 +141,12 @@ class GrpcChannel:
         if self._looked_up_at is None:
             await asyncio.wait([self._lookup])
 
+    async def renew(self) -> None:
+        """Use the current certificates, if connecting has failed with older ones."""
+        has_failed = self._channel.get_state() is ChannelConnectivity.TRANSIENT_FAILURE
+        if has_failed and self._version != _version_of(self._tls):
+            await self._replace()
+
     async def close(self) -> None:
         """Close the channel and end all its calls."""
         self._needs_lookup = False
