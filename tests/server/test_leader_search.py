@@ -63,9 +63,17 @@ def test_leader_is_found_through_a_follower_beside_a_frozen_seed_and_another_clu
     run(main())
 
 
-def test_emptied_server_passes_over_the_old_cluster_only_for_one_that_was_made_from_it():
-    old = replace(LEADER, cluster_id=CLUSTER)
-    restored = replace(LEADER, cluster_id=related_id(CLUSTER, "1" * 32), voters={"n1": "a:1"})
-    unrelated = replace(restored, cluster_id="2" * 32)
-    assert choose_cluster([old, restored], "n2") == restored.cluster_id
-    assert choose_cluster([old, unrelated], "n2") == CLUSTER
+OLD = replace(LEADER, cluster_id=CLUSTER)
+RESTORED = replace(LEADER, cluster_id=related_id(CLUSTER, "1" * 32), voters={"n1": "a:1"}, learners={})
+
+
+def test_new_server_skips_the_old_cluster_only_for_one_that_was_made_from_it():
+    unrelated = replace(RESTORED, cluster_id="2" * 32)
+    assert choose_cluster([OLD, RESTORED], "n2") == RESTORED.cluster_id
+    assert choose_cluster([OLD, RESTORED], "m2") == RESTORED.cluster_id
+    assert choose_cluster([OLD, unrelated], "n2") == CLUSTER
+
+
+def test_new_server_does_not_choose_between_two_restored_servers():
+    second = replace(RESTORED, cluster_id=related_id(CLUSTER, "2" * 32), voters={"n3": "a:3"})
+    assert choose_cluster([RESTORED, second], "n2") == ""

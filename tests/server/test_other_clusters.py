@@ -71,3 +71,9 @@ def test_rival_that_returns_without_data_is_forgotten_at_once():
     found = having_found(RESTORED)
     found.record("a:2", Identification("", "n2"), 0)
     assert (found.why_not_ready(ALONE), found.problems()) == ("", [])
+
+
+def test_starting_server_that_turns_out_to_be_an_old_one_is_forgotten_at_once():
+    found = having_found(Identification(OLD, "n2"))
+    found.record("a:2", member_of(OLD, ""), 0)
+    assert (found.why_not_ready(ALONE), found.problems()) == ("", [])

@@ -65,6 +65,8 @@ def why_not_ready(statuses: Mapping[ServerId, NodeStatus | None]) -> str:
     for server, status in statuses.items():
         if status is None:
             return f"{server} is not running, or does not answer"
+        if status.why_not_ready:
+            return status.why_not_ready
         if status.repairing:
             return f"{server} does not vote until it has recovered the data that its disk has lost"
         if status.leader_id is None:

@@ -93,6 +93,10 @@ class LeaderSearch:
         """Why the query with this result has found no leader."""
         if status.statuses:
             return f"there is no leader now, according to {' '.join(sorted(status.statuses))}"
+        answers = self._rounds.answers
+        clusters = [f"{answers[seed].cluster_id[:8]} at {seed}" for seed in self._seeds if seed in answers]
+        if clusters and not self._cluster_id:
+            return f"there are several clusters, {', '.join(clusters)}: stop the servers of all but one"
         return next(iter(self._refusals.values()), f"no server answers at {', '.join(self._seeds)}")
 
     async def close(self) -> None:
@@ -135,14 +139,25 @@ class LeaderSearch:
 
 
 def choose_cluster(statuses: Sequence[NodeStatus], server_id: ServerId) -> str:
-    """The id of the cluster that the new server `server_id` should join: that of the first status; empty without one.
+    """The id of the cluster that the new server `server_id` should join; empty if there is none, or if that is unclear.
 
-    After a restore, old servers may still answer. Their cluster has a member with this id, and the new one does not."""
-    if not statuses:
+    It is that of the first status, without servers that are left over from before a restore. Another cluster with a
+    leader and as many voters makes the choice unclear: a wrong one would create a majority with the wrong data."""
+    current = [one for one in statuses if not any(_is_left_over(one, other, server_id) for other in statuses)]
+    if not current:
         return ""
-    first = statuses[0]
-    if server_id in members_of(first):
-        for other in statuses:
-            if are_related(first.cluster_id, other.cluster_id) and server_id not in members_of(other):
-                return other.cluster_id
+    first = current[0]
+    for other in current:
+        is_rival = other.leader_id and other.cluster_id not in ("", first.cluster_id)
+        if is_rival and len(other.voters) >= len(first.voters):
+            return ""
     return first.cluster_id
+
+
+def _is_left_over(old: NodeStatus, new: NodeStatus, server_id: ServerId) -> bool:
+    """Whether `new` was restored or recovered from the cluster of `old`, and is taking over its ids or addresses."""
+    old_members = members_of(old)
+    new_members = members_of(new)
+    if not are_related(old.cluster_id, new.cluster_id) or len(old_members) <= len(new_members):
+        return False
+    return server_id in old_members or not set(old_members.values()).isdisjoint(new_members.values())

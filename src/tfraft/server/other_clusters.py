@@ -35,9 +35,9 @@ FORGET_AFTER_S: Final = 10.0
 """A rival still counts for this long after it has stopped or lost its leader, because it may only be restarting."""
 
 _REMEDY: Final = (
-    "Keep the cluster that clients have written to, or any one if each has only the same backup. Stop each server of "
-    "the others, move its data directory away, and start it again, so that it joins. It needs a new id if the cluster "
-    "that you keep has or had its id. If the other cluster is intended, remove its addresses from founders and join."
+    "Keep the cluster that clients have written to, or any one if each has only the same backup. Stop all servers of "
+    "the others, move their data directories away, and start them again, so that they join. One whose id the kept "
+    "cluster has or had needs a new id. If the other cluster is intended, remove its addresses from founders and join."
 )
 
 
@@ -60,6 +60,8 @@ class OtherClusters:
         elif answer is not None and _may_accept_writes(answer):
             self._foreign[address] = answer
             self._seen_at[address] = now
+        elif answer is not None and self._is_left_over(answer):
+            self._foreign.pop(address, None)
         elif address not in self._rivals() or now - self._seen_at[address] >= FORGET_AFTER_S:
             self._foreign.pop(address, None)
 
