@@ -34,6 +34,10 @@ class NodeState(StrEnum):
     KILLED = "killed"
     FAILED = "failed"
     PAUSED = "paused"
+    STARTING = "starting"
+    """A remote server that is loading its data."""
+    REFUSED = "refused"
+    """A remote server that refuses our certificate or login, or whose certificate we refuse."""
 
 
 @record

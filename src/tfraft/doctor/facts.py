@@ -7,7 +7,7 @@ from typing import Final
 from tfraft.core.configuration import ServerId
 from tfraft.node.status import NodeStatus
 from tfraft.record import record
-from tfraft.server.cluster_status import ClusterStatus
+from tfraft.server.cluster_status import ClusterStatus, entries_to_replay
 
 SILENT_TIMEOUTS: Final = 3
 """Servers that have not been in contact for longer than this many election timeouts are considered unreachable. Even
@@ -50,7 +50,8 @@ class StoredServer:
 @record
 class Facts:
     """`cluster` contains the servers that answer, `silent` the members that do not, and `unanswered` the addresses
-    without a server, both with the reason if known."""
+    without a server, both with the reason if known. Those of both that are known to run are also in `starting` or in
+    `refused`; the reason for a refusal may end with its remedy in parentheses."""
 
     cluster: ClusterStatus
     silent: dict[ServerId, str] = field(default_factory=dict)
@@ -58,15 +59,23 @@ class Facts:
     clocks: dict[ServerId, ClockReading] = field(default_factory=dict)
     foreign_servers: tuple[ForeignServer, ...] = ()
     stored: tuple[StoredServer, ...] = ()
+    starting: tuple[str, ...] = ()
+    refused: tuple[str, ...] = ()
 
     @property
     def available_voters(self) -> tuple[ServerId, ...]:
-        """The voters that answer, are not under repair, and whose disks do not hang."""
+        """The voters that answer, are not under repair or replaying their logs, and whose disks do not hang."""
         latest = self.cluster.latest
         voters = {} if latest is None else {**latest.old_voters, **latest.voters}
         statuses = self.cluster.statuses
-        working = {server for server, status in statuses.items() if not status.repairing}.difference(self.hanging)
+        working = {server for server, status in statuses.items() if not status.repairing}
+        working = working.difference(self.hanging, self.replaying)
         return tuple(server for server in voters if server in working)
+
+    @property
+    def replaying(self) -> tuple[ServerId, ...]:
+        """The servers that are still applying their logs after a start."""
+        return tuple(server for server, one in self.cluster.statuses.items() if entries_to_replay(one))
 
     @property
     def hanging(self) -> tuple[ServerId, ...]:

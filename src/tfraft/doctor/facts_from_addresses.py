@@ -12,6 +12,8 @@ from tfraft.doctor.facts_from_cluster import StatusReply, request_status
 from tfraft.server.cluster_status import ClusterStatus, members_of
 
 ANSWER_S: Final = 2.0
+BUSY_ANSWER_S: Final = 5.0
+"""For a second request to a server that its leader hears from."""
 
 
 class FactCollector:
@@ -29,6 +31,9 @@ class FactCollector:
         replies = await self._request_all(self._addresses)
         while missing := _missing_addresses(replies):
             replies |= await self._request_all(missing)
+        cluster = cluster_status_of(replies)
+        busy = replies.keys() & {cluster.addresses[server] for server in cluster.busy}
+        replies |= await self._request_all([one for one in busy if not replies[one].is_refused], BUSY_ANSWER_S)
         return facts_of_replies(replies)
 
     async def __aenter__(self) -> Self:
@@ -40,12 +45,12 @@ class FactCollector:
         for admin in self._admins.values():
             await admin.close()
 
-    async def _request_all(self, addresses: Collection[str]) -> dict[str, StatusReply]:
+    async def _request_all(self, addresses: Collection[str], timeout_s: float = ANSWER_S) -> dict[str, StatusReply]:
         for address in addresses:
             if address not in self._admins:
                 self._admins[address] = AdminClient(address, self._credentials)
         replies = await asyncio.gather(
-            *(request_status(self._admins[address].status(ANSWER_S)) for address in addresses)
+            *(request_status(self._admins[address].status(timeout_s)) for address in addresses)
         )
         return dict(zip(addresses, replies, strict=True))
 
@@ -86,6 +91,7 @@ def facts_of_replies(replies: Mapping[str, StatusReply]) -> Facts:
             foreign_servers.append(ForeignServer(address, reply.status.server_id, reply.status.cluster_id))
         elif reply.status.clock_s:  # Older versions do not report it.
             clocks[reply.status.server_id] = reply.clock
+    server_at = {address: server for server, address in silent.items()}
     return Facts(
         cluster,
         silent={server: _why_silent(replies, address) for server, address in silent.items()},
@@ -96,6 +102,8 @@ def facts_of_replies(replies: Mapping[str, StatusReply]) -> Facts:
         },
         clocks=clocks,
         foreign_servers=tuple(foreign_servers),
+        starting=tuple(server_at.get(address, address) for address, reply in replies.items() if reply.is_starting),
+        refused=tuple(server_at.get(address, address) for address, reply in replies.items() if reply.is_refused),
     )
 
 

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import field
 from typing import Final
 
+from tfraft.adapters.network.absence import StillStarting
 from tfraft.clusters.cluster import Cluster, Member, NodeState
 from tfraft.doctor.facts import ClockReading, Facts, tolerated_failures
 from tfraft.errors import NotLetIn, Unavailable
@@ -35,6 +36,8 @@ class StatusReply:
     status: NodeStatus | None = None
     failure: str = ""
     clock: ClockReading = field(default_factory=lambda: ClockReading(0.0, 0.0))
+    is_starting: bool = False
+    is_refused: bool = False
 
 
 async def request_status(request: Awaitable[NodeStatus | None]) -> StatusReply:
@@ -43,7 +46,9 @@ async def request_status(request: Awaitable[NodeStatus | None]) -> StatusReply:
     try:
         status = await request
     except NotLetIn as error:
-        return StatusReply(failure=str(error))
+        return StatusReply(failure=str(error), is_refused=True)
+    except StillStarting as error:
+        return StatusReply(failure=str(error), is_starting=True)
     except Unavailable as error:
         # The text before the last colon describes the attempts of the network library.
         return StatusReply(failure=f"there is no answer ({str(error).rpartition(': ')[2]})")
@@ -88,12 +93,17 @@ async def facts_of(cluster: Cluster) -> Facts:
     replies = await asyncio.gather(*(request_status(cluster.status(member.server_id)) for member in members))
     by_id = {member.server_id: reply for member, reply in zip(members, replies, strict=True)}
     statuses = {server: reply.status for server, reply in by_id.items() if reply.status is not None}
+    absent = [member for member in members if member.server_id not in statuses]
     return Facts(
         ClusterStatus({member.server_id: member.address for member in members}, statuses),
-        silent={member.server_id: _why_silent(member) for member in members if member.server_id not in statuses},
+        silent={member.server_id: _why_silent(member) for member in absent},
         clocks={server: by_id[server].clock for server, status in statuses.items() if status.clock_s},
+        starting=tuple(member.server_id for member in absent if member.state is NodeState.STARTING),
+        refused=tuple(member.server_id for member in absent if member.state is NodeState.REFUSED),
     )
 
 
 def _why_silent(member: Member) -> str:
+    if member.state in (NodeState.STARTING, NodeState.REFUSED):
+        return f"{member.address}: {member.detail}"
     return f"{_REASONS[member.state]}{f' ({member.detail})' * bool(member.detail)}"

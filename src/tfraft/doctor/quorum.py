@@ -1,20 +1,28 @@
 """Rules for missing servers, and for the number of further failures that the cluster can tolerate (§2.1)."""
 
 from collections.abc import Iterator
+from dataclasses import replace
+from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts, tolerated_failures
 from tfraft.doctor.formatting import join_names, with_verb
 
+_WAIT: Final = "Wait, and stop no other server until it is ready. A restart would begin again."
+
 
 def nobody_answers(facts: Facts) -> Iterator[Diagnosis]:
     """There is no server at a given address."""
     no_server = not facts.cluster.statuses and not facts.foreign_servers
     for address, why in facts.unanswered.items():
+        severity = Severity.CRITICAL if no_server else Severity.WARNING
+        if known := _running_but_absent(facts, address, why):
+            yield replace(known, severity=severity)
+            continue
         yield Diagnosis(
             "nobody-answers",
-            Severity.CRITICAL if no_server else Severity.WARNING,
+            severity,
             f"No server answers at {address}.",
             f"{why}.",
             "Check that a server is running there. With --data-dir, its data can be checked as well."
@@ -24,9 +32,13 @@ def nobody_answers(facts: Facts) -> Iterator[Diagnosis]:
 
 
 def down(facts: Facts) -> Iterator[Diagnosis]:
-    """A member does not answer."""
+    """A member does not answer, or is still starting."""
+    yield from _replaying(facts)
     intact = {stored.server_id: stored.directory for stored in facts.stored if not stored.problems}
     for server, why in facts.silent.items():
+        if known := _running_but_absent(facts, server, why):
+            yield replace(known, servers=(server,))
+            continue
         data = f" (intact, in {intact[server]})" if server in intact else ""
         yield Diagnosis(
             "down",
@@ -38,6 +50,35 @@ def down(facts: Facts) -> Iterator[Diagnosis]:
             "and add a new server with a new id.",
             (server,),
         )
+
+
+def _running_but_absent(facts: Facts, name: str, why: str) -> Diagnosis | None:
+    """The diagnosis for a member or an address, if its server has shown why it gives no status."""
+    subject = name if name in facts.silent else f"The server at {name}"
+    reason, _, remedy = why.partition("   (")
+    if name in facts.starting:
+        return Diagnosis("starting", Severity.WARNING, f"{subject} is starting.", f"{reason}.", _WAIT)
+    if name in facts.refused:
+        return Diagnosis(
+            "refused",
+            Severity.WARNING,
+            f"{subject} is running, but the connection to it fails.",
+            f"{reason}.",
+            _as_sentence(remedy.removesuffix(")") or "check the address, the certificates and the login"),
+        )
+    return None
+
+
+def _as_sentence(remedy: str) -> str:
+    """A remedy from an error message, which may consist only of options."""
+    return f"Pass {remedy}." if remedy.startswith("--") else f"{remedy[0].upper()}{remedy[1:]}."
+
+
+def _replaying(facts: Facts) -> Iterator[Diagnosis]:
+    for server in facts.replaying:
+        status = facts.cluster.statuses[server]
+        why = f"It is replaying its log, and has applied {status.last_applied:,} of {status.commit_index:,} entries."
+        yield Diagnosis("starting", Severity.WARNING, f"{server} is starting.", why, _WAIT, (server,))
 
 
 def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
@@ -55,8 +96,10 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
     )
     if missing:
         why += f": {with_verb(missing, 'is', 'are')} missing"
-    is_running = set(missing) <= set(facts.cluster.statuses)
+    is_running = set(missing) <= {*facts.cluster.statuses, *facts.starting, *facts.refused}
     repair = "Repair the disk of" if set(missing) <= set(facts.hanging) else "Solve the other problems of"
+    if set(missing) <= {*facts.starting, *facts.replaying}:
+        repair = "Wait for"
     restore = f"{repair if is_running else 'Start'} {join_names(missing)}" if missing else ""
     match tolerated_failures(latest, working):
         case 0:

@@ -130,6 +130,7 @@ class RaftNode:
         self._state = state
         self._snapshots = snapshots
         self._loop = loop
+        self.call_turn: Callable[[Callable[[], None]], object] = loop.call_soon  # See server/replay_pauses.py.
         self._server: Server | None = None
         self._turn_due = self._leads = self._running = False
         self._peers = Peers(peers, self.raft.state.address_of, snapshots, loop.time, self._on_server_gone)
@@ -361,7 +362,7 @@ class RaftNode:
     def _schedule_turn(self) -> None:
         if not self._turn_due:
             self._turn_due = True
-            self._loop.call_soon(self._turn)
+            self.call_turn(self._turn)
 
     def _schedule_turn_unless_idle(self) -> None:
         if not self._turn_due and (self.service.pending_writes or not is_idle(self.raft.state)):

@@ -1,10 +1,13 @@
 """ClusterStatus: the state of a cluster as reported by its servers."""
 
 from collections.abc import Iterable
+from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.node.status import NodeStatus
 from tfraft.record import record
+
+_RECENT_S: Final = 2.0
 
 
 @record
@@ -24,6 +27,16 @@ class ClusterStatus:
     def followed(self) -> set[ServerId]:
         """The leaders that the servers name. One that does not answer in time is probably only busy."""
         return {status.leader_id for status in self.statuses.values() if status.leader_id}
+
+    @property
+    def busy(self) -> set[ServerId]:
+        """The members without a status that the leader has just heard from. They may answer with more time."""
+        leader = self.leader
+        if leader is None:
+            return set()
+        limit_s = leader.heartbeat_interval_s + _RECENT_S
+        heard = {server for server, heard_s in leader.heard_s.items() if heard_s < limit_s}
+        return heard.intersection(self.addresses).difference(self.statuses)
 
     @property
     def latest(self) -> NodeStatus | None:
@@ -68,3 +81,8 @@ def describe_version(status: NodeStatus, others: Iterable[NodeStatus]) -> str:
     """The tf-raft of a node with the newest cluster version that it supports: 0.2.0 (3). Empty if it reports none."""
     newest = newest_version_of(status, others)
     return f"{status.version} ({newest})" if status.version and newest else status.version
+
+
+def entries_to_replay(status: NodeStatus) -> int:
+    """How many committed entries a node still has to apply before it is first up to date, as after its start."""
+    return max(0, status.commit_index - status.last_applied) if status.catching_up else 0

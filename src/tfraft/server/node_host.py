@@ -4,7 +4,8 @@ Used by the processes of `tf-raft start` (clusters/local/process.py) and `tf-raf
 """
 
 import gc
-from collections.abc import Callable, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import asynccontextmanager
 from dataclasses import field, replace
 from functools import partial
 from typing import Any, Final
@@ -16,6 +17,7 @@ from tfraft.adapters.network.grpc.server import identify
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.adapters.network.tcp.server import MAX_CONNECTIONS, TcpServer, connector
+from tfraft.adapters.network.tcp.starting import StartingServer
 from tfraft.adapters.network.wire.identity import LeaderInfo, Versions
 from tfraft.adapters.state.slow_disk import SlowDisk
 from tfraft.adapters.thread_starts import limit_thread_starts
@@ -37,6 +39,7 @@ from tfraft.server.busy_notices import NoticeSender
 from tfraft.server.moved_members import MovedMembers
 from tfraft.server.node_storage import is_durable
 from tfraft.server.redis_listener import RedisPort
+from tfraft.server.replay_pauses import ReplayPauses
 from tfraft.server.transports import Transport, connector_of
 from tfraft.system import raise_file_limit
 from tfraft.trace.step import Network
@@ -109,20 +112,22 @@ async def start_node(
     budget = RequestBudget()
     server = _create_server(host, admin, budget)
     peers = links.wrap(host.moved_members.wrap(partial(_connect_to_known_address, host, connect)))
-    node, redis_listener = await build_node(
-        host.server_id,
-        Adapters(server, peers, state, snapshots, durable),
-        replace(host.equipment, cluster_id=host.cluster_id),
-        _redis_port(host, budget) if host.redis else None,
-        founders=founders,
-        config=host.config,
-        settings=host.settings,
-        observe=publish,
-        repair=repair,
-    )
+    async with _announced_start(host, server):
+        node, redis_listener = await build_node(
+            host.server_id,
+            Adapters(server, peers, state, snapshots, durable),
+            replace(host.equipment, cluster_id=host.cluster_id),
+            _redis_port(host, budget) if host.redis else None,
+            founders=founders,
+            config=host.config,
+            settings=host.settings,
+            observe=publish,
+            repair=repair,
+        )
     connect_for_notices = connector(host.cluster_id, host.server_id, host.guards.credentials)
     _refuse_older_nodes(node, server, connect, connect_for_notices)
     NoticeSender(node, connect_for_notices, partial(_current_address, host), links).start()
+    ReplayPauses(node).start()
     node.raft.lead_off()
     server.show(partial(_leader_info, host, node, "" if redis_listener is None else redis_listener.redis_address))
     admin.attach(node)
@@ -132,6 +137,27 @@ async def start_node(
         reduce_garbage_collection()
         limit_thread_starts()
     return node
+
+
+@asynccontextmanager
+async def _announced_start(host: HostSettings, server: TcpServer) -> AsyncIterator[None]:
+    """Tell operators that the node is starting, until `server` takes over the port or the block ends."""
+    starting = StartingServer(
+        host_of(host.listen),
+        port_of(host.listen),
+        cluster_id=host.cluster_id,
+        server_id=host.server_id,
+        admin=ReadOnlyAdmin(Links(host.server_id), host.moved_members),
+        max_connections=within_file_limit(MAX_CONNECTIONS, 12),
+        guard=host.guards.servers,
+    )
+    if port_of(host.listen):
+        starting.announce()
+    server.predecessor = starting
+    try:
+        yield
+    finally:
+        await starting.stop()
 
 
 def _leader_info(host: HostSettings, node: RaftNode, redis: str) -> LeaderInfo:

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Collection, Mapping, Sequence
 
+from tfraft.adapters.network.absence import StillStarting
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.core.configuration import ServerId
@@ -27,7 +28,10 @@ class Survey:
         self._admins: dict[str, AdminClient] = {}
         self._cluster_id = cluster_id
         self._credentials = credentials
-        self._refusals: dict[str, str] = {}
+        self.obstacles: dict[str, NotLetIn | StillStarting] = {}
+        """Why the latest query got no status, for each address at which a server has shown the reason."""
+        self.starting_addresses: set[str] = set()
+        """Addresses whose servers were loading their data or catching up at the latest query. They get more time."""
         self._rivals: dict[str, str] = {}
         """The cluster id at each seed where another cluster with a leader has answered."""
         self.foreign_addresses: frozenset[str] = frozenset()
@@ -41,7 +45,7 @@ class Survey:
     @property
     def failure_reason(self) -> str:
         """The reason why no server has answered."""
-        return next(iter(self._refusals.values()), f"no server answers at {', '.join(self._seeds)}")
+        return next(map(str, self.obstacles.values()), f"no server answers at {', '.join(self._seeds)}")
 
     @property
     def ambiguity(self) -> str:
@@ -63,10 +67,13 @@ class Survey:
         return self._admins[address]
 
     async def first_query(self) -> ClusterStatus:
-        """Like `query`, but asks again with a longer timeout if no server answers, or their leader does not."""
+        """Like `query`, but asks again with a longer timeout if no server answers, or one that the others hear from."""
         status = await self.query()
         is_complete = bool(status.statuses) and (status.leader is not None or not status.followed)
-        return status if is_complete or self._refusals else await self.query(FIRST_CONTACT_TIMEOUT_S)
+        is_any_busy = any(status.addresses[server] not in self.obstacles for server in status.busy)
+        if is_any_busy or not (is_complete or self.obstacles):
+            return await self.query(FIRST_CONTACT_TIMEOUT_S)
+        return status
 
     async def query(self, timeout_s: float | None = None) -> ClusterStatus:
         """Query all known servers at the same time; by default, it takes about a second if one does not answer."""
@@ -123,14 +130,21 @@ class Survey:
         return ours
 
     async def _status(self, address: str, timeout_s: float) -> NodeStatus | None:
-        self._refusals.pop(address, None)
+        if address in self.starting_addresses:
+            timeout_s = max(timeout_s, FIRST_CONTACT_TIMEOUT_S)
+        status = None
         try:
-            return await self.admin(address).status(timeout_s)
-        except NotLetIn as error:
-            self._refusals[address] = str(error)
+            status = await self.admin(address).status(timeout_s)
+            self.obstacles.pop(address, None)
+        except (NotLetIn, StillStarting) as error:
+            self.obstacles[address] = error
         except Unavailable:
-            pass
-        return None
+            self.obstacles.pop(address, None)
+        if isinstance(self.obstacles.get(address), StillStarting) or (status and status.catching_up):
+            self.starting_addresses.add(address)
+        else:
+            self.starting_addresses.discard(address)
+        return status
 
 
 def _by_number(server_id: ServerId) -> tuple[int, str]:

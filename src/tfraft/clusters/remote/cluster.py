@@ -12,6 +12,7 @@ from contextlib import suppress
 from types import TracebackType
 from typing import Final, NoReturn, Self
 
+from tfraft.adapters.network.absence import StillStarting, reason_at
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.grpc.server import connector, identify
 from tfraft.client.sending.routing import ClusterClient
@@ -110,7 +111,8 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
 
     async def status(self, server_id: ServerId) -> NodeStatus | None:
         address = self._require(server_id)
-        timeout_s = FIRST_CONTACT_TIMEOUT_S if server_id in self._status.followed else STATUS_TIMEOUT_S
+        may_be_busy = server_id in self._status.followed or address in self._survey.starting_addresses
+        timeout_s = FIRST_CONTACT_TIMEOUT_S if may_be_busy else STATUS_TIMEOUT_S
         try:
             status = await self._survey.admin(address).status(timeout_s)
         except Unavailable:
@@ -124,6 +126,11 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
     def _member(self, server_id: ServerId, address: str) -> Member:
         if server_id in self._status.statuses:
             return Member(server_id, address, NodeState.RUNNING)
+        if (obstacle := self._survey.obstacles.get(address)) is not None:
+            state = NodeState.STARTING if isinstance(obstacle, StillStarting) else NodeState.REFUSED
+            return Member(server_id, address, state, reason_at(address, obstacle))
+        if address in self._survey.foreign_addresses:
+            return Member(server_id, address, NodeState.FAILED, f"another cluster has answered at {address}")
         return Member(server_id, address, NodeState.FAILED, f"no answer at {address}")
 
     def _require(self, server_id: ServerId) -> str:

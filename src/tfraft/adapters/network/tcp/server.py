@@ -84,6 +84,8 @@ class TcpServer(BaseServer):
         budget: RequestBudget | None = None,
     ) -> None:
         super().__init__(host, port, advertise, cluster_id, server_id)
+        self.predecessor: TcpServer | None = None
+        """A server that holds the port until this one starts."""
         self._admin = admin
         self._max_connections = max_connections
         self._displaceable = HandshakeLimit(max(1, max_connections // 2))
@@ -114,6 +116,8 @@ class TcpServer(BaseServer):
         await grpc.start(self._admin, 2 * self._max_connections)  # gRPC notices only later that one has ended.
         self._is_open = True
         try:
+            if self.predecessor is not None:
+                await self.predecessor.stop()
             listener, self._port = await listen(
                 lambda: self._accept(context, grpc), self._host, self._port, self._guard
             )
@@ -148,9 +152,12 @@ class TcpServer(BaseServer):
         is_full = len(self._connections) >= self._max_connections
         if not self._is_open or (is_full and not self._displaceable.make_room()):
             return _RejectedConnection()
-        connection = ProtocolDetector(context, grpc.relay, self._on_closed)
+        connection = self._new_connection(context, grpc)
         self._connections.add(connection)
         return connection
+
+    def _new_connection(self, context: ServerContext, grpc: EmbeddedGrpcServer) -> ProtocolDetector:
+        return ProtocolDetector(context, grpc.relay, self._on_closed)
 
     def _has_place_for_client(self) -> bool:
         return len(self._connections) - self._displaceable.count < self._max_connections * 3 // 4

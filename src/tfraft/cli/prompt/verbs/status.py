@@ -11,7 +11,7 @@ from tfraft.clusters.cluster import Cluster, Member, NodeState
 from tfraft.clusters.health import SILENT_S, ClusterHealth
 from tfraft.node.status import NodeStatus, PeerStatus
 from tfraft.server.addresses import host_of, is_loopback, port_of
-from tfraft.server.cluster_status import cluster_version_of, describe_version, shortage_of
+from tfraft.server.cluster_status import cluster_version_of, describe_version, entries_to_replay, shortage_of
 from tfraft.server.object_problems import describe_object
 from tfraft.server.setup_problems import servers_by_problem
 
@@ -135,6 +135,8 @@ def _health(status: NodeStatus, leader: NodeStatus | None, peer: PeerStatus | No
         return f"waiting for its disk for {status.saving_s:.1f} s"
     if missing := shortage_of(status):
         return f"no {missing} left for writes"
+    if entries_to_replay(status):
+        return f"starting: it is replaying its log, at entry {status.last_applied} of {status.commit_index}"
     if leader is None:
         return "no leader"
     if status.server_id == leader.server_id:

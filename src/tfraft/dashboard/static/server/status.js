@@ -38,7 +38,7 @@ import { ask } from "./api.js";
  * @property {string} id
  * @property {string} address
  * @property {string} redis
- * @property {"running" | "stopped" | "killed" | "failed" | "paused"} state
+ * @property {"running" | "stopped" | "killed" | "failed" | "paused" | "starting" | "refused"} state
  * @property {string} detail
  * @property {NodeStatus | null} status
  * @property {Record<string, number>} [metrics]
