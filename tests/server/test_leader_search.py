@@ -3,13 +3,17 @@
 import asyncio
 from dataclasses import replace
 
+import pytest
+
 from tests.server.test_join import LEADER
 from tests.support.cluster_lab import run
 from tests.support.hosted import CLUSTER, Hosted
 from tests.support.recorder import run_virtually
 from tests.support.relay import Relay
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
+from tfraft.adapters.network.grpc.channel import CONNECT_TIMEOUT_MS
 from tfraft.adapters.network.wire.identity import related_id
+from tfraft.server.join import find_cluster
 from tfraft.server.leader_search import ROUND_S, LeaderSearch, Rounds, choose_cluster
 
 
@@ -59,6 +63,21 @@ def test_leader_is_found_through_a_follower_beside_a_frozen_seed_and_another_clu
                         status = await search.query()
                 await search.close()
             assert status.leader.server_id == leader
+
+    run(main())
+
+
+@pytest.mark.slow
+def test_cluster_is_found_through_a_seed_that_is_slow_for_each_new_connection():
+    class SlowRelay(Relay):
+        async def _relay(self, reader, writer):
+            self._tasks.add(asyncio.current_task())
+            await asyncio.sleep(1.25 * CONNECT_TIMEOUT_MS / 1000)
+            await super()._relay(reader, writer)
+
+    async def main():
+        async with Hosted("n1") as hosted, SlowRelay(hosted.address("n1")) as seed:
+            assert await find_cluster([seed.address], "n2") == CLUSTER
 
     run(main())
 

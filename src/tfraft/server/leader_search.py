@@ -126,7 +126,7 @@ class LeaderSearch:
 
     async def _request_status(self, address: str) -> NodeStatus | None:
         if address not in self._admins:
-            self._admins[address] = AdminClient(address, self._credentials)
+            self._admins[address] = AdminClient(address, self._credentials, ANSWER_TIMEOUT_S)
         try:
             status = await self._admins[address].status(ANSWER_TIMEOUT_S)
         except NotLetIn as error:

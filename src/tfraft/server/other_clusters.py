@@ -60,9 +60,7 @@ class OtherClusters:
         elif answer is not None and _may_accept_writes(answer):
             self._foreign[address] = answer
             self._seen_at[address] = now
-        elif answer is not None and self._is_left_over(answer):
-            self._foreign.pop(address, None)
-        elif address not in self._rivals() or now - self._seen_at[address] >= FORGET_AFTER_S:
+        elif not self._may_be_restarting_rival(address, answer, now):
             self._foreign.pop(address, None)
 
     def is_foreign(self, address: str) -> bool:
@@ -87,6 +85,11 @@ class OtherClusters:
 
     def _rivals(self) -> list[str]:
         return [address for address, answer in self._foreign.items() if not self._is_left_over(answer)]
+
+    def _may_be_restarting_rival(self, address: str, answer: Identification | None, now: float) -> bool:
+        if answer is not None and self._is_left_over(answer):
+            return False
+        return address in self._rivals() and now - self._seen_at[address] < FORGET_AFTER_S
 
     def _is_left_over(self, answer: Identification) -> bool:
         """Whether the other cluster has the same origin as ours, and still counts our address among its members."""

@@ -275,13 +275,14 @@ class _Service(AdminServicer):
 
 
 class AdminClient:
-    """The client side, for the node at `address`. Its permissions depend on `credentials`."""
+    """The client side, for the node at `address`. Its permissions depend on `credentials`. With `patience_s`, its
+    connection tolerates a node that is busy for that long."""
 
-    def __init__(self, address: str, credentials: Credentials = NO_CREDENTIALS) -> None:
+    def __init__(self, address: str, credentials: Credentials = NO_CREDENTIALS, patience_s: float = 0.0) -> None:
         self._address = address
         self._credentials = credentials
         self._metadata = credentials.metadata()
-        self._connection = GrpcChannel(address, credentials)
+        self._connection = GrpcChannel.waiting(address, credentials, patience_s)
         self._has_answered = False
 
     async def status(self, timeout_s: float = 1.0) -> NodeStatus:

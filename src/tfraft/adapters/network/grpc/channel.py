@@ -22,6 +22,9 @@ Context: TypeAlias = grpc.aio.ServicerContext[Any, Any]
 MAX_MESSAGE_BYTES: Final = 32 * 1024 * 1024
 """Maximum size of a gRPC message: the largest entry (core/config.py) with some room."""
 
+CONNECT_TIMEOUT_MS: Final = 2_000
+BUSY_CONNECT_TIMEOUT_MS: Final = 10_000
+"""For callers that wait for a busy server. In a longer attempt, TCP would be slow to notice that a machine is back."""
 PING_TIMEOUT_MS: Final = 2_000
 BUSY_PING_TIMEOUT_MS: Final = int(1000 * LIMIT_S) + 5_000
 """For connections with requests. Pings pass through the event loop of a node, so they wait for a long command, which
@@ -53,8 +56,6 @@ CHANNEL_OPTIONS: Final = (
     # A node is usually back within seconds: retry after 100 ms, the minimum of gRPC, and at least twice a second.
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 500),
-    # Despite its name, the timeout of one attempt to connect.
-    ("grpc.min_reconnect_backoff_ms", 2_000),
     # A name may have a new address after a restart; by default gRPC resolves it again only after 30 s.
     ("grpc.dns_min_time_between_resolutions_ms", 1_000),
     # Detects machines that have failed: ping after 2 s of silence.
@@ -70,15 +71,26 @@ CHANNEL_OPTIONS: Final = (
 
 
 def channel_to(
-    target: str, *, address: str, credentials: Credentials, server_id: ServerId, ping_timeout_ms: int
+    target: str,
+    *,
+    address: str,
+    credentials: Credentials,
+    server_id: ServerId,
+    ping_timeout_ms: int,
+    connect_timeout_ms: int,
 ) -> grpc.aio.Channel:
     """A channel to `target`, which is `address` or what that resolves to. It is encrypted if `credentials` have TLS;
     `server_id` is the expected server, if known."""
     use_grpc()
     # Invalid Unicode would raise here. Escaped, it fails later, like any other unknown address.
     target = target.encode(errors="backslashreplace").decode()
-    # The option that should set this, keepalive_timeout_ms, has no effect (grpc/grpc#39239).
-    options = (*CHANNEL_OPTIONS, ("grpc.http2.ping_timeout_ms", ping_timeout_ms))
+    options = (
+        *CHANNEL_OPTIONS,
+        # The option that should set this, keepalive_timeout_ms, has no effect (grpc/grpc#39239).
+        ("grpc.http2.ping_timeout_ms", ping_timeout_ms),
+        # Despite its name, the timeout of one attempt to connect.
+        ("grpc.min_reconnect_backoff_ms", connect_timeout_ms),
+    )
     if credentials.tls is None:
         return grpc.aio.insecure_channel(target, options=options)
     pem = credentials.tls.pem()
@@ -100,9 +112,15 @@ class GrpcChannel:
         credentials: Credentials = NO_CREDENTIALS,
         server_id: ServerId = "",
         ping_timeout_ms: int = PING_TIMEOUT_MS,
+        connect_timeout_ms: int = CONNECT_TIMEOUT_MS,
     ) -> None:
         self._new_channel = partial(
-            channel_to, address=address, credentials=credentials, server_id=server_id, ping_timeout_ms=ping_timeout_ms
+            channel_to,
+            address=address,
+            credentials=credentials,
+            server_id=server_id,
+            ping_timeout_ms=ping_timeout_ms,
+            connect_timeout_ms=connect_timeout_ms,
         )
         self._address = address
         self._target = address
@@ -112,6 +130,13 @@ class GrpcChannel:
         self._tls = credentials.tls
         self._open()
         self._change: asyncio.Task[None] | None = None
+
+    @classmethod
+    def waiting(cls, address: str, credentials: Credentials, timeout_s: float) -> "GrpcChannel":
+        """A channel for calls that may take `timeout_s`. Its own timeouts grow with that, so as not to end them."""
+        timeout_ms = int(1000 * timeout_s)
+        connect_timeout_ms = min(max(CONNECT_TIMEOUT_MS, timeout_ms), BUSY_CONNECT_TIMEOUT_MS)
+        return cls(address, credentials, "", max(PING_TIMEOUT_MS, timeout_ms), connect_timeout_ms)
 
     async def connect(self) -> bool:
         """True once connected; False if an attempt has failed, while gRPC keeps trying, or if closed."""

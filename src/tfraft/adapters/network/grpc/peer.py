@@ -71,7 +71,7 @@ def connector(cluster_id: str, own_id: ServerId, credentials: Credentials = NO_C
 
 async def identify(address: str, timeout_s: float = 1.0, credentials: Credentials = NO_CREDENTIALS) -> Identification:
     """The identity of the node at `address`. Raises `Unavailable` if it does not answer, or speaks another protocol."""
-    connection = GrpcChannel(address, credentials)
+    connection = GrpcChannel.waiting(address, credentials, timeout_s)
     try:
         async with asyncio.timeout(timeout_s):
             if not await connection.connect():
