@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from tests.support.cluster_lab import run
+from tests.support.cluster_lab import caught_up, make, run
 from tests.support.people import cheap, users
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import Guard
@@ -22,6 +22,7 @@ from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.configuration import Configuration
 from tfraft.doctor.facts_from_addresses import FactCollector
 from tfraft.doctor.facts_from_cluster import facts_of
+from tfraft.doctor.quorum import working_voters
 from tfraft.doctor.rules import examine
 from tfraft.security.authority import Authority
 from tfraft.security.login import Login
@@ -179,5 +180,18 @@ def test_peers_take_a_starting_server_for_gone():
         finally:
             await peer.close()
             await server.stop()
+
+    run(story())
+
+
+def test_doctor_counts_a_voter_that_refuses_only_us():
+    async def story():
+        async with make("memory", 3) as cluster:
+            await cluster.set("a", "1")
+            await caught_up(cluster)
+            facts = await facts_of(cluster)
+        follower = next(name for name in facts.cluster.statuses if name != facts.cluster.leader.server_id)
+        del facts.cluster.statuses[follower]
+        assert follower in working_voters(replace(facts, refused=(follower,)))
 
     run(story())

@@ -129,7 +129,10 @@ def working_voters(facts: Facts) -> tuple[ServerId, ...]:
     """The voters connected to the leader. Without a leader, the largest group that a possible leader could reach."""
     leader, available_voters = facts.cluster.leader, facts.available_voters
     if leader is not None:
-        return tuple(server for server in available_voters if facts.connected(server, leader.server_id))
+        connected = [server for server in available_voters if facts.connected(server, leader.server_id)]
+        # A server whose certificate or login fails only for us still works for the cluster.
+        refused = [server for server in facts.refused if server in leader.voters]
+        return (*connected, *(server for server in refused if facts.reaches(server, leader.server_id)))
     groups = [
         tuple(server for server in available_voters if facts.connected(server, centre)) for centre in available_voters
     ]

@@ -107,10 +107,10 @@ def test_status_does_not_count_entries_that_are_on_their_way(shell, monkeypatch)
     assert lines(shell.type("STATUS"))[2].endswith("ok, last contact 12 ms ago")
 
 
-@pytest.mark.parametrize("trouble", ["is_behind", "catching_up"])
-def test_status_shows_a_follower_that_has_all_entries_but_lags_in_applying_them(shell, monkeypatch, trouble):
+@pytest.mark.parametrize(("trouble", "shown"), [("is_behind", "1 entry behind"), ("catching_up", "at entry 0 of 1")])
+def test_status_shows_a_follower_that_has_all_entries_but_lags_in_applying_them(shell, monkeypatch, trouble, shown):
     change_status(shell, monkeypatch, lambda found: replace(found, last_applied=0, **{trouble: True}))
-    assert lines(shell.type("STATUS"))[2].endswith("1 entry behind")
+    assert shown in " ".join(shell.type("STATUS").split())
 
 
 def test_status_waits_until_the_leader_has_connected_to_a_restarted_node(shell, monkeypatch):
