@@ -1,9 +1,10 @@
-"""Streams and waiting requests on every port of a real server end when their user loses access, though all are idle."""
+"""Streams and waiting requests on every port of a real server end when their user loses access, also when idle."""
 
 import asyncio
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
+from random import Random
 from urllib.parse import urlsplit
 
 import pytest
@@ -11,11 +12,11 @@ import pytest
 import tfraft
 from tests.process.test_serve_dashboard import url_of
 from tests.support.people import cheap, password_of, users_file
-from tests.support.recorder import run
+from tests.support.recorder import DEADLINE_S, run
 from tests.support.server_processes import CALM, Site
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.grpc.admin import AdminClient
-from tfraft.errors import Refused, Unavailable
+from tfraft.errors import Unavailable
 from tfraft.security.login import Login
 from tfraft.security.passwords import hash_password
 from tfraft.security.rank import Rank
@@ -23,11 +24,17 @@ from tfraft.server.user_file import edit_users
 
 pytestmark = pytest.mark.process
 
+BACKUP_MB = 60
 CHANGES = {
     "removed": lambda users: users.pop("bob"),
     "role": lambda users: users.update(bob=replace(users["bob"], rank=Rank.READ)),
     "password": lambda users: users.update(bob=replace(users["bob"], password_hash=hash_password(b"another"))),
 }
+
+
+def http_request(path, name):
+    login = Login(name, password_of(name).encode()).header()
+    return f"GET {path} HTTP/1.1\r\nAuthorization: {login}\r\nHost: localhost\r\n\r\n"
 
 
 async def raw(stack, address, request, accepted):
@@ -39,7 +46,8 @@ async def raw(stack, address, request, accepted):
 
     async def until_closed():
         with suppress(ConnectionError):
-            await reader.read()
+            return await reader.read()
+        return b""
 
     return until_closed
 
@@ -60,13 +68,10 @@ async def open_streams(stack, site, http, name):
     password = password_of(name)
     redis = partial(raw, stack, site.address("redis"))
     auth = f'AUTH {name} "{password}"\r\n'
-    events = (
-        f"GET /v1/events HTTP/1.1\r\nAuthorization: {Login(name, password.encode()).header()}\r\nHost: [::1]\r\n\r\n"
-    )
     admin = AdminClient(site.address("n1"), Credentials.of(name, password))
     stack.push_async_callback(admin.close)
     return {
-        "/v1/events": await raw(stack, http, events, b"event: header"),
+        "/v1/events": await raw(stack, http, http_request("/v1/events", name), b"event: header"),
         "SUBSCRIBE": await redis(f"{auth}SUBSCRIBE news\r\n", b"news"),
         "MONITOR": await redis(f"{auth}MONITOR\r\n", b"+OK\r\n+OK"),
         "BLPOP": await redis(f"{auth}BLPOP jobs 0\r\n", b"+OK"),
@@ -106,10 +111,29 @@ def test_streams_end_for_the_changed_user_only(site, change):
     assert [line for line in site.servers[0].lines if line["level"].lower() == "error"] == []
 
 
-def test_idle_watch_of_the_python_client_ends_with_its_user(site):
-    with tfraft.connect(site.address("n1"), user="bob", password=password_of("bob")) as bob, bob.watch("k") as changes:
-        assert changes.get(0) is None  # The poll waits at the server from now on.
-        with edit_users(site.path / "users.toml") as users:
-            del users["bob"]
-        with pytest.raises(Refused):
-            changes.get(30)
+def test_backups_that_are_not_being_read_break_off_with_their_user(site):
+    """The server is then waiting to send. The data are more than the buffers on the way can hold."""
+    http = urlsplit(url_of(site.servers[0])).netloc
+    with tfraft.connect(site.address("n1"), user="ada", password=password_of("ada"), timeout_s=DEADLINE_S) as ada:
+        for number in range(BACKUP_MB):
+            ada.set(f"k{number}", Random(number).randbytes(1_000_000))
+
+    async def story():
+        async with AsyncExitStack() as stack:
+            admin = AdminClient(site.address("n1"), Credentials.of("bob", password_of("bob")))
+            stack.push_async_callback(admin.close)
+            parts = admin.backup()
+            await anext(parts)
+            download = await raw(stack, http, http_request("/v1/backup", "bob"), b"200 OK")
+            # Once a stream has ended that began after bob's removal was loaded, all of his have been checked.
+            for name in ("bob", "ada"):
+                until_closed = await raw(stack, http, http_request("/v1/events", name), b"200 OK")
+                with edit_users(site.path / "users.toml") as users:
+                    del users[name]
+                await until_closed()
+            assert len(await download()) < BACKUP_MB * 1_000_000
+            with pytest.raises(Unavailable):
+                async for _ in parts:
+                    pass
+
+    run(story())

@@ -241,26 +241,26 @@ class _Service(AdminServicer):
     async def links(self, request: pb.Json, context: Context) -> pb.Json:
         return await self._answer(context, "links", lambda: self._admin.break_links(_read(request, Network)))
 
-    async def watch(self, request: pb.Json, context: Context) -> AsyncIterator[pb.Json]:
+    async def watch(self, request: pb.Json, context: Context) -> None:  # type: ignore[override]
         async with self._calls.finite(context), self._gate.admitted(context, "watch"):
             async for event in self._admin.watch():
-                yield _write(event)
+                await context.write(_write(event))
 
-    async def steps(self, request: pb.Json, context: Context) -> AsyncIterator[pb.Json]:
+    async def steps(self, request: pb.Json, context: Context) -> None:  # type: ignore[override]
         async with self._calls.finite(context), self._gate.admitted(context, "steps"):
             try:
                 async with aclosing(self._admin.steps()) as batches:
                     async for batch in batches:
-                        yield _write(batch)
+                        await context.write(_write(batch))
             except Unavailable as error:
                 await context.abort(StatusCode.UNAVAILABLE, str(error))
 
-    async def backup(self, request: pb.Json, context: Context) -> AsyncIterator[pb.Backup]:
+    async def backup(self, request: pb.Json, context: Context) -> None:  # type: ignore[override]
         async with self._calls.finite(context), self._gate.admitted(context, "backup"):
             try:
                 async with aclosing(self._admin.backup()) as parts:
                     async for part in parts:
-                        yield part
+                        await context.write(part)
             except Unavailable as error:
                 await context.abort(StatusCode.UNAVAILABLE, str(error))
 

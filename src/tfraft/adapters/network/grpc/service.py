@@ -96,10 +96,10 @@ class Service(RaftNodeServicer):
     async def clientQuery(self, request: pb.ClientQuery, context: Context) -> pb.Answer:
         return await self._answer(request, context)
 
-    async def clientBatch(self, request: pb.ClientBatch, context: Context) -> AsyncIterator[pb.Answers]:
+    async def clientBatch(self, request: pb.ClientBatch, context: Context) -> None:  # type: ignore[override]
         async with self._call_context(context, "clientBatch") as admission:
             for part in protobuf_requests.write_answers(await self._answer_of(request, admission)):
-                yield part
+                await context.write(part)
 
     async def pubSub(self, request: pb.PubSub, context: Context) -> pb.Answer:
         return await self._answer(request, context)
