@@ -37,9 +37,9 @@ class Credentials:
             raise SettingError(
                 "a client certificate needs the certificate authority of the servers, too: tls_ca is missing"
             )
-        files = [None if name is None else Path(name) for name in (tls_cert, tls_key)]
+        certificate, key = [None if name is None else Path(name) for name in (tls_cert, tls_key)]
         secret = password.encode() if isinstance(password, str) else password
-        tls = None if tls_ca is None else Tls(Path(tls_ca), *files)
+        tls = None if tls_ca is None else Tls(Path(tls_ca), certificate, key)
         return cls(tls, None if user is None else Login(user, secret))
 
     def metadata(self, claim: Claim | None = None) -> tuple[tuple[str, str | bytes], ...]:
