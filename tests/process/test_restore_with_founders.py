@@ -76,13 +76,14 @@ def test_servers_that_were_each_restored_are_not_ready_until_they_form_one_clust
         eventually(lambda: site.tf_raft("status", at="n1").returncode == 0, "status to succeed")
 
 
-def test_correct_restore_is_ready_while_the_old_servers_are_replaced_one_by_one(tmp_path):
+def test_restored_server_is_ready_as_soon_as_the_old_cluster_has_no_leader(tmp_path):
     with Site(tmp_path) as site:
         servers = found_and_back_up(site)
         last, middle, first = sorted(NAMES, key=site.address)  # The old cluster's address is asked first.
         wipe(site, servers[first])
-        restore(site, first)
-        wait_until_ready(site, *NAMES)
+        wait_until_ready(site, middle, last)
+        restored = restore(site, first)
+        eventually(partial(restored.says, "finds another cluster, and is not ready"), "the error in the log")
         for name in middle, last:
             wipe(site, servers[name])
             serve(site, name)

@@ -33,7 +33,7 @@ def having_found(answer):
         pytest.param(Identification("", "n2"), True, [], id="empty"),
         pytest.param(Identification(OURS, "n2"), True, [], id="joining"),
         pytest.param(member_of(OLD, ""), True, [], id="old, without a leader"),
-        pytest.param(member_of(OLD, "n3"), True, ["two-clusters"], id="old, with a leader"),
+        pytest.param(member_of(OLD, "n3"), False, ["two-clusters"], id="old, with a leader"),
         pytest.param(RESTORED, False, ["two-clusters"], id="also restored"),
         pytest.param(Identification(SIBLING, "n2"), False, ["two-clusters"], id="also restored, starting"),
         pytest.param(member_of(UNRELATED, "n3"), False, ["two-clusters"], id="unrelated"),
@@ -64,6 +64,12 @@ def test_rival_that_has_stopped_counts_for_the_time_of_a_restart():
     found.record("a:2", None, FORGET_AFTER_S - 1)
     assert found.why_not_ready(ALONE)
     found.record("a:2", None, FORGET_AFTER_S)
+    assert (found.why_not_ready(ALONE), found.problems()) == ("", [])
+
+
+def test_old_server_that_has_stopped_is_forgotten_at_once():
+    found = having_found(member_of(OLD, "n3"))
+    found.record("a:2", None, 0)
     assert (found.why_not_ready(ALONE), found.problems()) == ("", [])
 
 

@@ -1,8 +1,8 @@
 """Notices that an address in `founders` or `join` leads to another cluster, as after a restore on each machine.
 
 A load balancer takes these servers for one cluster, so a write that one of them has answered is missing at the next.
-Each server therefore keeps asking at these addresses. A server of another cluster that can accept writes is reported
-in the log and in the status. It is also a *rival*, unless it is left over from before a restore or a recovery.
+Each server therefore keeps asking at these addresses. A server of another cluster that can accept writes is a *rival*,
+and is reported in the log and in the status.
 
 A server is ready only if its cluster has more voters than it has rivals. So a stray server takes only itself out of
 service, and of two clusters of equal size neither is ready. After the start, each address counts as a rival until the
@@ -32,7 +32,8 @@ SHORT_PAUSE_S: Final = 0.5
 """The pause between two requests to an address whose answer may decide whether this server is ready."""
 LONG_PAUSE_S: Final = 5.0
 FORGET_AFTER_S: Final = 10.0
-"""A rival still counts for this long after it has stopped or lost its leader, because it may only be restarting."""
+"""A rival still counts for this long after it has stopped or lost its leader, because it may only be restarting.
+That does not apply to one that is left over from before a restore or a recovery."""
 
 _REMEDY: Final = (
     "Keep the cluster that clients have written to, or any one if each has only the same backup. Stop all servers of "
@@ -69,7 +70,7 @@ class OtherClusters:
 
     def why_not_ready(self, configuration: Configuration) -> str:
         """Why clients must not use this server, which has this configuration; empty if they may."""
-        rivals = len(self._rivals())
+        rivals = len(self._foreign)
         voters = sum(address not in self._foreign for _, address in configuration.voters)
         if rivals and rivals >= voters:
             return f"{self._describe()} {_REMEDY}"
@@ -83,13 +84,10 @@ class OtherClusters:
             return []
         return [SetupProblem("two-clusters", "finds another cluster", self._describe(), _REMEDY)]
 
-    def _rivals(self) -> list[str]:
-        return [address for address, answer in self._foreign.items() if not self._is_left_over(answer)]
-
     def _may_be_restarting_rival(self, address: str, answer: Identification | None, now: float) -> bool:
-        if answer is not None and self._is_left_over(answer):
+        if address not in self._foreign or self._is_left_over(answer or self._foreign[address]):
             return False
-        return address in self._rivals() and now - self._seen_at[address] < FORGET_AFTER_S
+        return now - self._seen_at[address] < FORGET_AFTER_S
 
     def _is_left_over(self, answer: Identification) -> bool:
         """Whether the other cluster has the same origin as ours, and still counts our address among its members."""
