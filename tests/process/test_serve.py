@@ -302,8 +302,10 @@ def test_servers_with_new_addresses_find_each_other_through_join(tmp_path):
             site.serve(name, "--join", everywhere)
         eventually(lambda: site.leader("n1"), "two of them to elect a leader")
         site.serve("n3", "--join", everywhere)
-        eventually(lambda: site.status("n1")["n3"]["health"].startswith("ok"), "the leader to hear the third")
+        outdated = "has an outdated address in the cluster"
+        eventually(lambda: site.status("n1")["n3"]["health"] == outdated, "the leader to hear the third")
         assert site.tf_raft("update", "n3", site.address("n3"), at="n1").returncode == 0
+        eventually(lambda: site.status("n1")["n3"]["health"].startswith("ok"), "the third to have its new address")
 
 
 @pytest.mark.slow
