@@ -2,16 +2,20 @@
 
 import asyncio
 import re
+import shutil
 from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ec
 
 from tests.support import people
 from tests.support.certificates import DAYS, HERE, authority, long_ago, write
 from tests.support.project import ROOT
-from tests.support.recorder import run
+from tests.support.recorder import DEADLINE_S, run
 from tests.support.servers import server
+from tfraft.adapters.state.worker import BoundedCall
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.setup import wrong_setup
 from tfraft.node.status import NodeStatus
@@ -19,6 +23,7 @@ from tfraft.security.rank import Rank
 from tfraft.server.access import Guards
 from tfraft.server.cluster_status import ClusterStatus
 from tfraft.server.moved_members import MovedMembers
+from tfraft.server.server_directory import ServerDirectory
 from tfraft.server.setting_sources import read_settings
 from tfraft.server.settings import ServeSettings
 from tfraft.server.settings_file import SettingsFile, SettingsFileCheck
@@ -40,15 +45,21 @@ class Machine:
         )
         self.guards = Guards.of(self.settings)
         self.moved = MovedMembers()
-        self.checks = SetupChecks(self.settings, self.guards, self.moved, SimpleNamespace(raft=server("n1", members)))
+        self.directory = ServerDirectory.open(path / "data", "n1")
+        self.directory.begin("0" * 32, ())
+        self.directory.close()
+        self.checks = SetupChecks(
+            self.settings, self.guards, self.directory, self.moved, SimpleNamespace(raft=server("n1", members))
+        )
 
     def kinds(self):
         return [problem.kind for problem in self.checks.problems()]
 
 
 @pytest.fixture(autouse=True)
-def cheap_passwords(monkeypatch):
+def cheap_passwords_and_patient_checks(monkeypatch):
     people.cheap(monkeypatch)
+    monkeypatch.setattr(BoundedCall.__init__, "__defaults__", (DEADLINE_S,))
 
 
 WRONG_PAIRS = {
@@ -56,7 +67,7 @@ WRONG_PAIRS = {
     "not valid for the host 127.0.0.1": lambda: authority().server("n1", ["localhost"], DAYS),
     "unable to get local issuer|signature failure|self-signed": lambda: authority("other").server("n1", HERE, DAYS),
     "has expired": lambda: authority().server("n1", HERE, 1, long_ago()),
-    "unsu.* certificate purpose": lambda: authority().client("n1", DAYS),
+    "serverAuth and clientAuth": lambda: authority().client("n1", DAYS),
 }
 
 
@@ -69,6 +80,29 @@ def test_renewal_that_others_would_refuse_is_reported_and_not_loaded(reason, tmp
     (problem,) = machine.checks.problems()
     assert (problem.kind, tls.pem()) == ("restart-fails", before)
     assert re.search(reason, problem.why)
+
+
+def test_renewal_with_a_key_that_grpc_refuses_is_not_loaded(tmp_path, monkeypatch):
+    machine = Machine(tmp_path)
+    monkeypatch.setattr("tfraft.security.authority._new_key", lambda: ec.generate_private_key(ec.SECP521R1()))
+    write(tmp_path, "n1", authority().server("n1", HERE, DAYS))
+    (problem,) = machine.checks.problems()
+    assert "use RSA, P-256 or P-384" in problem.why
+
+
+def test_key_with_a_passphrase_is_named_as_such(tmp_path):
+    machine = Machine(tmp_path)
+    key = serialization.load_pem_private_key((tmp_path / "n1.key").read_bytes(), None)
+    form = serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8
+    (tmp_path / "n1.key").write_bytes(key.private_bytes(*form, serialization.BestAvailableEncryption(b"secret")))
+    (problem,) = machine.checks.problems()
+    assert "n1.key is protected by a passphrase" in problem.why
+
+
+def test_deleted_data_directory_is_reported(tmp_path):
+    machine = Machine(tmp_path)
+    shutil.rmtree(tmp_path / "data")
+    assert machine.kinds() == ["restart-fails"]
 
 
 def test_http_port_keeps_the_previous_certificate_after_a_wrong_renewal(tmp_path):
@@ -175,6 +209,15 @@ def test_doctor_names_the_server_with_other_users():
 
 def test_doctor_names_all_servers_if_no_value_is_the_most_common():
     assert findings({"lease_reads": "true"}, {"lease_reads": "false"}) == ["Each of n1, n2 differs in lease_reads."]
+
+
+@pytest.mark.parametrize(
+    ("hosts_of_n2", "found"),
+    [("n2", ["n2 has no certificate for queue.example."]), ("n2,queue.example", []), ("n2,*.example", [])],
+)
+def test_doctor_names_the_server_whose_certificate_lacks_a_host_of_the_others(hosts_of_n2, found):
+    hosts = ("n1,localhost,queue.example", hosts_of_n2, "n3,localhost,queue.example")
+    assert findings(*({"tls_cert": names} for names in hosts)) == found
 
 
 def test_older_server_that_reports_no_settings_is_not_compared():

@@ -8,7 +8,7 @@ from tfraft.clusters.cluster import Cluster, Member, NodeState
 from tfraft.core.configuration import ServerId
 from tfraft.node.status import NodeStatus
 from tfraft.record import record
-from tfraft.server.cluster_status import awaits_first_contact, shortages_among
+from tfraft.server.cluster_status import awaits_first_contact, entries_to_replay, shortages_among
 from tfraft.server.object_problems import ObjectProblem, describe_object, object_problems
 from tfraft.server.setup_problems import ServerProblem, setup_problems
 from tfraft.trace.step import Network
@@ -151,6 +151,8 @@ def quorum_in(health: ClusterHealth) -> Quorum:
 def _works(health: ClusterHealth, server: ServerId) -> bool:
     """Whether a running server can acknowledge entries: it reaches its leader, its disk works, and it keeps up."""
     status = health.statuses.get(server)
+    if status is not None and entries_to_replay(status):
+        return False
     lags = status is not None and status.is_behind and max(status.saving_s, status.lag_s) > status.election_timeout_s
     return not lags and not _is_silent(health, server)
 

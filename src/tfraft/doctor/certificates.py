@@ -17,7 +17,7 @@ _TEXTS: Final = {
     "authority": (
         "The certificate authority of {}",
         "Add a new authority to tls_ca on all servers and clients. Then replace the certificates, and remove the old "
-        "authority. No restart is needed.",
+        "authority. If only an intermediate authority expires, new certificates are enough. No restart is needed.",
     ),
 }
 """The subject and the remedy, by the label of the metric."""

@@ -29,8 +29,8 @@ def two_clusters(facts: Facts) -> Iterator[Diagnosis]:
             f"{with_verb(places, 'is', 'are')} of another cluster, and cannot connect to the rest.",
             f"{join_names(server + place for server, place in places.items())}: cluster {other[:8]}; the rest: cluster "
             f"{ours[:8]}. Each --bootstrap creates a separate cluster, and so do restore and recover.",
-            "Decide which cluster has the valid data. Then stop each server of the other one, and start it "
-            "with an empty data directory, a new id, and --join.",
+            "Decide which cluster has the valid data. Then stop each server of the other one, and start it with an "
+            "empty data directory, and --join or --founders. It needs a new id if the kept cluster has or had its id.",
             tuple(places),
         )
 

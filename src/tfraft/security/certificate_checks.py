@@ -39,6 +39,33 @@ def authorities_digest(context: ssl.SSLContext) -> str:
     return hashlib.sha256(b"".join(certificates)).hexdigest()
 
 
+def names_in(certificate_pem: bytes) -> list[str]:
+    """The names and addresses for which a certificate is valid, in lower case."""
+    from cryptography import x509  # Slow to import.
+
+    try:
+        extension = _certificates_in(certificate_pem)[0].extensions.get_extension_for_class(x509.SubjectAlternativeName)
+    except (IndexError, ValueError, x509.ExtensionNotFound):
+        return []
+    return [str(name.value).lower() for name in extension.value if isinstance(name, x509.DNSName | x509.IPAddress)]
+
+
+def has_key_for_grpc(certificate_pem: bytes) -> bool:
+    """False if the key of a certificate is of a type that the TLS library of gRPC does not accept, such as Ed25519."""
+    from cryptography.exceptions import UnsupportedAlgorithm
+    from cryptography.hazmat.primitives.asymmetric import ec, rsa
+
+    try:
+        key = _certificates_in(certificate_pem)[0].public_key()
+    except IndexError:
+        return True
+    except (ValueError, UnsupportedAlgorithm):
+        return False
+    if isinstance(key, ec.EllipticCurvePublicKey):
+        return key.curve.name in ("secp256r1", "secp384r1")
+    return isinstance(key, rsa.RSAPublicKey)
+
+
 def expiries_of(certificate_pem: bytes, authority_pem: bytes) -> dict[str, datetime]:
     """When a certificate expires ("server"), and the first of those that vouch for it ("authority").
 

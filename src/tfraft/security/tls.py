@@ -17,7 +17,13 @@ from typing import Any, Final, TypeVar
 
 from tfraft.errors import SettingError
 from tfraft.record import record
-from tfraft.security.certificate_checks import authorities_digest, expiries_of, trial_handshake
+from tfraft.security.certificate_checks import (
+    authorities_digest,
+    expiries_of,
+    has_key_for_grpc,
+    names_in,
+    trial_handshake,
+)
 from tfraft.security.reloading import Reloading
 from tfraft.security.secret_files import read_secret
 from tfraft.user_text import UTF16_MARKS, as_utf8
@@ -40,6 +46,12 @@ _HANDSHAKE_PROBLEMS: Final = {
     "UNSUPPORTED_PROTOCOL": "the other side does not support TLS 1.2 or newer",
 }
 """By the names that OpenSSL has for them."""
+_NO_PAIR: Final = "are not a certificate and its key in PEM format"
+_PAIR_PROBLEMS: Final = {
+    "EE_KEY_TOO_SMALL": "have a key that is too short",
+    "CA_KEY_TOO_SMALL": "have an authority whose key is too short",
+    "CA_MD_TOO_WEAK": "have a signature that is too weak, such as one with SHA-1",
+}
 
 
 @record
@@ -161,6 +173,10 @@ class Tls:
             self._trial_result = self._why_refused(self._contexts, self._names[0])
         return self._trial_result
 
+    def hosts(self) -> list[str]:
+        """The names and addresses in our certificate."""
+        return names_in(self._contexts.pem.certificate or b"")
+
     def authorities_digest(self) -> str:
         """A digest of the authorities that we trust."""
         return authorities_digest(self._contexts.client)
@@ -209,6 +225,8 @@ class Tls:
 
     def _why_refused(self, contexts: _Contexts, name: str) -> str:
         """Why a connection to this server under `name` would fail; empty if it would work."""
+        if not has_key_for_grpc(contexts.pem.certificate or b""):
+            return f"the key of {self._certificate} has a type that gRPC refuses: use RSA, P-256 or P-384"
         is_id = name == self._names[0]
         # Servers also present their certificates when they connect to each other.
         reason = trial_handshake(contexts.client, contexts.server[is_id], name)
@@ -216,6 +234,8 @@ class Tls:
             return ""
         if "mismatch" in reason:
             return f"{self._certificate} is not valid for the {'id' if is_id else 'host'} {name}"
+        if "PURPOSE" in reason.upper() or "UNSUPPORTED_CERTIFICATE" in reason:
+            return f"{self._certificate} does not allow both uses that a server needs: serverAuth and clientAuth"
         return f"{self._certificate} cannot be verified with {self._authority}: {reason}"
 
     def _server_context(self, require_certificates: bool, protocol: str) -> ssl.SSLContext:
@@ -235,8 +255,7 @@ class Tls:
         _with_setting_error(self._authority, lambda: context.load_verify_locations(self._authority))
         if self._certificate is not None and self._key is not None:
             read_secret(self._key)  # Checks that other users cannot read it.
-            files = self._certificate, self._key, _no_password
-            _with_setting_error(self._key, lambda: context.load_cert_chain(*files))
+            _load_pair(context, self._certificate, self._key)
         return context
 
 
@@ -271,16 +290,23 @@ def _with_setting_error(path: Path, act: Callable[[], T]) -> T:
     try:
         return act()
     except (ssl.SSLError, ValueError) as error:
-        what = (
-            "are not a certificate and its key"
-            if "KEY" in str(error)
-            else ("does not contain a certificate in PEM format")
-        )
-        raise SettingError(f"{path} {what}: {getattr(error, 'reason', None) or error}") from None
+        reason = getattr(error, "reason", None) or error
+        raise SettingError(f"{path} does not contain a certificate in PEM format: {reason}") from None
     except OSError as error:
         raise SettingError(f"{path} cannot be read: {error.strerror or error}") from None
 
 
-def _no_password() -> str:
-    """Prevents OpenSSL from asking for a password on the terminal."""
-    return ""
+def _load_pair(context: ssl.SSLContext, certificate: Path, key: Path) -> None:
+    """Raises `SettingError`. OpenSSL does not say which of the two files is wrong."""
+
+    def refuse_passphrase() -> str:
+        raise SettingError(f"{key} is protected by a passphrase: remove that with openssl pkey")
+
+    _read(certificate)
+    try:
+        context.load_cert_chain(certificate, key, refuse_passphrase)
+    except OSError as error:
+        reason = getattr(error, "reason", None) or ""
+        raise SettingError(
+            f"{certificate} and {key} {_PAIR_PROBLEMS.get(reason, _NO_PAIR)}: {reason or error}"
+        ) from None

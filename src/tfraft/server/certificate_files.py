@@ -57,7 +57,11 @@ class CertificateFiles:
         for host in hosts:
             if not (re.fullmatch(_NAME, host) or is_ip_address(host)):
                 raise SettingError(f"{host[:200]!r} is not a host: use a name or an address without a port")
-        return self._write(server_id, self._authority.server(server_id, (*LOCAL_NAMES, *hosts), self._days))
+        previous_hosts = self._previous_hosts(server_id)
+        written = self._write(server_id, self._authority.server(server_id, (*LOCAL_NAMES, *hosts), self._days))
+        if dropped := [host for host in previous_hosts if host not in (written.hosts or ())]:
+            self.warnings.append(f"{written.certificate} is no longer valid for {', '.join(dropped)}")
+        return written
 
     def client(self, name: str) -> WrittenCertificate:
         """Create a certificate for this client."""
@@ -81,6 +85,13 @@ class CertificateFiles:
         except OSError as error:
             raise SettingError(f"{error.filename} cannot be read: {reason_of(error)}") from None
         return self.client(name) if hosts is None else self.server(name, hosts)
+
+    def _previous_hosts(self, name: str) -> list[str]:
+        certificate, _ = self._files_of(name)
+        try:
+            return hosts_in(certificate.read_bytes()) or []
+        except (OSError, ValueError):
+            return []
 
     def _read_authority(self) -> KeyPair | None:
         """The files of the authority; None if there are none. One file alone is never replaced."""

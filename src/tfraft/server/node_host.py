@@ -76,6 +76,8 @@ class HostSettings:
     notify_keyspace_events: str = ""
     disconnect_on_outage: bool = False
     equipment: Equipment = Equipment()
+    rivals: set[str] = field(default_factory=set)
+    """Collects the addresses of servers whose cluster takes this node for its member (see other_clusters.py)."""
 
 
 async def start_node(
@@ -130,6 +132,7 @@ async def start_node(
     ReplayPauses(node).start()
     node.raft.lead_off()
     server.show(partial(_leader_info, host, node, "" if redis_listener is None else redis_listener.redis_address))
+    server.report_rivals(host.rivals.add)
     admin.attach(node)
     if redis_listener is not None:
         on_redis_port(redis_listener.redis_port)

@@ -8,6 +8,9 @@ A server is ready only if its cluster has more voters than it has rivals. So a s
 service, and of two clusters of equal size neither is ready. After the start, each address counts as a rival until the
 first request to it has ended. Servers listen before they ask, so of two that start together, one sees the other.
 
+A server that was started with `--bootstrap` after it has lost its data has no addresses to ask at. So the members of
+its former cluster tell it theirs when they find it.
+
 An address without an answer is no rival, since its machine may be gone for good.
 """
 
@@ -16,7 +19,6 @@ import logging
 from collections.abc import Sequence
 from typing import Final
 
-from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.grpc.server import identify
 from tfraft.adapters.network.wire.identity import Identification, are_related
 from tfraft.core.configuration import Configuration, ServerId
@@ -24,6 +26,7 @@ from tfraft.errors import Unavailable
 from tfraft.node.node import RaftNode
 from tfraft.node.status import SetupProblem
 from tfraft.server.logs import printable, untrusted
+from tfraft.server.node_host import HostSettings
 from tfraft.server.survey import FIRST_CONTACT_TIMEOUT_S
 
 logger = logging.getLogger(__name__)
@@ -31,6 +34,8 @@ logger = logging.getLogger(__name__)
 SHORT_PAUSE_S: Final = 0.5
 """The pause between two requests to an address whose answer may decide whether this server is ready."""
 LONG_PAUSE_S: Final = 5.0
+MAX_ADDRESSES: Final = 32
+"""No further addresses are accepted from other servers once there are this many."""
 FORGET_AFTER_S: Final = 10.0
 """A rival still counts for this long after it has stopped or lost its leader, because it may only be restarting.
 That does not apply to one that is left over from before a restore or a recovery."""
@@ -63,6 +68,10 @@ class OtherClusters:
             self._seen_at[address] = now
         elif not self._may_be_restarting_rival(address, answer, now):
             self._foreign.pop(address, None)
+
+    def is_lost_member(self, address: str, configuration: Configuration) -> bool:
+        """Whether the server at this address is a member in `configuration`, but runs in another cluster."""
+        return address in self._foreign and configuration.address_of(self._foreign[address].server_id) == address
 
     def is_foreign(self, address: str) -> bool:
         """Whether this address leads to another cluster."""
@@ -113,36 +122,48 @@ def _may_accept_writes(answer: Identification) -> bool:
 class OtherClusterWatch:
     """Makes the status and the readiness of `node` depend on what `run` finds at `addresses`."""
 
-    def __init__(
-        self, node: RaftNode, cluster_id: str, own_address: str, addresses: Sequence[str], credentials: Credentials
-    ) -> None:
+    def __init__(self, node: RaftNode, host: HostSettings, addresses: Sequence[str]) -> None:
         self._node = node
         self._addresses = addresses
-        self._credentials = credentials
-        self._found = OtherClusters(node.server_id, cluster_id, own_address, addresses)
+        self._host = host
+        self._found = OtherClusters(node.server_id, host.cluster_id, host.advertise, addresses)
         self._logged = ""
         node.setup_checks.append(self._found.problems)
         node.why_not_ready = self._why_not_ready
 
     async def run(self) -> None:
         """Keep asking at all addresses, until cancelled."""
+        asked: set[str] = set()
         async with asyncio.TaskGroup() as tasks:
-            for address in self._addresses:
-                tasks.create_task(self._keep_asking(address))
+            while True:
+                reported = sorted(self._host.rivals - asked)[: max(0, MAX_ADDRESSES - len(asked))]
+                self._host.rivals.clear()
+                for address in {*self._addresses, *reported} - asked:
+                    asked.add(address)
+                    tasks.create_task(self._keep_asking(address))
+                await asyncio.sleep(SHORT_PAUSE_S)
 
     def _why_not_ready(self) -> str:
         return self._found.why_not_ready(self._node.raft.state.configuration)
 
     async def _keep_asking(self, address: str) -> None:
         while True:
-            try:
-                answer = await identify(address, FIRST_CONTACT_TIMEOUT_S, self._credentials)
-            except Unavailable:
-                answer = None
+            answer = await self._ask(address)
             self._found.record(address, answer, asyncio.get_running_loop().time())
             self._log_change()
-            is_alone = len(self._node.raft.state.configuration.voters) <= 1
-            await asyncio.sleep(SHORT_PAUSE_S if is_alone or self._found.is_foreign(address) else LONG_PAUSE_S)
+            configuration = self._node.raft.state.configuration
+            is_alone = len(configuration.voters) <= 1
+            is_member_down = answer is None and address in dict(configuration.voters).values()
+            is_urgent = is_alone or is_member_down or self._found.is_foreign(address)
+            await asyncio.sleep(SHORT_PAUSE_S if is_urgent else LONG_PAUSE_S)
+
+    async def _ask(self, address: str) -> Identification | None:
+        is_lost = self._found.is_lost_member(address, self._node.raft.state.configuration)
+        rival_at = self._host.advertise if is_lost else ""
+        try:
+            return await identify(address, FIRST_CONTACT_TIMEOUT_S, self._host.guards.credentials, rival_at=rival_at)
+        except Unavailable:
+            return None
 
     def _log_change(self) -> None:
         message = ""

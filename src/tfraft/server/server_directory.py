@@ -7,6 +7,7 @@
 A directory that contains anything else is refused and left unchanged.
 """
 
+import os
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Final, Self
@@ -14,7 +15,7 @@ from typing import Annotated, Final, Self
 import msgspec
 
 from tfraft.adapters.state.files import Files, as_data_error, make_directory, make_private, replace_file
-from tfraft.adapters.state.lock import DirectoryLock
+from tfraft.adapters.state.lock import LOCK_NAME, DirectoryLock
 from tfraft.core.configuration import ServerId
 from tfraft.errors import CorruptState, DataError, DataLocked, ForeignData
 from tfraft.record import inspected, record
@@ -97,7 +98,7 @@ class ServerDirectory:
             raise
         try:
             directory = cls(path, server_id, lock, _read(path / SERVER_FILE))
-            directory._check()
+            directory._check(directory.file)
         except BaseException:
             lock.release()
             raise
@@ -140,9 +141,24 @@ class ServerDirectory:
         self._file = file
         return file
 
-    def _check(self) -> None:
-        """Raise a DataError if the server in this directory must not run as this one."""
-        file = self._file
+    def why_restart_fails(self) -> str:
+        """Why the running server could not open this directory again; empty if it could. The log is not read."""
+        try:
+            file = _read(self.path / SERVER_FILE)
+            self._check(file)
+        except DataError as error:
+            return str(error)
+        if file is None:
+            return f"{self.path / SERVER_FILE} is missing"
+        state = state_file(StateKind.WAL, self.path, self._server_id).parent
+        for path in (self.path, self.path / LOCK_NAME, state, *state.glob("*")):
+            # Segments and snapshots come and go.
+            if not os.access(path, os.R_OK | os.W_OK) and os.path.lexists(path):
+                return f"this server may not read and write {path}: check its owner and mode"
+        return ""
+
+    def _check(self, file: ServerFile | None) -> None:
+        """Raise a DataError if the server of `file` must not run as this one."""
         if file is None:
             return
         _refuse_other_server(self.path, file, self._server_id)

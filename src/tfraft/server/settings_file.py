@@ -57,6 +57,8 @@ class SettingsFileCheck:
         current = self._file.read()
         keys = [key for key in SETTINGS if key not in _FIRST_START_SETTINGS]
         changed = [key for key in keys if getattr(current, key) != getattr(self._loaded, key)]
+        if "id" in changed:
+            raise SettingError(f"{self._file.path} now has the id {current.id}")
         if changed:
             Guards.of(current)
         return changed

@@ -7,11 +7,14 @@ these reports."""
 from collections.abc import Iterator
 from typing import Final
 
+from tfraft.adapters.state.worker import BoundedCall
 from tfraft.node.node import RaftNode
 from tfraft.node.status import SetupProblem
 from tfraft.server.access import Guards
 from tfraft.server.moved_members import MovedMembers
+from tfraft.server.server_directory import ServerDirectory
 from tfraft.server.settings import ServeSettings
+from tfraft.server.setup_problems import CERTIFICATE_HOSTS
 
 SHARED_SETTINGS: Final = (
     "client_certificates",
@@ -41,7 +44,16 @@ _DIGEST_LENGTH: Final = 12
 class SetupChecks:
     """The checks of a `node` that was started with `settings`."""
 
-    def __init__(self, settings: ServeSettings, guards: Guards, moved_members: MovedMembers, node: RaftNode) -> None:
+    def __init__(
+        self,
+        settings: ServeSettings,
+        guards: Guards,
+        directory: ServerDirectory,
+        moved_members: MovedMembers,
+        node: RaftNode,
+    ) -> None:
+        self._directory = directory
+        self._directory_check = BoundedCall("")
         self._settings = settings
         self._tls = guards.servers.tls
         self._users = guards.servers.users
@@ -60,12 +72,15 @@ class SetupChecks:
         values = {key: _as_text(key, getattr(self._settings, key)) for key in keys}
         values["tls_ca"] = "" if self._tls is None else self._tls.authorities_digest()[:_DIGEST_LENGTH]
         values["users"] = "" if self._users is None else self._users.digest()[:_DIGEST_LENGTH]
+        if self._tls is not None:
+            values[CERTIFICATE_HOSTS] = ",".join(self._tls.hosts())
         return values
 
     def problems(self) -> Iterator[SetupProblem]:
         """What is wrong with the files of this server."""
         yield from self._certificate_problems()
         yield from self._user_problems()
+        yield from self._directory_problems()
         yield from self._address_problems()
 
     def _certificate_problems(self) -> Iterator[SetupProblem]:
@@ -89,6 +104,10 @@ class SetupChecks:
         self._users.refresh()
         if self._users.refusal:
             yield restart_fails(f"It still has its previous users, because {self._users.refusal}.")
+
+    def _directory_problems(self) -> Iterator[SetupProblem]:
+        if reason := self._directory_check.result_of(self._directory.why_restart_fails):
+            yield restart_fails(f"Its data directory cannot be used: {reason}.")
 
     def _address_problems(self) -> Iterator[SetupProblem]:
         server = self._raft.server_id

@@ -1,14 +1,19 @@
 """The problems in the setup of a cluster: those that its servers report, and settings in which they differ."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
+from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.node.status import NodeStatus, SetupProblem
 from tfraft.record import record
+from tfraft.server.addresses import host_of, is_loopback
+from tfraft.server.cluster_status import members_of
 
-_FILES = {"users": "users, roles or passwords", "tls_ca": "certificate authorities"}
+CERTIFICATE_HOSTS: Final = "tls_cert"
+"""The key in `shared_settings` of the names in a server's certificate, which need not all be equal."""
+_FILES: Final = {"users": "users, roles or passwords", "tls_ca": "certificate authorities"}
 """The contents of the files that must be equal, by their settings. A status has only a digest of them."""
 
 
@@ -31,7 +36,10 @@ def setup_problems(statuses: Iterable[NodeStatus]) -> list[ServerProblem]:
     problems = [ServerProblem(status.server_id, problem) for status in ordered for problem in status.setup_problems]
     for key in sorted({key for status in ordered for key in status.shared_settings}):
         values = {status.server_id: status.shared_settings[key] for status in ordered if key in status.shared_settings}
-        problems += _differences(key, values)
+        if key == CERTIFICATE_HOSTS:
+            problems += _missing_hosts(values, _own_names(ordered))
+        else:
+            problems += _differences(key, values)
     return problems
 
 
@@ -41,6 +49,33 @@ def servers_by_problem(problems: Iterable[ServerProblem]) -> dict[SetupProblem, 
     for found in problems:
         servers.setdefault(found.problem, []).append(found.server_id)
     return servers
+
+
+def _own_names(statuses: Iterable[NodeStatus]) -> set[str]:
+    """The ids and hosts of single servers. Several of them may share a machine."""
+    members = [member for status in statuses for member in members_of(status).items()]
+    return {server for server, _ in members} | {host_of(address) for _, address in members}
+
+
+def _missing_hosts(values: Mapping[ServerId, str], own_names: set[str]) -> Iterator[ServerProblem]:
+    """A problem for each server whose certificate lacks a host that most have, such as that of a load balancer."""
+    hosts = {server: value.split(",") for server, value in values.items()}
+    for host in sorted(set(chain.from_iterable(hosts.values())) - own_names):
+        lacking = [server for server in hosts if not _covers(hosts[server], host)]
+        if is_loopback(host) or 2 * len(lacking) >= len(hosts):
+            continue
+        problem = SetupProblem(
+            "host-missing",
+            f"has no certificate for {host}",
+            f"The other servers have one. Clients that connect to {host} refuse this server.",
+            f"Create its certificate again, with {host} among the hosts (tf-raft cert --host). No restart is needed.",
+        )
+        for server in lacking:
+            yield ServerProblem(server, problem)
+
+
+def _covers(names: Sequence[str], host: str) -> bool:
+    return host in names or f"*.{host.partition('.')[2]}" in names
 
 
 def _differences(key: str, values: Mapping[ServerId, str]) -> Iterator[ServerProblem]:
@@ -76,5 +111,6 @@ def _file_difference(key: str, groups: Mapping[str, list[ServerId]]) -> SetupPro
         "servers-differ",
         f"differs in {key}",
         f"The servers have loaded different {_FILES[key]}: {', but '.join(parts)}. They do not admit the same clients.",
-        f"Copy the current file to every server, at the path in its setting {key}. No restart is needed for that.",
+        f"Copy the current file to every server, at the path in its setting {key}: the majority may have the outdated "
+        "one. No restart is needed for that.",
     )

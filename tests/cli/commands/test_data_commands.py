@@ -119,6 +119,7 @@ def test_restore_prints_the_next_steps(monday: Path, capsys: Captured) -> None:
     assert main([*args, "--advertise", "h:7"]) == 0
     lines = capsys.readouterr().out.splitlines()
     assert lines[2:] == [
+        "Do not restore on the other machines: their servers join with empty data directories",
         f"to start it:     tf-raft serve --id m1 --data-dir {target} --listen h:7",
         "to add another:  tf-raft serve --id ID --data-dir DIR --listen HOST:PORT --join h:7",
     ]

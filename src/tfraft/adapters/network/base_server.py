@@ -57,3 +57,7 @@ class BaseServer:
     def show(self, standing: Callable[[], LeaderInfo]) -> None:
         """Set the function that returns the leader and configuration to report in identifications."""
         self._identity.leader_info = standing
+
+    def report_rivals(self, on_rival: Callable[[str], None]) -> None:
+        """Call `on_rival` with the address of each node of another cluster that takes this server for its member."""
+        self._identity.on_rival = on_rival

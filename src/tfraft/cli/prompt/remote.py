@@ -56,6 +56,8 @@ async def run_verb(
                 return ExitCode.COMMAND_FAILED
             if name != "STATUS":
                 return ExitCode.OK
+            if cluster.survey.ambiguity:
+                return ExitCode.UNHEALTHY
             # Use the status of the nodes: `cluster.leader` may still be the previous one.
             return _exit_code_of_status(await health.request_health(cluster))
 

@@ -26,7 +26,7 @@ from tfraft.adapters.network.grpc.channel import (
 )
 from tfraft.adapters.network.outbox import Outbox
 from tfraft.adapters.network.wire import protobuf_requests
-from tfraft.adapters.network.wire.identity import Claim, Identification
+from tfraft.adapters.network.wire.identity import RIVAL_KEY, Claim, Identification
 from tfraft.adapters.network.wire.messages import VERSION
 from tfraft.adapters.network.wire.protobuf_requests import RequestMessage, UnfitRequest
 from tfraft.core.configuration import ServerId
@@ -69,14 +69,21 @@ def connector(cluster_id: str, own_id: ServerId, credentials: Credentials = NO_C
     return Connector(partial(GrpcPeerConnection, credentials=credentials), cluster_id, own_id)
 
 
-async def identify(address: str, timeout_s: float = 1.0, credentials: Credentials = NO_CREDENTIALS) -> Identification:
-    """The identity of the node at `address`. Raises `Unavailable` if it does not answer, or speaks another protocol."""
+async def identify(
+    address: str, timeout_s: float = 1.0, credentials: Credentials = NO_CREDENTIALS, *, rival_at: str = ""
+) -> Identification:
+    """The identity of the node at `address`. Raises `Unavailable` if it does not answer, or speaks another protocol.
+
+    A node passes its own address as `rival_at` if that one is a member of its cluster, but runs in another."""
+    metadata = credentials.metadata()
+    if rival_at:
+        metadata += ((RIVAL_KEY, rival_at.encode()),)
     connection = GrpcChannel.waiting(address, credentials, timeout_s)
     try:
         async with asyncio.timeout(timeout_s):
             if not await connection.connect():
                 raise Unavailable(f"no node answers at {address}")
-            answer = await connection.stub.identify(pb.Identify(), metadata=credentials.metadata())
+            answer = await connection.stub.identify(pb.Identify(), metadata=metadata)
             identification = protobuf_requests.read_identification(answer)
     except TimeoutError:
         raise Unavailable(f"the node at {address} does not answer") from None

@@ -16,7 +16,7 @@ from tfraft.adapters.network.grpc.interceptor import GrpcGate
 from tfraft.adapters.network.raft_pb2_grpc import RaftNodeServicer
 from tfraft.adapters.network.wire import messages as wire
 from tfraft.adapters.network.wire import protobuf, protobuf_requests
-from tfraft.adapters.network.wire.identity import Claim
+from tfraft.adapters.network.wire.identity import Claim, rival_in
 from tfraft.adapters.network.wire.protobuf_requests import RequestMessage, UnfitRequest
 from tfraft.core.messages import (
     AppendEntriesReply,
@@ -29,6 +29,7 @@ from tfraft.core.messages import (
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.ports import Handler
 from tfraft.security.permissions import call_of
+from tfraft.security.rank import Rank
 
 
 class Service(RaftNodeServicer):
@@ -105,7 +106,9 @@ class Service(RaftNodeServicer):
         return await self._answer(request, context)
 
     async def identify(self, request: pb.Identify, context: Context) -> pb.Identification:
-        async with self._call_context(context, "identify"):
+        async with self._call_context(context, "identify") as admission:
+            if admission.rank is Rank.NODE and (rival := rival_in(context.invocation_metadata() or ())):
+                self._gate.identity.on_rival(rival)
             return protobuf_requests.write_identification(self._gate.identity.identification())
 
     # --- The stream ---

@@ -10,10 +10,12 @@ A cluster that is restored or recovered keeps the second half of the id of its o
 that joins later, shows where the data came from.
 """
 
+import re
 from collections.abc import Callable, Iterable
 from typing import Final
 
 from tfraft.adapters.network.wire.messages import VERSION
+from tfraft.adapters.network.wire.names import ADDRESS_PATTERN
 from tfraft.core.configuration import EMPTY, Configuration, ServerId
 from tfraft.errors import OTHER_CLUSTER
 from tfraft.record import inspected, record
@@ -27,6 +29,8 @@ _CALLER_KEY: Final = "tfraft-caller-bin"
 _CALLED_KEY: Final = "tfraft-called-bin"
 _LOGGED_KEY: Final = "tfraft-cluster-version"
 _NEWEST_KEY: Final = "tfraft-newest-version"
+RIVAL_KEY: Final = "tfraft-rival-bin"
+"""With `identify`: the address of a caller whose own cluster has the id and the address of the called server."""
 _INHERITED: Final = slice(-16, None)
 """The part that related cluster ids share. Messages may show only the start of an id."""
 
@@ -145,6 +149,7 @@ class Identity:
         self.server_id = server_id
         self.versions = Versions()
         self.leader_info: Callable[[], LeaderInfo] = LeaderInfo
+        self.on_rival: Callable[[str], None] = lambda address: None
 
     def objection(self, claim: Claim | None) -> str:
         """Why a call with this claim is refused; empty if it is accepted, as are clients, which have no claim."""
@@ -170,6 +175,12 @@ class Identity:
         members = tuple((member, configuration.address_of(member)) for member in configuration.members)
         address = configuration.address_of(leader)
         return Identification(self.cluster_id, self.server_id, leader, address, members, redis=leader_info.redis)
+
+
+def rival_in(metadata: Iterable[tuple[str, str | bytes]]) -> str:
+    """The address under `RIVAL_KEY`; empty if there is no valid one."""
+    address = next((_as_text(value) for key, value in metadata if key == RIVAL_KEY), "")
+    return address if re.fullmatch(ADDRESS_PATTERN, address) else ""
 
 
 def _as_text(value: str | bytes) -> str:
