@@ -24,6 +24,7 @@ from tests.support.servers import (
     pre_vote_reply,
     receive,
     refused,
+    rejected,
     role,
     save_done,
     server,
@@ -447,3 +448,12 @@ def test_no_leader_is_elected_after_the_loss_of_a_majority_of_disks() -> None:
     lab.restart("a")
     lab.run(10.0)
     assert lab.leaders == []
+
+
+@pytest.mark.parametrize(("delay_s", "match_index"), [(0.25, 0), (0.0, 1)])
+def test_leader_forgets_acknowledged_entries_only_if_a_later_request_shows_their_loss(delay_s, match_index) -> None:
+    """The follower has cut off its last record, or runs with an old copy of its data, without knowing it."""
+    raft = followed_leader()
+    sent_at = raft.state.now + delay_s
+    receive(raft, rejected("b", 1, prev=1, conflict=(1, 0), sent_at=sent_at), at=sent_at)
+    assert raft.state.progress["b"].match_index == match_index

@@ -59,6 +59,8 @@ class Progress:
     """When the server last replied in this term; initially the time of the election."""
     match_index: int = 0
     """The server's log matches the leader's up to this index, and is on its disk. Never decreases."""
+    accepted_at: float = float("inf")
+    """When the latest successful reply arrived."""
     probing: bool = True
     awaiting_probe: bool = False
     inflight: deque[tuple[int, int]] = field(default_factory=deque)

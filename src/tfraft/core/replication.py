@@ -113,8 +113,8 @@ def on_append_entries_reply(raft: RaftState, reply: AppendEntriesReply) -> None:
     progress.priority = reply.priority
     if reply.incarnation < progress.incarnation:
         return
-    if reply.incarnation > progress.incarnation:
-        # The peer has lost its disk: its log is unknown, and earlier replies no longer count.
+    if reply.incarnation > progress.incarnation or has_lost_entries(progress, reply):
+        # The peer has lost data: its log is unknown, and earlier replies no longer count.
         new_progress = Progress(
             raft.log.last_index + 1, raft.now, incarnation=reply.incarnation, priority=reply.priority
         )
@@ -124,8 +124,16 @@ def on_append_entries_reply(raft: RaftState, reply: AppendEntriesReply) -> None:
     progress.acked_sent_at = max(progress.acked_sent_at, reply.sent_at)
     if reply.success:
         progress.accepted(reply.match_index)
+        progress.accepted_at = raft.now
     else:
         progress.rejected(reply.prev_log_index, next_index_after(raft, reply))
+
+
+def has_lost_entries(progress: Progress, reply: AppendEntriesReply) -> bool:
+    """Whether a peer rejects a request for an entry that it had acknowledged before the request was sent.
+
+    Raft assumes that this never happens, but a faulty disk or an old copy of a directory can cause it."""
+    return not reply.success and reply.prev_log_index <= progress.match_index and reply.sent_at > progress.accepted_at
 
 
 def next_index_after(raft: RaftState, reply: AppendEntriesReply) -> int:
