@@ -68,27 +68,15 @@ def test_previous_certificates_stay_in_use_while_the_files_do_not_match(
     ]
 
 
-def test_existing_ssl_context_uses_replaced_files(tmp_path: Path) -> None:
-    """For servers that receive one context when they start, such as HTTP servers, which do not support HTTP/2 here."""
-
-    async def named(port: int, client: Tls, name: str) -> str | None:
-        context = client.client()
-        context.set_alpn_protocols(["h2", "http/1.1"])
-        _, writer = await asyncio.open_connection("127.0.0.1", port, ssl=context, server_hostname=name)
-        try:
-            spoken: str | None = writer.get_extra_info("ssl_object").selected_alpn_protocol()
-            return spoken
-        finally:
-            writer.close()
-
+def test_context_for_http_has_the_replaced_files_and_does_not_offer_http_2(tmp_path: Path) -> None:
     async def story() -> None:
-        tls, client = of_server(tmp_path), of_client(tmp_path)
-        context = tls.reloading_server(require_certificates=True)
-        server = await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0, ssl=context)
-        port = server.sockets[0].getsockname()[1]
-        assert await named(port, client, "n1") == "http/1.1"
+        tls, client = of_server(tmp_path), of_client(tmp_path).client()
         write(tmp_path, "n1", authority().server("n7", HERE, DAYS))
-        assert await named(port, client, "n7") == "http/1.1"
+        client.set_alpn_protocols(["h2", "http/1.1"])
+        server = await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0, ssl=tls.http_server())
+        _, writer = await asyncio.open_connection(*server.sockets[0].getsockname(), ssl=client, server_hostname="n7")
+        assert writer.get_extra_info("ssl_object").selected_alpn_protocol() == "http/1.1"
+        writer.close()
         server.close()
         await server.wait_closed()
 

@@ -3,6 +3,7 @@
 import asyncio
 import re
 import shutil
+from contextlib import suppress
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -11,10 +12,12 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from tests.support import people
-from tests.support.certificates import DAYS, HERE, authority, long_ago, write
+from tests.support.certificates import DAYS, HERE, authority, long_ago, of_client, write
 from tests.support.project import ROOT
 from tests.support.recorder import DEADLINE_S, run
 from tests.support.servers import server
+from tfraft.adapters.network.access import trust_watch
+from tfraft.adapters.network.sockets import listen
 from tfraft.adapters.state.worker import BoundedCall
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.setup import wrong_setup
@@ -106,14 +109,22 @@ def test_deleted_data_directory_is_reported(tmp_path):
 
 
 def test_http_port_keeps_the_previous_certificate_after_a_wrong_renewal(tmp_path):
+    current_context = Machine(tmp_path).guards.http_context()
+    before = current_context()
+    write(tmp_path, "n1", authority().server("n2", HERE, DAYS))
+    assert current_context() is before
+
+
+def test_removal_of_an_authority_ends_the_connections_with_certificates(tmp_path, monkeypatch):
+    monkeypatch.setattr(trust_watch, "CHECK_INTERVAL_S", 0.01)
+
     async def story():
         machine = Machine(tmp_path)
-        listener = await asyncio.start_server(lambda _, w: w.close(), "127.0.0.1", 0, ssl=machine.guards.http_context())
-        write(tmp_path, "n1", authority().server("n1", HERE, DAYS))
-        client = machine.guards.servers.tls.client()
-        write(tmp_path, "n1", authority().server("n2", HERE, DAYS))
-        address = listener.sockets[0].getsockname()
-        _, writer = await asyncio.open_connection(*address, ssl=client, server_hostname="n1")
+        listener, port = await listen(asyncio.Protocol, "127.0.0.1", 0, machine.guards.servers)
+        reader, writer = await asyncio.open_connection("127.0.0.1", port, ssl=of_client(tmp_path).client())
+        write(tmp_path, "n1", authority("other").server("n1", HERE, DAYS), authority("other"))
+        with suppress(OSError):
+            assert await reader.read() == b""
         writer.close()
         listener.close()
         await listener.wait_closed()
@@ -218,6 +229,13 @@ def test_doctor_names_all_servers_if_no_value_is_the_most_common():
 def test_doctor_names_the_server_whose_certificate_lacks_a_host_of_the_others(hosts_of_n2, found):
     hosts = ("n1,localhost,queue.example", hosts_of_n2, "n3,localhost,queue.example")
     assert findings(*({"tls_cert": names} for names in hosts)) == found
+
+
+@pytest.mark.parametrize(("uptime_s", "found"), [(60, ["n1 cannot connect to n2."]), (0.5, [])])
+def test_doctor_names_a_failed_connection_unless_its_target_has_just_started(uptime_s, found):
+    n1 = NodeStatus("n1", "follower", 1, None, None, 1, 1, 1, 1, MEMBERS, [], unreached_s={"n2": 0.3, "n3": 0.3})
+    n2 = replace(n1, server_id="n2", unreached_s={}, uptime_s=uptime_s)
+    assert [one.what for one in wrong_setup(Facts(ClusterStatus({}, {"n1": n1, "n2": n2})))] == found
 
 
 def test_older_server_that_reports_no_settings_is_not_compared():

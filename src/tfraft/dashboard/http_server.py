@@ -6,6 +6,7 @@ The process may be a user's web application that runs on uvicorn, too. So the lo
 import asyncio
 import logging
 import socket
+from collections.abc import Callable
 from functools import partial
 from ssl import SSLContext
 from typing import Any, Final, cast
@@ -96,7 +97,7 @@ class ConfigWithoutLogging(uvicorn.Config):
 class HttpServer(uvicorn.Server):
     """Serves `app` until `end` is called; uses TLS if `tls` is given."""
 
-    def __init__(self, app: ASGIApp, tls: SSLContext | None = None) -> None:
+    def __init__(self, app: ASGIApp, tls: Callable[[], SSLContext] | None = None) -> None:
         max_requests = within_file_limit(MAX_REQUESTS, 16)
         config = ConfigWithoutLogging(
             app,
@@ -119,7 +120,7 @@ class HttpServer(uvicorn.Server):
             return
         # uvicorn does not limit TLS handshakes, so silent connections could use up the files of the process.
         listening.setblocking(False)
-        listener = TlsListener([listening], partial(self._connection, self.config, self.server_state, {}), lambda: tls)
+        listener = TlsListener([listening], partial(self._connection, self.config, self.server_state, {}), tls)
         try:
             await self._serve_quietly([])
         finally:

@@ -25,7 +25,7 @@ class PageServer(ABC):
     It listens at `address`, or if that is None, on the first free port from 7070 on. Raises SettingError on entry if it
     cannot listen there."""
 
-    def __init__(self, address: str | None, tls: "SSLContext | None" = None) -> None:
+    def __init__(self, address: str | None, tls: "Callable[[], SSLContext] | None" = None) -> None:
         self._address = address
         self._tls = tls
         self._listener: HttpListener | None = None
@@ -63,7 +63,7 @@ def _live(view: ClusterView) -> "ASGIApp":
 class ClusterPageServer(PageServer):
     """Displays a running cluster, with controls for experiments."""
 
-    def __init__(self, view: ClusterView, address: str | None, tls: "SSLContext | None" = None) -> None:
+    def __init__(self, view: ClusterView, address: str | None, tls: "Callable[[], SSLContext] | None" = None) -> None:
         super().__init__(address, tls)
         self._view = view
 

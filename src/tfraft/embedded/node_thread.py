@@ -46,6 +46,7 @@ _GREEN_THREADS: Final = (
     ("gevent", "gevent.monkey", "is_module_patched", "threading"),
     ("eventlet", "eventlet.patcher", "is_monkey_patched", "thread"),
 )
+_FILE_SETTINGS = ("tls_ca", "tls_cert", "tls_key", "users")
 _NOT_EMBEDDED: Final = ("id", "data_dir", "advertise", "bootstrap", "join", "founders", "log_format", "log_level")
 
 
@@ -76,6 +77,9 @@ def settings_of(
     address, given = members[server_id], {name: value for name, value in given.items() if value is not None}
     # The application may change its working directory.
     directory = os.fspath(data) and Path(with_home(os.fspath(data))).absolute()
+    for name in given.keys() & _FILE_SETTINGS:
+        if isinstance(given[name], str | os.PathLike) and given[name]:
+            given[name] = Path(with_home(os.fspath(given[name]))).absolute()
     own = {"id": server_id, "data_dir": directory, "advertise": address, "founders": list(members.values())}
     return from_arguments({**own, "listen": address, "resp_listen": OFF, "http_listen": OFF, **given})
 

@@ -64,6 +64,7 @@ from tfraft.node.own_machine import OwnMachine
 from tfraft.node.pacing import LogPace
 from tfraft.node.peers import Peers
 from tfraft.node.repair_monitor import RepairMonitor
+from tfraft.node.reports import ServerReports
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.plain import NodeParts
 from tfraft.node.service.store_service import service_for
@@ -71,7 +72,7 @@ from tfraft.node.settings import NodeSettings
 from tfraft.node.shutdown import HAND_OVER_TIMEOUTS, GracefulShutdown
 from tfraft.node.snapshots import SnapshotTaker
 from tfraft.node.stale_reads import StaleReads
-from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, SetupProblem, log_entries, status_of
+from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, log_entries, status_of
 from tfraft.node.work_clock import WorkClock
 from tfraft.ports import (
     OnAnswer,
@@ -152,9 +153,7 @@ class RaftNode:
         )
         parts = state, machine.machine, self._peers, self._applier, self.service, self._compaction
         self.counters = Counters(loop.time, *parts, *metrics)
-        self.setup_checks: list[Callable[[], Iterable[SetupProblem]]] = []
-        self.shared_settings: Callable[[], dict[str, str]] = dict
-        self.why_not_ready: Callable[[], str] = str
+        self.reports = ServerReports(loop.time())
 
     def _create_compaction(self, snapshots: SnapshotStore, settings: NodeSettings) -> Compaction:
         return Compaction(
@@ -556,11 +555,7 @@ class RaftNode:
         local = self._peers.heard_s(), self._clock, self._applier.fingerprints.by_index, self.lag
         hanging_s = 0.0 if self._compaction is None else self._compaction.watch.hanging_s
         status = self.service.added_to(status_of(self.raft.state, self._loop.time(), samples, *local, hanging_s))
-        if not metrics:
-            return status
-        problems = [problem for check in self.setup_checks for problem in check()]
-        shared = self.shared_settings()
-        return replace(status, setup_problems=problems, shared_settings=shared, why_not_ready=self.why_not_ready())
+        return self.reports.added_to(status, self._loop.time()) if metrics else status
 
     @property
     def snapshot_taker(self) -> SnapshotTaker | None:

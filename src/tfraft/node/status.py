@@ -98,7 +98,8 @@ class NodeStatus:
 
     `setup_problems` are what the server has found wrong with its own files and settings. `shared_settings` has what it
     has loaded for each setting that must be equal on all servers, with a digest in place of the contents of a file.
-    `why_not_ready` is set while the setup of the server is a reason to keep clients away from it.
+    `why_not_ready` is set while the setup of the server is a reason to keep clients away from it. `unreached_s` has
+    the voters to which its last attempt to connect has failed, with the seconds since that attempt began.
 
     Fields that an older release does not send are empty or 0."""
 
@@ -143,6 +144,8 @@ class NodeStatus:
     setup_problems: list[SetupProblem] = field(default_factory=list)
     shared_settings: dict[str, str] = field(default_factory=dict)
     why_not_ready: str = ""
+    unreached_s: dict[ServerId, float] = field(default_factory=dict)
+    uptime_s: float = 0.0
 
 
 @inspected

@@ -65,12 +65,12 @@ class Pem:
 
 @record
 class _Contexts:
-    """The contexts made from one version of the files, and the files themselves. `server` and `http_server` are keyed
-    by whether clients need a certificate. They are empty if we have none."""
+    """The contexts made from one version of the files, and the files themselves. `server` is keyed by whether clients
+    need a certificate. Without one of our own, there are no contexts for servers."""
 
     client: ssl.SSLContext
     server: dict[bool, ssl.SSLContext]
-    http_server: dict[bool, ssl.SSLContext]
+    http_server: ssl.SSLContext | None
     pem: Pem
 
 
@@ -128,17 +128,11 @@ class Tls:
         self.refresh()
         return self._contexts.pem
 
-    def reloading_server(self, *, require_certificates: bool) -> ssl.SSLContext:
-        """Like `server`, for an HTTP/1.1 server that gets only one context: each connection still uses the current
-        certificates."""
-        first = self._contexts.http_server[require_certificates]
-
-        def follow(connection: ssl.SSLObject, name: str | None, first: ssl.SSLContext) -> None:
-            self.refresh()
-            connection.context = self._contexts.http_server[require_certificates]
-
-        first.sni_callback = follow
-        return first
+    def http_server(self) -> ssl.SSLContext:
+        """Like `server`, for HTTP/1.1. Clients need no certificate for the handshake."""
+        self.refresh()
+        assert self._contexts.http_server is not None, "a server has a certificate"
+        return self._contexts.http_server
 
     # --- Changes of the files ---
 
@@ -207,9 +201,9 @@ class Tls:
     def _load_contexts(self, previous: _Contexts | None) -> _Contexts:
         client = self._load_into(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
         if self._certificate is None or self._key is None:
-            return _Contexts(client, {}, {}, Pem(_read(self._authority), None, None))
+            return _Contexts(client, {}, None, Pem(_read(self._authority), None, None))
         server = {required: self._server_context(required, _HTTP2) for required in (True, False)}
-        http_server = {required: self._server_context(required, _HTTP1) for required in (True, False)}
+        http_server = self._server_context(False, _HTTP1)
         pem = Pem(_read(self._authority), _read(self._certificate), as_utf8(read_secret(self._key)))
         contexts = _Contexts(client, server, http_server, pem)
         if previous is not None:

@@ -3,6 +3,7 @@
 import asyncio
 import logging
 import ssl
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 from typing import Final, Self
@@ -42,12 +43,12 @@ class Guards:
         redis = guard if settings.resp_tls else replace(guard, tls=None)
         return cls(guard, redis, Credentials(tls, server_id=settings.id))
 
-    def http_context(self) -> ssl.SSLContext | None:
-        """The TLS context for HTTP, which picks up renewed certificates; None without TLS.
+    def http_context(self) -> Callable[[], ssl.SSLContext] | None:
+        """A function that returns the current TLS context for HTTP; None without TLS.
 
         It accepts clients without a certificate, because probes have none. `HttpGuard` refuses their other requests."""
         tls = self.servers.tls
-        return None if tls is None else tls.reloading_server(require_certificates=False)
+        return None if tls is None else tls.http_server
 
     def reload(self) -> None:
         """Read the users and certificates again."""

@@ -128,8 +128,8 @@ class OtherClusterWatch:
         self._host = host
         self._found = OtherClusters(node.server_id, host.cluster_id, host.advertise, addresses)
         self._logged = ""
-        node.setup_checks.append(self._found.problems)
-        node.why_not_ready = self._why_not_ready
+        node.reports.setup_checks.append(self._found.problems)
+        node.reports.why_not_ready = self._why_not_ready
 
     async def run(self) -> None:
         """Keep asking at all addresses, until cancelled."""

@@ -63,8 +63,8 @@ class SetupChecks:
 
     def attach(self) -> None:
         """Add the results to each status of the node."""
-        self._node.setup_checks.append(self.problems)
-        self._node.shared_settings = self.shared_settings
+        self._node.reports.setup_checks.append(self.problems)
+        self._node.reports.shared_settings = self.shared_settings
 
     def shared_settings(self) -> dict[str, str]:
         """What this server has loaded for each setting that must be equal on all servers."""

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import chain
+from itertools import chain, permutations
 from typing import Final
 
 from tfraft.core.configuration import ServerId
@@ -13,6 +13,8 @@ from tfraft.server.cluster_status import members_of
 
 CERTIFICATE_HOSTS: Final = "tls_cert"
 """The key in `shared_settings` of the names in a server's certificate, which need not all be equal."""
+_START_MARGIN_S: Final = 1.0
+"""Allows for the time between two statuses, and between the start of a node and the opening of its port."""
 _FILES: Final = {"users": "users, roles or passwords", "tls_ca": "certificate authorities"}
 """The contents of the files that must be equal, by their settings. A status has only a digest of them."""
 
@@ -34,6 +36,7 @@ def setup_problems(statuses: Iterable[NodeStatus]) -> list[ServerProblem]:
     """The problems that servers report come first, because they are often the cause of a difference."""
     ordered = sorted(statuses, key=lambda status: status.server_id)
     problems = [ServerProblem(status.server_id, problem) for status in ordered for problem in status.setup_problems]
+    problems += _broken_links(ordered)
     for key in sorted({key for status in ordered for key in status.shared_settings}):
         values = {status.server_id: status.shared_settings[key] for status in ordered if key in status.shared_settings}
         if key == CERTIFICATE_HOSTS:
@@ -49,6 +52,22 @@ def servers_by_problem(problems: Iterable[ServerProblem]) -> dict[SetupProblem, 
     for found in problems:
         servers.setdefault(found.problem, []).append(found.server_id)
     return servers
+
+
+def _broken_links(statuses: Sequence[NodeStatus]) -> Iterator[ServerProblem]:
+    """A problem for each server that cannot connect to a voter which was running then, and answers us."""
+    for source, target in permutations(statuses, 2):
+        failed_s = source.unreached_s.get(target.server_id)
+        if failed_s is None or failed_s + _START_MARGIN_S > target.uptime_s:
+            continue
+        address = source.voters.get(target.server_id, "its address")
+        problem = SetupProblem(
+            "unreachable",
+            f"cannot connect to {target.server_id}",
+            f"Its last attempt at {address} has failed. After the loss of a server, these two may need each other.",
+            "Check the routes and firewalls: each server must reach every other, at its advertised address.",
+        )
+        yield ServerProblem(source.server_id, problem)
 
 
 def _own_names(statuses: Iterable[NodeStatus]) -> set[str]:

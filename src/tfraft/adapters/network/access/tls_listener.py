@@ -13,6 +13,7 @@ from typing import Final
 
 from tfraft.adapters.network.access.handshake_limit import HandshakeLimit, within_file_limit
 from tfraft.adapters.network.access.log_limit import LogLimit
+from tfraft.adapters.network.access.trust_watch import TrustWatch
 from tfraft.security.tls import handshake_problem
 
 logger = logging.getLogger(__name__)
@@ -48,6 +49,7 @@ class TlsListener:
         self._context = context
         self._handshake_limit = HandshakeLimit(within_file_limit(MAX_HANDSHAKES, 32))
         self._log_limit = LogLimit()
+        self._trust_watch = TrustWatch(context)
         self._handshake_tasks: set[asyncio.Task[None]] = set()
         self._waiting: set[socket.socket] = set()
         """Accepted connections that the event loop has not taken over yet."""
@@ -60,6 +62,7 @@ class TlsListener:
         """Accept no further connections; existing ones stay open."""
         if not self._is_closed:
             self._is_closed = True
+            self._trust_watch.stop()
             for sock in self._sockets:
                 self._loop.remove_reader(sock)
             for task in self._handshake_tasks:
@@ -102,13 +105,15 @@ class TlsListener:
         assert task is not None
         self._handshake_limit.enter(address, task.cancel)
         try:
-            await self._loop.connect_accepted_socket(
+            context = self._context()
+            transport, _ = await self._loop.connect_accepted_socket(
                 lambda: _HandshakeDone(self._factory),
                 sock,
-                ssl=self._context(),
+                ssl=context,
                 ssl_handshake_timeout=HANDSHAKE_TIMEOUT_S,
                 ssl_shutdown_timeout=self._closing_s,
             )
+            self._trust_watch.add(transport, context)
         except (OSError, ValueError) as error:
             if self._log_limit.is_due(self._loop.time()):
                 problem = handshake_problem(error)

@@ -70,15 +70,21 @@ def connector(cluster_id: str, own_id: ServerId, credentials: Credentials = NO_C
 
 
 async def identify(
-    address: str, timeout_s: float = 1.0, credentials: Credentials = NO_CREDENTIALS, *, rival_at: str = ""
+    address: str,
+    timeout_s: float = 1.0,
+    credentials: Credentials = NO_CREDENTIALS,
+    *,
+    server_id: ServerId = "",
+    rival_at: str = "",
 ) -> Identification:
     """The identity of the node at `address`. Raises `Unavailable` if it does not answer, or speaks another protocol.
 
-    A node passes its own address as `rival_at` if that one is a member of its cluster, but runs in another."""
+    A node may give the `server_id` that the certificate must name. It passes its own address as `rival_at` if that
+    server is a member of its cluster, but runs in another."""
     metadata = credentials.metadata()
     if rival_at:
         metadata += ((RIVAL_KEY, rival_at.encode()),)
-    connection = GrpcChannel.waiting(address, credentials, timeout_s)
+    connection = GrpcChannel.waiting(address, credentials, timeout_s, server_id)
     try:
         async with asyncio.timeout(timeout_s):
             if not await connection.connect():
