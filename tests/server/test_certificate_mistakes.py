@@ -7,6 +7,7 @@ import pytest
 
 from tests.support.server_processes import Site, eventually
 from tfraft import EmbeddedNode
+from tfraft.embedded.node_thread import settings_of
 
 pytestmark = pytest.mark.process
 
@@ -39,3 +40,14 @@ def test_status_without_a_required_client_certificate_names_the_options(node_wit
 
 def test_ready_without_any_settings_says_where_they_come_from(tmp_path):
     assert "give its --config FILE, or its TFRAFT_ variables" in tf_raft("ready", cwd=tmp_path).stderr
+
+
+def test_cert_warns_of_a_host_that_a_renewal_drops(tmp_path):
+    tf_raft("cert", "n1", "--host", "queue.example,10.0.0.1", cwd=tmp_path)
+    assert "no longer valid for queue.example" in tf_raft("cert", "n1", "--host", "10.0.0.1", cwd=tmp_path).stderr
+
+
+def test_embedded_node_keeps_its_files_when_the_working_directory_changes(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    settings = settings_of("n1", {"n1": "127.0.0.1:7001"}, "data", {"users": "users.toml"})
+    assert settings.users == str(tmp_path / "users.toml")

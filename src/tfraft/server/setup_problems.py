@@ -60,6 +60,8 @@ def _broken_links(statuses: Sequence[NodeStatus]) -> Iterator[ServerProblem]:
         failed_s = source.unreached_s.get(target.server_id)
         if failed_s is None or failed_s + _START_MARGIN_S > target.uptime_s:
             continue
+        if any(value for name, _, value in target.metrics if name == "overloaded"):
+            continue  # It is too busy to answer in time.
         address = source.voters.get(target.server_id, "its address")
         problem = SetupProblem(
             "unreachable",
