@@ -16,7 +16,7 @@ from tfraft.server import busy_notices
 
 atexit.register(lambda: print([thread.name for thread in threading.enumerate()].count("busy notices")))
 busy_notices.JOIN_TIMEOUT_S = 60.0
-is_done, run = threading.Event(), busy_notices.event_loop.run
+is_done, run = threading.Event(), busy_notices.node_loop.run
 
 def run_and_linger(work):  # The thread outlives the node, and the work of its event loop.
     run(work)
@@ -24,7 +24,7 @@ def run_and_linger(work):  # The thread outlives the node, and the work of its e
     threading.main_thread().join()
     threading.Event().wait(0.2)
 
-busy_notices.event_loop.run = run_and_linger
+busy_notices.node_loop.run = run_and_linger
 
 async def main():
     async with Hosted("n1"):

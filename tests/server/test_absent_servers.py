@@ -29,7 +29,7 @@ from tfraft.security.login import Login
 from tfraft.security.tls import Tls
 from tfraft.server.access import NO_GUARDS
 from tfraft.server.node_host import HostSettings, start_node
-from tfraft.system import hold_port
+from tfraft.system.sockets import hold_port
 
 pytestmark = pytest.mark.ci
 

@@ -26,7 +26,7 @@ from tfraft.errors import TfRaftError
 from tfraft.server.cluster_status import ClusterStatus
 from tfraft.server.server_directory import SERVER_FILE, decode
 from tfraft.server.survey import Survey
-from tfraft.system import hold_port
+from tfraft.system.sockets import hold_port
 
 CALM = "--election-timeout-s=10"
 """For tests in which the leader must stay the same. With the default, a pause of half a second causes an election."""

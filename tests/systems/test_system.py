@@ -13,8 +13,10 @@ import psutil
 import pytest
 
 from tests.support.project import from_root, project_files
-from tfraft import system
 from tfraft.adapters.state.segments_on_disk import LogFiles
+from tfraft.system.files import raise_file_limit, sync
+from tfraft.system.memory import memory_sizes, peak_memory_bytes
+from tfraft.system.sockets import set_keepalive, user_of
 
 
 class Drive:
@@ -46,7 +48,7 @@ def test_files_data_and_directories_are_flushed_from_the_cache_of_the_drive_on_m
 def test_file_system_without_a_full_sync_gets_an_ordinary_one(monkeypatch, error):
     drive = Drive(monkeypatch)
     drive.error = error
-    system.sync(0)
+    sync(0)
     assert drive.calls == [51, "fsync"]
 
 
@@ -54,7 +56,7 @@ def test_file_system_without_a_full_sync_gets_an_ordinary_one(monkeypatch, error
 def test_failed_full_sync_is_not_hidden_by_an_ordinary_one(monkeypatch, error):
     Drive(monkeypatch).error = error
     with pytest.raises(OSError, match=os.strerror(error)):
-        system.sync(0)
+        sync(0)
 
 
 @pytest.mark.parametrize(
@@ -78,13 +80,13 @@ def test_file_limit_rises_as_far_as_the_system_allows_and_never_falls(monkeypatc
 
     monkeypatch.setattr(resource, "getrlimit", lambda kind: tuple(limits))
     monkeypatch.setattr(resource, "setrlimit", set_limits)
-    system.raise_file_limit()
+    raise_file_limit()
     assert limits == [expected, hard]
 
 
 def test_peak_memory_has_the_unit_of_the_resident_memory():
-    resident = system.memory_sizes().resident
-    assert resident / 2 < system.peak_memory_bytes() < resident * 500
+    resident = memory_sizes().resident
+    assert resident / 2 < peak_memory_bytes() < resident * 500
 
 
 def test_user_of_a_port_is_found_without_the_right_to_list_all_sockets(monkeypatch):
@@ -94,13 +96,13 @@ def test_user_of_a_port_is_found_without_the_right_to_list_all_sockets(monkeypat
     monkeypatch.setattr(psutil, "net_connections", refuse)
     monkeypatch.setattr(psutil, "pids", lambda: [os.getpid()])
     with socket.create_server(("127.0.0.1", 0)) as server:
-        assert system.user_of(server.getsockname()[1]).startswith(f"pid {os.getpid()} (")
+        assert user_of(server.getsockname()[1]).startswith(f"pid {os.getpid()} (")
 
 
 def test_keepalive_accepts_a_socket_that_refuses_options():
     with socket.socket() as sock:
         pass
-    system.set_keepalive(sock, 2, 1, 2, 4000)
+    set_keepalive(sock, 2, 1, 2, 4000)
 
 
 def test_repository_can_be_cloned_where_names_ignore_case_and_some_are_reserved():

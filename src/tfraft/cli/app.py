@@ -19,7 +19,7 @@ from tfraft.cli.output.answers import Failure
 from tfraft.cli.output.json_lines import JsonOutput
 from tfraft.cli.output.results import print_line
 from tfraft.errors import CommandError, TfRaftError
-from tfraft.system import use_utf8_output
+from tfraft.system.platforms import use_utf8_output
 from tfraft.terminal.escapes import safe
 from tfraft.terminal.streams import forget_unwritten, print_to_stderr, require_open
 from tfraft.version import __version__

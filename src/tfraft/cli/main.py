@@ -21,7 +21,7 @@ def _load(*, owns_process: bool) -> Callable[[Sequence[str] | None], int]:
     """Import the program. Modules live until the end, so searching them for garbage only delays the start and exit."""
     if owns_process:
         gc.disable()
-        from tfraft.system import claim_process
+        from tfraft.system.own_process import claim_process
 
         claim_process()
     from tfraft.cli.app import run

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from io import TextIOWrapper
 from pathlib import Path
 
-from tfraft.system import IS_WINDOWS
+from tfraft.system.platforms import IS_WINDOWS
 
 _LOG_FORMAT = "%(asctime)s %(process)d %(levelname)s %(name)s: %(message)s"
 

@@ -13,7 +13,7 @@ from contextlib import suppress
 from typing import Any, Final, Generic, TypeVar, cast
 
 from tfraft.errors import Unavailable
-from tfraft.system import LOCK_WAIT_S
+from tfraft.system.platforms import LOCK_WAIT_S
 
 T = TypeVar("T")
 

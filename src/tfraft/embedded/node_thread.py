@@ -26,7 +26,6 @@ from tfraft.embedded import forks
 from tfraft.errors import AddressUnavailable, DataLocked, Outvoted, SettingError, StorageFailed, TfRaftError
 from tfraft.node.node import RaftNode
 from tfraft.objects.definition import ReplicatedBase
-from tfraft.server import event_loop
 from tfraft.server.access import Guards
 from tfraft.server.objects import checked_class
 from tfraft.server.serve import LOCK_RETRY_S, run_server
@@ -35,6 +34,7 @@ from tfraft.server.setting_sources import from_arguments
 from tfraft.server.settings import OFF, Address, ServeSettings
 from tfraft.server.shutdown import STOP_TIMEOUT_S, Lifetime
 from tfraft.server.user_paths import with_home
+from tfraft.system import node_loop
 from tfraft.user_text import items_in
 
 logger = logging.getLogger(__name__)
@@ -130,7 +130,7 @@ class NodeThread:
 
     def _main(self) -> None:
         try:
-            event_loop.run(self._run())
+            node_loop.run(self._run())
         except BaseException as error:
             self._report(error, "stops")
         self._set_ready()

@@ -8,7 +8,8 @@ from contextlib import suppress
 from typing import Final
 
 from tfraft.node.counters import Sample
-from tfraft.system import HAS_PROCESSES, IS_WINDOWS, memory_sizes
+from tfraft.system.memory import memory_sizes
+from tfraft.system.platforms import HAS_PROCESSES, IS_WINDOWS
 
 _PROGRAM: Final = ctypes.pythonapi if IS_WINDOWS else ctypes.CDLL(None)
 _trim: Final = getattr(_PROGRAM, "malloc_trim", None)

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.errors import SettingError
-from tfraft.system import IS_WINDOWS
+from tfraft.system.platforms import IS_WINDOWS
 
 MAX_BYTES: Final = 1024 * 1024
 

@@ -20,8 +20,8 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.node.busy import BusyWatch
 from tfraft.node.node import RaftNode
 from tfraft.node.service.store_service import StoreService
-from tfraft.server import event_loop
-from tfraft.system import processor_clock
+from tfraft.system import node_loop
+from tfraft.system.clocks import processor_clock
 
 JOIN_TIMEOUT_S: Final = 2.0
 
@@ -58,7 +58,7 @@ class NoticeSender:
     def start(self) -> None:
         """Start the thread, which ends when the node stops. Call this on the event loop of the node."""
         self._node.busy.start(processor_clock())
-        thread = threading.Thread(target=lambda: event_loop.run(self._run()), name="busy notices", daemon=True)
+        thread = threading.Thread(target=lambda: node_loop.run(self._run()), name="busy notices", daemon=True)
         _THREADS[thread] = self._node.busy
         atexit.unregister(_end_threads)
         atexit.register(_end_threads)

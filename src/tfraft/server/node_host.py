@@ -41,7 +41,7 @@ from tfraft.server.node_storage import is_durable
 from tfraft.server.redis_listener import RedisPort
 from tfraft.server.replay_pauses import ReplayPauses
 from tfraft.server.transports import Transport, connector_of
-from tfraft.system import raise_file_limit
+from tfraft.system.files import raise_file_limit
 from tfraft.trace.step import Network
 
 GC_THRESHOLDS: Final = (10_000, 50, 100)

@@ -37,9 +37,9 @@ def test_node_status_round_trips() -> None:
 def test_starting_node_is_unavailable() -> None:
     async def story() -> None:
         async with administered(AdminServer(Links())) as client:
-            with pytest.raises(Unavailable, match="still (starting|loading)"):
+            with pytest.raises(Unavailable, match=r"still (starting|loading)"):
                 await client.status()
-            with pytest.raises(Unavailable, match="still (starting|loading)"):
+            with pytest.raises(Unavailable, match=r"still (starting|loading)"):
                 await client.log(1, 9)
 
     run(story())

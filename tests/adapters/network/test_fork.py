@@ -12,7 +12,7 @@ pytestmark = [pytest.mark.process, needs_linux("/proc")]
 
 PROGRAM = """
 import asyncio, os, time
-from tfraft.system import claim_process
+from tfraft.system.own_process import claim_process
 claim_process()
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.errors import Unavailable

@@ -29,7 +29,7 @@ from tfraft.server.transports import peer_factory
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.transactions import together
-from tfraft.system import user_of
+from tfraft.system.sockets import user_of
 from tfraft.trace.step import InjectedFault, Network
 
 ALL = ("a", "b", "c", "d")

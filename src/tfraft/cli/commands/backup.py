@@ -1,6 +1,5 @@
 """The command `backup`: saves the state of a running cluster to a file or a URL."""
 
-import asyncio
 from collections.abc import Sequence
 from typing import Annotated, Any
 
@@ -16,6 +15,7 @@ from tfraft.cli.options import LOCAL_SERVER, AsJson, Connect, Timeout, checked_t
 from tfraft.cli.output.results import print_result
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.server.addresses import addresses_in
+from tfraft.system import loops
 from tfraft.terminal.streams import print_to_stderr
 
 Place = Annotated[str, typer.Argument(metavar="FILE|URL", help="A file, or an fsspec URL such as s3://bucket/name.")]
@@ -46,7 +46,7 @@ def command(
     addresses = addresses_in(connect)
     timeout_s = checked_timeout(timeout_s)
     where = place_of(place)
-    return asyncio.run(backup(addresses, where, timeout_s, credentials, as_json=as_json))
+    return loops.run(backup(addresses, where, timeout_s, credentials, as_json=as_json))
 
 
 async def backup(

@@ -17,7 +17,7 @@ from tfraft.cli.output.results import print_line, print_result
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.errors import CommandError, SettingError
 from tfraft.server.addresses import addresses_in
-from tfraft.system import raise_file_limit
+from tfraft.system.files import raise_file_limit
 from tfraft.terminal.streams import print_to_stderr
 from tfraft.terminal.style import Style, wants_colour
 from tfraft.testing.load.html_report import page_of

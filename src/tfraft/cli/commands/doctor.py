@@ -1,6 +1,5 @@
 """The command `doctor`: finds problems of a cluster or of data directories, and suggests solutions."""
 
-import asyncio
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -21,6 +20,7 @@ from tfraft.doctor.rules import examine, is_healthy
 from tfraft.doctor.versions import describe_versions
 from tfraft.server.addresses import addresses_in
 from tfraft.server.cluster_status import ClusterStatus
+from tfraft.system import loops
 
 EPILOG = """
 \b
@@ -49,7 +49,7 @@ def command(credentials: Credentials, connect: Connect = "", data_dir: DataDirs 
     directories = [Path(one) for one in data_dir or ()]
     addresses = addresses_in(connect or LOCAL_SERVER) if connect or not directories else ()
 
-    facts = asyncio.run(_facts(addresses, directories, credentials))
+    facts = loops.run(_facts(addresses, directories, credentials))
     diagnoses = examine(facts)
     print_result(
         {"diagnoses": [asdict(one) for one in diagnoses], "versions": describe_versions(facts)},

@@ -29,7 +29,7 @@ from tfraft.course.syllabus import (
 from tfraft.course.tried import meaning_of_a_pass
 from tfraft.errors import SettingError
 from tfraft.record import record
-from tfraft.system import IS_WINDOWS, require_unix
+from tfraft.system.platforms import IS_WINDOWS, require_unix
 
 
 @record

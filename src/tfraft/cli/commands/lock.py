@@ -29,7 +29,7 @@ from tfraft.clusters.remote import connection
 from tfraft.clusters.remote.connect import open_connection
 from tfraft.errors import LockNotAcquired, SettingError
 from tfraft.server.addresses import addresses_in
-from tfraft.system import environment_for_others
+from tfraft.system.own_process import environment_for_others
 from tfraft.terminal.escapes import safe
 from tfraft.terminal.streams import print_to_stderr
 

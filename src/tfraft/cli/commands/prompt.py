@@ -1,6 +1,5 @@
 """The command `prompt`: answers lines from a terminal or a pipe at a remote cluster."""
 
-import asyncio
 from collections.abc import Sequence
 
 from tfraft.adapters.network.access.credentials import Credentials
@@ -13,6 +12,7 @@ from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.server.addresses import addresses_in
+from tfraft.system import loops
 from tfraft.terminal.escapes import safe
 from tfraft.version import __version__
 
@@ -43,7 +43,7 @@ def command(
     async def work(signals: Signals) -> ExitCode:
         return await run_session(RemoteCluster(addresses, credentials), RemoteMessages(), settings, signals)
 
-    return asyncio.run(run_until_signal(work))
+    return loops.run(run_until_signal(work))
 
 
 class RemoteMessages:

@@ -11,6 +11,7 @@ from tfraft.cli.options import checked_dashboard
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.dashboard.page_server import TracePageServer
 from tfraft.errors import SettingError
+from tfraft.system import loops
 from tfraft.terminal.escapes import safe
 from tfraft.trace.step import read_header
 
@@ -40,7 +41,7 @@ def command(
     if address is None:
         raise SettingError("replay needs a dashboard   (--dashboard 127.0.0.1:7070)")
     header = read_header(Path(trace))
-    return asyncio.run(_show(Path(trace), header.title, address or None))
+    return loops.run(_show(Path(trace), header.title, address or None))
 
 
 async def _show(trace: Path, title: str, address: str | None) -> ExitCode:

@@ -1,6 +1,5 @@
 """The command `restore`: checks a backup, or creates the first server of a new cluster from it."""
 
-import asyncio
 from pathlib import Path
 from typing import Annotated
 
@@ -17,6 +16,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
 from tfraft.server.setting_sources import from_options
 from tfraft.server.user_paths import as_argument
+from tfraft.system import loops
 
 DataDir = Annotated[
     str | None,
@@ -60,7 +60,7 @@ def command(
         return check_backup(where, as_json=as_json)
     path, name = directory_and_id(data_dir, server_id, "tf-raft restore FILE --id n1 --data-dir ./n1")
     address = checked_setting("advertise", advertise) or LOCAL_SERVER
-    return asyncio.run(restore_backup(where, path, name, address, as_json=as_json))
+    return loops.run(restore_backup(where, path, name, address, as_json=as_json))
 
 
 def directory_and_id(data_dir: str | None, server_id: str | None, example: str) -> tuple[Path, str]:

@@ -87,9 +87,9 @@ def serve(
     The node calls `read_again` when its settings file `config` changes."""
     # Imported only here: gRPC takes long to load, and errors in settings should be reported at once.
     from tfraft.dashboard.of_server import run_dashboard_and_trace
-    from tfraft.server.event_loop import run
     from tfraft.server.serve import serve as serve_until_end
     from tfraft.server.settings_file import SettingsFile
+    from tfraft.system.node_loop import run
 
     # A pipe, as in `--config <(…)`, can be read only once.
     file = SettingsFile(config, read_again) if config and read_again and config.is_file() else None

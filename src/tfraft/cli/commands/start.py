@@ -1,6 +1,5 @@
 """The command `start`: a local cluster with a prompt, or with commands from a pipe, until the user ends it."""
 
-import asyncio
 from collections.abc import Sequence
 from contextlib import AsyncExitStack
 from pathlib import Path
@@ -19,6 +18,7 @@ from tfraft.clusters.local.redis_ports import ANY_REDIS_PORT
 from tfraft.errors import SettingError
 from tfraft.objects.definition import type_of
 from tfraft.record import record
+from tfraft.system import loops
 from tfraft.terminal.escapes import safe
 from tfraft.terminal.streams import print_to_stderr
 from tfraft.user_text import items_in
@@ -139,7 +139,7 @@ def command(
         dashboard="" if dashboard is None else checked_dashboard(dashboard),
         objects=tuple(name for text in objects or () for name in items_in(text)),
     )
-    return asyncio.run(start(settings))
+    return loops.run(start(settings))
 
 
 @record

@@ -1,6 +1,5 @@
 """The verbs of the prompt that are also commands, such as `tf-raft status`. They work on a remote cluster."""
 
-import asyncio
 from collections.abc import Callable, Sequence
 from inspect import Parameter, Signature
 from typing import TYPE_CHECKING, Annotated, Final
@@ -12,6 +11,7 @@ from tfraft.cli.prompt.verb import Verb
 from tfraft.cli.prompt.verbs import faults
 from tfraft.cli.prompt.verbs.table import VERBS
 from tfraft.server.addresses import addresses_in
+from tfraft.system import loops
 
 if TYPE_CHECKING:
     from tfraft.adapters.network.access.credentials import Credentials
@@ -75,4 +75,4 @@ def run_remotely(
     from tfraft.cli.prompt.remote import run_verb
     from tfraft.cli.prompt.session_runner import SessionSettings
 
-    return asyncio.run(run_verb(name, words, addresses, SessionSettings(as_json, timeout_s=timeout_s), credentials))
+    return loops.run(run_verb(name, words, addresses, SessionSettings(as_json, timeout_s=timeout_s), credentials))

@@ -50,7 +50,7 @@ from tfraft.core.requests import (
 from tfraft.errors import REQUIRES_ROLE, OutcomeUnknown, Unavailable
 from tfraft.port_checks import check_peers
 from tfraft.ports import PeerFactory
-from tfraft.system import elapsed_s
+from tfraft.system.clocks import elapsed_s
 
 CONNECT_AGAIN: Final = "Connect again after a fork"
 LAST_WRITES_S: Final = 1.0

@@ -45,7 +45,8 @@ from tfraft.ports import SnapshotStore, StateMachine, StateManager
 from tfraft.server.builder import Adapters, build_node
 from tfraft.server.node_storage import create_storage, is_durable
 from tfraft.store.store import Store
-from tfraft.system import is_own_process, raise_file_limit
+from tfraft.system.files import raise_file_limit
+from tfraft.system.own_process import is_own_process
 from tfraft.trace.step import Network
 from tfraft.trace.traced_raft import OnStep
 from tfraft.trace.watch import watch

@@ -12,7 +12,7 @@ from typing import Final
 
 from tfraft.course.final.languages import GO, Language
 from tfraft.record import record
-from tfraft.system import IS_WINDOWS
+from tfraft.system.platforms import IS_WINDOWS
 
 OUTPUT_FOLDER: Final = ".tf-raft-build"
 _QUICK_JAVA: Final = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")

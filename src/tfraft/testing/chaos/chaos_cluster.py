@@ -15,7 +15,7 @@ from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.configuration import ServerId
 from tfraft.errors import Unavailable
 from tfraft.node.status import NodeStatus
-from tfraft.system import hold_port
+from tfraft.system.sockets import hold_port
 from tfraft.testing.chaos.disks import Disk, FileSystem
 from tfraft.testing.chaos.relay import Relay, RelayLinks
 from tfraft.testing.chaos.server_process import PLAIN, LaunchOptions, ServerProcess

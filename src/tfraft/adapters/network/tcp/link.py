@@ -34,7 +34,7 @@ from tfraft.core.busy import LIMIT_S
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Unavailable
 from tfraft.security.login import Login
-from tfraft.system import unacknowledged_bytes
+from tfraft.system.sockets import unacknowledged_bytes
 
 UNKNOWN: Final = Answer(AnswerStatus.TIMEOUT)
 CHECK_EVERY_S: Final = KEEPALIVE_IDLE_S

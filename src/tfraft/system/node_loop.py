@@ -1,17 +1,21 @@
-"""The event loop of processes that run nodes: uvloop with an exact clock."""
+"""The event loop of processes that run nodes: uvloop with an exact clock, except on Windows."""
 
 import asyncio
 import socket
+import sys
 from collections.abc import Coroutine
 from time import monotonic
 from typing import Any, TypeVar
 
-import uvloop
+if sys.platform == "win32":
+    from tfraft.system.loops import WindowsLoop as Loop
+else:
+    from uvloop import Loop
 
 T = TypeVar("T")
 
 
-class NodeLoop(uvloop.Loop):
+class NodeLoop(Loop):
     """uvloop whose `time()` is always current. Its own is taken at the beginning of a turn, in whole milliseconds: a
     lease (§6.4.1) that ran out during a long turn would still seem valid.
 

@@ -1,0 +1,21 @@
+"""Clocks of the system."""
+
+import threading
+import time
+from collections.abc import Callable
+from functools import partial
+from typing import Final
+
+from tfraft.system.platforms import HAS_PROCESSES
+
+
+def processor_clock() -> Callable[[], float]:
+    """A clock for the processor time of the calling thread, which other threads can read."""
+    if not hasattr(time, "pthread_getcpuclockid"):  # macOS only has one for the whole process.
+        return time.process_time
+    return partial(time.clock_gettime, time.pthread_getcpuclockid(threading.get_ident()))
+
+
+_CLOCK: Final = getattr(time, "CLOCK_BOOTTIME", getattr(time, "CLOCK_MONOTONIC", None)) if HAS_PROCESSES else None
+elapsed_s: Final = time.monotonic if _CLOCK is None else partial(time.clock_gettime, _CLOCK)
+"""A clock that also runs while the machine sleeps. `time.monotonic` stops then, except on Windows."""

@@ -1,0 +1,54 @@
+"""The event loop for the commands of `tf-raft`."""
+
+import asyncio
+import signal
+import socket
+import sys
+import threading
+from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from typing import Any, Final, TypeVar
+
+T = TypeVar("T")
+
+
+class WindowsLoop(asyncio.SelectorEventLoop):
+    """The default loop of Windows stops listening after a client's early reset (python/cpython#93821), and has no
+    `add_reader`. This one allows only 512 sockets, and needs a socket for Ctrl-C to end its wait."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._wakeup_sockets: tuple[socket.socket, ...] = ()
+        if threading.current_thread() is threading.main_thread():
+            self._wake_up_on_signals()
+
+    def close(self) -> None:
+        """Close the loop and its sockets."""
+        super().close()
+        if self._wakeup_sockets:
+            signal.set_wakeup_fd(-1)
+        for sock in self._wakeup_sockets:
+            sock.close()
+        self._wakeup_sockets = ()
+
+    def _wake_up_on_signals(self) -> None:
+        receiver, sender = socket.socketpair()
+        receiver.setblocking(False)
+        sender.setblocking(False)
+        self._wakeup_sockets = (receiver, sender)
+        self.add_reader(receiver, _discard_input, receiver)
+        signal.set_wakeup_fd(sender.fileno(), warn_on_full_buffer=False)
+
+
+def _discard_input(sock: socket.socket) -> None:
+    with suppress(BlockingIOError):
+        sock.recv(4096)
+
+
+LOOP_FACTORY: Final[Callable[[], asyncio.AbstractEventLoop] | None] = WindowsLoop if sys.platform == "win32" else None
+
+
+def run(work: Coroutine[Any, Any, T]) -> T:
+    """Like `asyncio.run`, with a loop that can serve ports on every system."""
+    with asyncio.Runner(loop_factory=LOOP_FACTORY) as runner:
+        return runner.run(work)

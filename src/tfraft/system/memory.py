@@ -1,0 +1,61 @@
+"""The memory of this process and of the machine."""
+
+import os
+import sys
+from typing import NamedTuple
+
+from tfraft.system.platforms import IS_WINDOWS
+
+
+class MemorySizes(NamedTuple):
+    """The bytes of a process: its address space, what is resident of it, and what of that belongs to files."""
+
+    mapped: int
+    resident: int
+    shared: int
+
+
+def memory_sizes() -> MemorySizes:
+    """The sizes of this process. A leader with a memory limit asks before each script, so Linux gets a shortcut."""
+    try:
+        page_bytes, file = os.sysconf("SC_PAGE_SIZE"), os.open("/proc/self/statm", os.O_RDONLY)
+    except (AttributeError, FileNotFoundError):
+        import psutil
+
+        sizes = psutil.Process().memory_info()
+        return MemorySizes(sizes.vms, sizes.rss, 0)
+    try:
+        mapped, resident, shared, _ = os.read(file, 256).split(None, 3)
+    finally:
+        os.close(file)
+    return MemorySizes(int(mapped) * page_bytes, int(resident) * page_bytes, int(shared) * page_bytes)
+
+
+def address_space_limit() -> float:
+    """The limit of `ulimit -v` in bytes; infinite if there is none."""
+    if IS_WINDOWS:
+        return float("inf")
+    import resource
+
+    soft, _ = resource.getrlimit(resource.RLIMIT_AS)
+    return float("inf") if soft == resource.RLIM_INFINITY else soft
+
+
+def total_memory_bytes() -> int:
+    """The memory of this machine."""
+    if hasattr(os, "sysconf"):
+        return os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    import psutil
+
+    return int(psutil.virtual_memory().total)
+
+
+def peak_memory_bytes() -> int:
+    """The most memory that this process has had. macOS counts it in bytes, Linux in KiB."""
+    if IS_WINDOWS:
+        import psutil
+
+        return int(psutil.Process().memory_info().peak_wset)
+    import resource
+
+    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * (1 if sys.platform == "darwin" else 1024)

@@ -1,0 +1,27 @@
+"""Which system this is, and what it cannot do."""
+
+import signal
+import sys
+from typing import Final
+
+from tfraft.errors import SettingError
+
+HAS_PROCESSES: Final = sys.platform != "emscripten"
+"""False in web browsers, which have neither the sizes of a process nor the clocks of a system."""
+IS_WINDOWS: Final = not hasattr(signal, "SIGHUP")
+LOCK_WAIT_S: Final = 0.1 if IS_WINDOWS else -1
+"""The timeout for waiting for a `threading.Lock` in a loop. On Windows, Ctrl-C does not interrupt such a wait."""
+
+
+def require_unix(what: str) -> None:
+    """Raise SettingError on Windows, with a sentence about `what`."""
+    if IS_WINDOWS:
+        raise SettingError(f"{what} needs Linux or macOS: on Windows, run it in WSL (`wsl --install` sets that up)")
+
+
+def use_utf8_output() -> None:
+    """Write UTF-8 to the standard streams on Windows. Its pipes and files, and so Git Bash and the windows of editors,
+    would get a code page without characters such as ✓."""
+    for stream in (sys.stdout, sys.stderr) if IS_WINDOWS else ():
+        if reconfigure := getattr(stream, "reconfigure", None):
+            reconfigure(encoding="utf-8", errors="backslashreplace")
