@@ -36,7 +36,7 @@ providers._get_local_constants = lambda: providers._local_constants
 
 # Other programs can hold up a real disk for seconds, and a leader then steps down. Set TMPDIR to test with a disk.
 IN_MEMORY = "/dev/shm"
-if "TMPDIR" not in os.environ and os.access(IN_MEMORY, os.W_OK):
+if "TMPDIR" not in os.environ and hasattr(os, "statvfs") and os.access(IN_MEMORY, os.W_OK):
     memory = os.statvfs(IN_MEMORY)
     if memory.f_bavail * memory.f_frsize >= 4 << 30 and not memory.f_flag & os.ST_NOEXEC:
         os.environ["TMPDIR"] = tempfile.tempdir = IN_MEMORY

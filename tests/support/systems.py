@@ -1,5 +1,6 @@
 """Other operating systems: tests that cannot run there, and processes that see what they would see there."""
 
+import ctypes
 import os
 import sys
 
@@ -8,6 +9,8 @@ import pytest
 from tests.support.project import ROOT
 
 SYSTEM = getattr(sys, "imitated_system", {"darwin": "macOS", "win32": "Windows"}.get(sys.platform, "Linux"))
+IS_WINDOWS = sys.platform == "win32"
+IS_WINE = IS_WINDOWS and hasattr(ctypes.WinDLL("ntdll"), "wine_get_version")
 
 
 def needs_linux(why):
@@ -15,8 +18,29 @@ def needs_linux(why):
     return pytest.mark.skipif(SYSTEM != "Linux", reason=f"needs Linux: {why}")
 
 
+def needs_unix(why):
+    """A marker for a test that uses something that Windows lacks."""
+    return pytest.mark.skipif(IS_WINDOWS, reason=f"needs Linux or macOS: {why}")
+
+
+def needs_windows(why):
+    """A marker for a test of something that only Windows has."""
+    return pytest.mark.skipif(not IS_WINDOWS, reason=f"needs Windows: {why}")
+
+
+def not_under_wine(why):
+    """A marker for a test that applies to Windows, but meets a limit of Wine."""
+    return pytest.mark.skipif(IS_WINE, reason=f"a limit of Wine: {why}")
+
+
+def skip_module_on_windows(why):
+    """Like `needs_unix` for a whole module. Call it before the imports that fail there."""
+    if IS_WINDOWS:
+        pytest.skip(f"needs Linux or macOS: {why}", allow_module_level=True)
+
+
 def environ_of(system, environ=os.environ):
-    """The environment for a process on "macOS" or "Windows". Linux imitates them: see `tests/systems/`."""
+    """The environment for a process on "macOS". Linux imitates it: see `tests/systems/`."""
     if system == SYSTEM:
         return dict(environ)
     if SYSTEM != "Linux":
