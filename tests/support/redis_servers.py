@@ -2,10 +2,10 @@
 
 import os
 import shutil
+import socket
 import subprocess
 from contextlib import ExitStack, contextmanager, suppress
 from random import Random
-from socket import AF_UNIX, socket
 from tempfile import TemporaryDirectory
 
 import pytest
@@ -20,6 +20,8 @@ FAR_MS = 4_102_444_800_000
 
 def redis_program():
     """A redis-server of any version since 6.2: in REDIS_SERVER, below build/, or on PATH."""
+    if not hasattr(socket, "AF_UNIX"):
+        pytest.skip("needs Linux or macOS: the tests reach redis-server over a Unix socket")
     places = os.environ.get("REDIS_SERVER", ""), str(ROOT / "build" / "redis" / "bin" / "redis-server"), "redis-server"
     return next(filter(None, map(shutil.which, places)), None) or pytest.skip("there is no redis-server here")
 
@@ -46,7 +48,7 @@ class RealRedis:
         return self.call("COMMAND", "INFO", command) != [None]
 
     def is_ready(self):
-        with suppress(redis.ConnectionError, OSError), socket(AF_UNIX) as probe:
+        with suppress(redis.ConnectionError, OSError), socket.socket(socket.AF_UNIX) as probe:
             probe.connect(self.connection.path)  # redis-py 5 leaks its socket if it cannot connect.
             return self.call("PING")
 
