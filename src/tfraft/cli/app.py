@@ -19,7 +19,7 @@ from tfraft.cli.output.answers import Failure
 from tfraft.cli.output.json_lines import JsonOutput
 from tfraft.cli.output.results import print_line
 from tfraft.errors import CommandError, TfRaftError
-from tfraft.system.platforms import use_utf8_output
+from tfraft.system.console import prepare_output
 from tfraft.terminal.escapes import safe
 from tfraft.terminal.streams import forget_unwritten, print_to_stderr, require_open
 from tfraft.version import __version__
@@ -39,7 +39,7 @@ app = typer.Typer(
 def run(argv: Sequence[str] | None) -> int:
     """Run the command line, by default that of this process; returns its exit code. Never raises, and leaves no
     unwritten output that could make Python fail at exit."""
-    use_utf8_output()
+    prepare_output()
     state_files.log_to_file()
     code = _code_of(sys.argv[1:] if argv is None else list(argv))
     forget_unwritten()

@@ -26,6 +26,9 @@ _TEMPORARY: Final = (
 )
 """Errors of files that can pass without a change of settings or data."""
 
+CANNOT_RUN = 127
+"""What shells, and `tf-raft lock`, return for a command that cannot be run."""
+
 
 class ExitCode(IntEnum):
     """0 is success. After a signal the code is 128 plus its number, as in every shell."""

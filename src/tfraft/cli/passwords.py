@@ -10,6 +10,7 @@ from pathlib import Path
 
 from tfraft.errors import SettingError
 from tfraft.security.secret_files import read_secret
+from tfraft.system.console import can_ask_for_password, is_terminal
 from tfraft.user_text import Utf8Stream, as_utf8
 
 
@@ -17,7 +18,7 @@ def password_of(user: str, file: str | None) -> bytes:
     """The password of `user`: the first line of `file`, or typed. Raises SettingError if there is neither."""
     if file is not None:
         return _first_line(file, read_secret(Path(file)))
-    if not _has_terminal():
+    if not can_ask_for_password():
         raise SettingError(f"{user} needs a password, and there is no terminal to enter it   (--password-file FILE)")
     return _prompt(f"password of {user}: ")
 
@@ -26,7 +27,7 @@ def new_password(user: str) -> bytes:
     """A new password for `user`: typed twice, or the first line of standard input if that is no terminal.
 
     Raises SettingError for an empty one, or two that differ."""
-    if sys.stdin.isatty():
+    if is_terminal(sys.stdin):
         password = _prompt(f"new password of {user}: ")
         if password != _prompt("repeat the password: "):
             raise SettingError("the passwords differ; nothing was changed")
@@ -58,14 +59,6 @@ def _first_line_of_input() -> bytes:
 def _prompt(question: str) -> bytes:
     with _restoring_the_terminal():
         return os.fsencode(getpass(question))
-
-
-def _has_terminal() -> bool:
-    try:
-        os.close(os.open("/dev/tty", os.O_RDWR | os.O_NOCTTY))
-        return True
-    except OSError:
-        return False
 
 
 @contextmanager

@@ -6,20 +6,14 @@ from collections.abc import Mapping
 from io import TextIOWrapper
 from pathlib import Path
 
-from tfraft.system.platforms import IS_WINDOWS
+from tfraft.system.console import state_home
 
 _LOG_FORMAT = "%(asctime)s %(process)d %(levelname)s %(name)s: %(message)s"
 
 
 def state_dir(environ: Mapping[str, str]) -> Path:
     """The directory for files that outlive a session but are not important; it may not exist yet."""
-    base = environ.get("XDG_STATE_HOME", "")
-    # The specification says to ignore relative paths.
-    if os.path.isabs(base):
-        return Path(base, "tf-raft")
-    if IS_WINDOWS and (local := environ.get("LOCALAPPDATA")):
-        return Path(local, "tf-raft")
-    return Path(environ.get("HOME", "/"), ".local", "state", "tf-raft")
+    return state_home(environ) / "tf-raft"
 
 
 def log_file() -> Path:

@@ -17,11 +17,3 @@ def require_unix(what: str) -> None:
     """Raise SettingError on Windows, with a sentence about `what`."""
     if IS_WINDOWS:
         raise SettingError(f"{what} needs Linux or macOS: on Windows, run it in WSL (`wsl --install` sets that up)")
-
-
-def use_utf8_output() -> None:
-    """Write UTF-8 to the standard streams on Windows. Its pipes and files, and so Git Bash and the windows of editors,
-    would get a code page without characters such as ✓."""
-    for stream in (sys.stdout, sys.stderr) if IS_WINDOWS else ():
-        if reconfigure := getattr(stream, "reconfigure", None):
-            reconfigure(encoding="utf-8", errors="backslashreplace")

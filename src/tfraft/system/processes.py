@@ -9,6 +9,8 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import IO, Any, Final, cast
 
+HAS_PROCESS_GROUPS: Final = hasattr(os, "killpg")
+"""Whether a process and its children can be sent signals."""
 _READ_BYTES: Final = 4096
 
 if sys.platform == "win32":

@@ -1,12 +1,17 @@
 """Ports, and options of sockets."""
 
+import errno
+import math
 import os
 import socket
 import sys
 from contextlib import suppress
 from functools import cache
+from typing import Final
 
 from tfraft.system.platforms import IS_WINDOWS
+
+_WSAEACCES: Final = 10013
 
 
 @cache
@@ -20,21 +25,29 @@ def has_abstract_sockets() -> bool:
     return True
 
 
+def is_port_taken(error: OSError) -> bool:
+    """Whether `bind` has failed because of this port, so that another may work.
+
+    On Windows, Hyper-V, WSL and Docker reserve ranges of ports, and `bind` then fails with WSAEACCES."""
+    return error.errno == errno.EADDRINUSE or getattr(error, "winerror", None) == _WSAEACCES
+
+
 def hold_port(host: str, port: int = 0) -> tuple[socket.socket, int]:
     """A socket that keeps the system from giving a TCP port to others, and that port; 0 selects a free one.
 
-    The socket is bound but never listens, so a server can still listen there. macOS does not allow that: there the
-    socket is closed already, and the port is only known to be free. Raises OSError if it is in use."""
-    holder = _bound(host, port)
+    The socket is bound but never listens, so a server can still listen there. macOS and Windows do not allow that:
+    there the socket is closed already, and the port is only known to be free. Raises OSError if it is in use."""
+    holder = bound_socket(host, port)
     port = holder.getsockname()[1]
     try:
-        _bound(host, port).close()
+        bound_socket(host, port).close()
     except OSError:
         holder.close()
     return holder, port
 
 
-def _bound(host: str, port: int) -> socket.socket:
+def bound_socket(host: str, port: int) -> socket.socket:
+    """A TCP socket that is bound to this port. Raises OSError if it is in use."""
     sock = socket.socket()
     try:
         # On Windows, this option would let us take a port that is in use.
@@ -96,3 +109,13 @@ def set_keepalive(sock: socket.socket, idle_s: int, interval_s: int, probes: int
         ):
             if hasattr(socket, name):
                 sock.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
+
+
+def open_file_limit() -> float:
+    """How many files and sockets this process may open. Windows has no such limit."""
+    if sys.platform == "win32":
+        return math.inf
+    import resource
+
+    allowed, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+    return math.inf if allowed == resource.RLIM_INFINITY else allowed

@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import resource
 import sys
 from functools import partial
 from pathlib import Path
@@ -18,6 +17,7 @@ from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.errors import CommandError, SettingError
 from tfraft.server.addresses import addresses_in
 from tfraft.system.files import raise_file_limit
+from tfraft.system.sockets import open_file_limit
 from tfraft.terminal.streams import print_to_stderr
 from tfraft.terminal.style import Style, wants_colour
 from tfraft.testing.load.html_report import page_of
@@ -165,8 +165,8 @@ def _code_of(result: LoadResult) -> ExitCode:
 def _allow_files(count: int) -> None:
     """Raise the limit of open files to `count`. Raises SettingError if the system does not allow it."""
     raise_file_limit()
-    allowed, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if allowed != resource.RLIM_INFINITY and count > allowed:
+    allowed = open_file_limit()
+    if count > allowed:
         raise SettingError(
             f"the system allows {allowed} open files, but these clients need {count}: use fewer clients, or raise "
             "the limit with ulimit -n"

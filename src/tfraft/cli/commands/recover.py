@@ -13,6 +13,7 @@ from tfraft.cli.options import AsJson
 from tfraft.cli.output.results import print_result
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
+from tfraft.system.console import is_terminal
 from tfraft.terminal.escapes import safe
 from tfraft.terminal.streams import print_to_stderr
 
@@ -125,7 +126,7 @@ def sentences_of(recovered: Recovered, server_id: ServerId, data_dir: Path, addr
 
 def _confirm() -> bool:
     """Ask for confirmation. Raises SettingError without a terminal."""
-    if not (sys.stdin and sys.stdin.isatty()):
+    if not is_terminal(sys.stdin):
         raise SettingError("there is no terminal to ask for confirmation: add --yes")
     print("Type yes to continue: ", end="", file=sys.stderr, flush=True)
     return sys.stdin.readline().strip().lower() == "yes"
