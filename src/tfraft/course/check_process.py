@@ -24,6 +24,7 @@ from tfraft.course.own_modules import allow_imports_beside
 from tfraft.course.student import ENDS, Mistake
 from tfraft.course.syllabus import NODE_WITH_SNAPSHOTS, AnyStep, check_step, seeds_of, step_named, time_factor_of
 from tfraft.course.time_limit import HANGS, IS_FAST_ENOUGH, TOO_SLOW, WHAT_TAKES_TIME, TimeLimit, is_stuck
+from tfraft.system.workers import running_worker
 
 RUN_TIMEOUT_S: Final = 5.0
 """The CPU time for one run, which needs some milliseconds. Time in which the code sleeps counts, too."""
@@ -50,7 +51,7 @@ def check_apart(
         time_limit_s = time_factor_of(step) * TIMEOUT_S * max(seeds / seeds_of(step), 1)
     else:
         run_s = time_limit_s * RUN_SHARE
-    with tempfile.TemporaryDirectory(prefix="tf-raft-learn-") as name:
+    with tempfile.TemporaryDirectory(prefix="tf-raft-learn-", ignore_cleanup_errors=True) as name:
         # -P: the file of a student may be called random.py.
         command = [sys.executable, "-P", "-m", "tfraft.course.check_process"]
         arguments = [step.name, str(path.absolute()), str(seeds), name, str(run_s), str(time_limit_s), str(first_seed)]
@@ -80,17 +81,14 @@ def _exit_code(command: list[str], stacks: Path, errors: Path, progress: Path, o
     progress.touch()
     with (
         errors.open("wb") as stderr,
-        subprocess.Popen(command, stdin=quiet, stdout=quiet, stderr=stderr, env=environ) as process,
+        running_worker(command, stdin=quiet, stdout=quiet, stderr=stderr, env=environ) as process,
     ):
-        try:
-            while not is_stuck(_text(stacks)):
-                with suppress(subprocess.TimeoutExpired):
-                    return process.wait(_LOOK_S)
-                for line in _text(progress).split("\n")[-2:-1]:  # The last one that is complete.
-                    on_progress(line)
-            return HANGS
-        finally:
-            process.kill()
+        while not is_stuck(_text(stacks)):
+            with suppress(subprocess.TimeoutExpired):
+                return process.wait(_LOOK_S)
+            for line in _text(progress).split("\n")[-2:-1]:  # The last one that is complete.
+                on_progress(line)
+        return HANGS
 
 
 def _text(path: Path) -> str:

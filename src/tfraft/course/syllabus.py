@@ -18,6 +18,7 @@ from tfraft.course.final.verdict import OnProgress, check_node
 from tfraft.course.steps import STEPS, CourseStep, StepFiles
 from tfraft.errors import SettingError
 from tfraft.record import record
+from tfraft.system.shell import quoted
 
 
 @record
@@ -50,7 +51,7 @@ SYLLABUS: Final[dict[str, AnyStep]] = {**STEPS, NODE.name: NODE}
 def step_named(name: str, snapshots: bool = False) -> AnyStep:
     """The step of this name. Raises SettingError if there is none."""
     if name.lower() not in SYLLABUS:
-        example = f"   (tf-raft learn check STEP {name})" if Path(name).suffix else ""
+        example = f"   (tf-raft learn check STEP {quoted(name)})" if Path(name).suffix else ""
         raise SettingError(f"there is no step {name!r}; the steps are {', '.join(SYLLABUS)}{example}")
     step = SYLLABUS[name.lower()]
     return NODE_WITH_SNAPSHOTS if snapshots and step is NODE else step

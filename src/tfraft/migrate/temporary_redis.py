@@ -2,7 +2,6 @@
 
 import os
 import re
-import shutil
 import subprocess
 import time
 from collections.abc import Iterator
@@ -18,6 +17,7 @@ from tfraft.migrate.local_files import needing_room
 from tfraft.migrate.redis_endpoint import RedisEndpoint
 from tfraft.migrate.redis_files import RedisFiles
 from tfraft.migrate.transfer import MoveObserver
+from tfraft.system.shell import which
 
 _SETTINGS: Final = {
     "port": "0",
@@ -88,7 +88,7 @@ def serving(
 
 def _find_program(program: str | None, files: RedisFiles) -> str:
     names = [program] if program else ["redis-server", "valkey-server"][:: -1 if files.is_of_valkey else 1]
-    found = next(filter(None, map(shutil.which, names)), None)
+    found = next(filter(None, map(which, names)), None)
     if found is None:
         kind = "an append-only file" if files.settings else "an RDB file"
         raise SettingError(f"{kind} is read by {names[0]}, which is not installed   (--redis-server PROGRAM)")
@@ -97,7 +97,7 @@ def _find_program(program: str | None, files: RedisFiles) -> str:
 
 def _command(program: str, files: RedisFiles) -> list[str]:
     # With setpriv, it also ends if this process is killed.
-    prefix = ["setpriv", "--pdeathsig", "KILL", "--"] if shutil.which("setpriv") else []
+    prefix = ["setpriv", "--pdeathsig", "KILL", "--"] if which("setpriv") else []
     settings = [word for setting, value in (_SETTINGS | files.settings).items() for word in (f"--{setting}", value)]
     return [*prefix, program, *settings, *(word for name in _DISABLED for word in ("--rename-command", name, ""))]
 

@@ -29,7 +29,7 @@ from tfraft.course.syllabus import (
 from tfraft.course.tried import meaning_of_a_pass
 from tfraft.errors import SettingError
 from tfraft.record import record
-from tfraft.system.platforms import IS_WINDOWS, require_unix
+from tfraft.system.shell import quoted
 
 
 @record
@@ -59,8 +59,6 @@ class CheckOptions:
             raise SettingError("--trace is only for check   (tf-raft learn check STEP --trace FILE)")
         if self.replay and (what != "check" or self.as_json):
             raise SettingError("--replay is only for check, without --json   (tf-raft learn check STEP --replay)")
-        if self.replay:
-            require_unix("--replay")
         if self.time_limit_s is not None and self.time_limit_s < 1:
             raise SettingError("--time-limit takes at least 1 s")
         is_node = (step or "").lower() == NODE.name
@@ -170,7 +168,7 @@ def show_result(
     parts.append(result.notes)
     if failure is not None and failure.trace and options.trace is not None:
         _write(Path(options.trace), failure.trace)
-        parts.append([f"Step by step{', in WSL' * IS_WINDOWS}: tf-raft replay {options.trace}"])
+        parts.append([f"Step by step: tf-raft replay {quoted(options.trace)}"])
     if failure is not None and isinstance(step, FinalStep):
         # A grader of its own may show this text to students, who must not learn the secret.
         secret = ["--secret", options.secret] if options.secret and not options.as_json else []
@@ -194,8 +192,7 @@ def _praise(step: AnyStep, code: StudentCode) -> str:
     following = names[names.index(step.name) + 1 :]
     if following:
         return f"Step finished. Next: tf-raft learn new {following[0]}"
-    where = ", in WSL" if IS_WINDOWS else ""
-    return f"Step finished. This was the last one. Run your node{where}: {code.line_for('run', step)}"
+    return f"Step finished. This was the last one. Run your node: {code.line_for('run', step)}"
 
 
 def _write(path: Path, text: str) -> None:

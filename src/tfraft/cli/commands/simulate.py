@@ -19,6 +19,7 @@ from tfraft.cli.output.results import print_line, print_result
 from tfraft.errors import SettingError
 from tfraft.record import record
 from tfraft.store.scripting.runtime import has_lua
+from tfraft.system.shell import quoted
 from tfraft.terminal.streams import print_to_stderr
 from tfraft.testing.judge.history_files import write_history
 from tfraft.testing.load.plan import seconds_in
@@ -315,7 +316,7 @@ def reports(settings: CampaignSettings, trace: Path | None) -> Iterator[SeedResu
 
 def open_trace(trace: Path | None) -> AbstractContextManager[Any]:
     """The file for a trace, if the user wants one."""
-    return nullcontext() if trace is None else trace.open("w", encoding="utf-8")
+    return nullcontext() if trace is None else trace.open("w", encoding="utf-8", newline="\n")
 
 
 def shortest_run(plan: Plan, report: SeedResult, runs: int) -> Shrunk:
@@ -391,7 +392,7 @@ def failure(report: SeedResult, shrunk: Shrunk, path: Path) -> list[str]:
             f"  {at_s:10.3f} s  {fault.kind} {','.join(fault.targets)} for {fault.duration_s:.3f} s"
             for at_s, fault in faults
         ),
-        f"  replay: tf-raft simulate --replay {path}",
+        f"  replay: tf-raft simulate --replay {quoted(str(path))}",
         *([f"  draw: {drawing_of(history_of(path))}"] if shrunk.report.history else []),
     ]
 

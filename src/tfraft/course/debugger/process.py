@@ -17,6 +17,7 @@ from tfraft.course.debugger.requests import CheckScene, PageRequest, PlayScene, 
 from tfraft.course.debugger.targets import DebugTarget
 from tfraft.course.syllabus import NODE
 from tfraft.errors import SettingError
+from tfraft.system.processes import kill_descendants, start_child
 
 _EXIT_S: Final = 5.0
 
@@ -78,11 +79,11 @@ class DebuggerProcess:
         # -P: a student's file may be called random.py. -B: Python could miss an edit of a module that it has cached.
         command = [sys.executable, "-P", "-B", "-m", "tfraft.course.debugger.worker"]
         command += [msgspec.json.encode(target).decode()]
-        pipe, environ = subprocess.PIPE, {**os.environ, "PYTHONHASHSEED": "0"}  # Sets have the order of the check.
+        pipe = subprocess.PIPE
+        environ = {**os.environ, "PYTHONHASHSEED": "0"}  # Sets have the order of the check.
+        environ["TMPDIR"] = self._folder.name  # A worker that is killed, as always on Windows, cannot remove its files.
         with self._errors.open("wb") as errors:
-            self._worker = subprocess.Popen(
-                command, stdin=pipe, stdout=pipe, stderr=errors, env=environ, start_new_session=True
-            )
+            self._worker = start_child(command, stdin=pipe, stdout=pipe, stderr=errors, env=environ)
 
     def _exchange(self, request: PageRequest | CheckScene) -> bytes:
         """The answer is empty if the worker has ended."""
@@ -113,4 +114,5 @@ class DebuggerProcess:
                     worker.terminate()
                 with suppress(subprocess.TimeoutExpired):
                     worker.wait(_EXIT_S)
+                kill_descendants(worker)
                 worker.kill()

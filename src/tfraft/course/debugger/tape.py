@@ -1,6 +1,5 @@
 """Records the calls of a node, and repeats them."""
 
-import _thread
 import faulthandler
 import signal
 import sys
@@ -16,6 +15,7 @@ from tfraft.course.final.program import FileProgram, NodeTurn
 from tfraft.course.printed import PRINTED
 from tfraft.course.student import ENDS, Broken, Mistake
 from tfraft.record import record
+from tfraft.system.workers import interrupt_main_thread
 
 _LOOK_S: Final = 0.1
 _STUCK_S: Final = 10.0
@@ -90,10 +90,7 @@ class WatchedProgram(FileProgram):
             time.sleep(_LOOK_S)
             calls, looks = self._calls, looks + 1 if self._is_calling and calls == self._calls else 0
             if looks == round(self._answer_s / _LOOK_S):
-                if hasattr(signal, "pthread_kill"):  # Only this also ends a sleep.
-                    signal.pthread_kill(main_thread, signal.SIGINT)
-                else:
-                    _thread.interrupt_main()
+                interrupt_main_thread(main_thread)
 
 
 DebuggedProgram = WatchedProgram | CommandProgram

@@ -12,7 +12,7 @@ from typing import Final
 
 from tfraft.course.final.languages import GO, Language
 from tfraft.record import record
-from tfraft.system.platforms import IS_WINDOWS
+from tfraft.system.shell import PROGRAM_SUFFIX
 
 OUTPUT_FOLDER: Final = ".tf-raft-build"
 _QUICK_JAVA: Final = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
@@ -91,7 +91,7 @@ def commands_for(language: Language, path: PurePath, folder: Mapping[str, bytes]
     sources = tuple(path.with_name(name) for name in chosen)
     target = output / re.sub(r"\W", "-", path.name)
     if language is GO:
-        program = f"{target}{'.exe' * IS_WINDOWS}"
+        program = f"{target}{PROGRAM_SUFFIX}"
         # Without optimizations, Delve can show each variable.
         return NodeCommands(("go", "build", "-gcflags=-N -l", "-o", program, *map(str, sources)), (program,), sources)
     package = chosen[path.name].package

@@ -11,12 +11,14 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tfraft.course.final.builds import in_utf8
+from tfraft.system.shell import process_arguments
 
 
 def compile_in(folder: str, words: Sequence[str]) -> int:
     """Run the compiler, and return its exit code."""
     with TemporaryDirectory() as copies:
-        return subprocess.call([_readable(word, Path(copies)) for word in words], cwd=folder)
+        readable = [_readable(word, Path(copies)) for word in words]
+        return subprocess.call(process_arguments(readable), cwd=folder)
 
 
 def _readable(word: str, copies: Path) -> str:

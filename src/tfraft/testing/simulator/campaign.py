@@ -1,16 +1,14 @@
 """Runs many seeds, in one or several processes, and adds up the results."""
 
 import gc
-import os
-import threading
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import Executor, Future, ProcessPoolExecutor
+from concurrent.futures import Executor, Future
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from multiprocessing import get_context, parent_process
 from typing import Final
 
+from tfraft.system.workers import worker_pool
 from tfraft.testing.simulator.coverage import Coverage, RareState, add, empty_coverage
 from tfraft.testing.simulator.seeds import SeedResult, run_seed
 
@@ -80,28 +78,17 @@ def run_seeds(
 
 @contextmanager
 def forked_workers(workers: int) -> Iterator[Executor]:
-    """Start `workers` processes as copies of this one.
+    """Start `workers` processes, as copies of this one where the system can make copies.
 
     Disables the garbage collection of existing objects in the copies: gRPC would wait forever for threads that do not
     exist there."""
-    executor = ProcessPoolExecutor(workers, get_context("fork"), _end_with_parent)
+    executor = worker_pool(workers)
     gc.freeze()
     try:
         yield executor
     finally:
         gc.unfreeze()
         executor.shutdown(cancel_futures=True)  # Or it can wait forever for cancelled ones (python/cpython#94440).
-
-
-def _end_with_parent() -> None:
-    """A worker would wait forever for further seeds if its parent is killed."""
-
-    def wait() -> None:
-        if (parent := parent_process()) is not None:
-            parent.join()
-            os._exit(1)
-
-    threading.Thread(target=wait, daemon=True).start()
 
 
 def run_on(

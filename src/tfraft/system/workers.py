@@ -1,0 +1,59 @@
+"""Processes that do a part of a command's work, and end with it."""
+
+import os
+import signal
+import subprocess
+import sys
+import threading
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ProcessPoolExecutor
+from contextlib import contextmanager
+from multiprocessing import get_context, parent_process
+from typing import Any, Final
+
+from tfraft.system.platforms import IS_WINDOWS
+from tfraft.system.processes import kill_descendants, start_child
+
+CHILDREN_CAN_APPEND: Final = not IS_WINDOWS
+"""Whether a child writes to the end of an inherited file that was opened for appending, also after a truncation."""
+_MAX_POOL_ON_WINDOWS: Final = 61
+"""`ProcessPoolExecutor` refuses more."""
+
+
+@contextmanager
+def running_worker(words: Sequence[str], **options: Any) -> Iterator["subprocess.Popen[bytes]"]:
+    """A process that is killed after the block. Except on Windows, Ctrl-Z and the end of the terminal reach it, too."""
+    start = start_child if IS_WINDOWS else subprocess.Popen
+    with start(words, **options) as process:
+        try:
+            yield process
+        finally:
+            if IS_WINDOWS:
+                kill_descendants(process)
+            process.kill()
+
+
+def worker_pool(workers: int) -> ProcessPoolExecutor:
+    """Copies of this process. Windows cannot make copies, so its workers import what they need."""
+    if IS_WINDOWS:
+        return ProcessPoolExecutor(min(workers, _MAX_POOL_ON_WINDOWS), get_context("spawn"), _end_with_parent)
+    return ProcessPoolExecutor(workers, get_context("fork"), _end_with_parent)
+
+
+def _end_with_parent() -> None:
+    """A worker would wait forever for further work if its parent is killed."""
+
+    def wait() -> None:
+        if (parent := parent_process()) is not None:
+            parent.join()
+            os._exit(1)
+
+    threading.Thread(target=wait, daemon=True).start()
+
+
+def interrupt_main_thread(main_thread: int) -> None:
+    """Run the handler of SIGINT in the main thread. Unlike `_thread.interrupt_main`, this also ends a sleep."""
+    if sys.platform == "win32":
+        signal.raise_signal(signal.SIGINT)
+    else:
+        signal.pthread_kill(main_thread, signal.SIGINT)
