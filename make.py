@@ -1,0 +1,120 @@
+"""What make.cmd does on Windows, which has no make: set up .venv if necessary, and run a command in it.
+
+Like the Makefile, it keeps two stamps in .venv. A stamp describes what was installed, and where, so that the setup runs
+again only if that changes. The variable MAKE_VENV names another folder below this one to use instead of .venv.
+"""
+
+import hashlib
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+USAGE = r"""  .\make start     start a cluster and a prompt; .\make start TCP 5 for five processes
+  .\make test      run the quick tests, or all below a path: .\make test tests/paper
+  .\make shell     open a cmd in which the command tf-raft works, as in tf-raft learn"""
+WRONG_ARGUMENTS = 2
+INTERRUPTED = 130
+
+ROOT = Path(__file__).absolute().parent
+VENV = ROOT / os.environ.get("MAKE_VENV", ".venv")
+SCRIPTS = VENV / "Scripts"
+PYTHON = SCRIPTS / "python.exe"
+PACKAGES = VENV / "Lib" / "site-packages"
+RUNTIME_READY = VENV / ".runtime-ready"
+DEV_READY = VENV / ".dev-ready"
+
+
+def main(words: list[str]) -> int:
+    """Run the command, and return its exit code."""
+    match words:
+        case ["start", *arguments]:
+            set_up_runtime()
+            return run([PYTHON, "-P", "-m", "tfraft", "start", *arguments])
+        case ["test", *arguments]:
+            set_up_runtime()
+            set_up_tools()
+            return run([PYTHON, "-m", "pytest", "-n", "auto", "--dist", "worksteal", *arguments], folder=ROOT)
+        case ["shell"]:
+            set_up_runtime()
+            os.environ["PATH"] = f"{SCRIPTS}{os.pathsep}{os.environ['PATH']}"
+            os.environ["PROMPT"] = "(tf-raft) $P$G"
+            say("The command tf-raft works here: try tf-raft learn. Type exit to leave.")
+            return run([os.environ["COMSPEC"]])
+        case [] | ["help"]:
+            print(USAGE)
+            return 0
+        case _:
+            say(f"On Windows, make has only these commands:\n{USAGE}")
+            return WRONG_ARGUMENTS
+
+
+def run(command: list[str | Path], folder: Path | None = None) -> int:
+    """Run a program until it ends. Ctrl-C reaches all programs of the console, and is left to that one."""
+    for number in (signal.SIGINT, signal.SIGBREAK):
+        signal.signal(number, lambda number, frame: None)
+    return subprocess.call(command, cwd=folder)
+
+
+def set_up_runtime() -> None:
+    """Create the virtual environment with tf-raft, unless it is current."""
+    if is_current(RUNTIME_READY):
+        return
+    say(f"Setting up {VENV.name}; a few minutes, and only when the dependencies change ...")
+    DEV_READY.unlink(missing_ok=True)
+    if Path(sys.prefix) != VENV:  # Windows cannot delete a program that runs.
+        subprocess.check_call([sys.executable, "-m", "venv", "--clear", VENV])
+    install("hatchling", "editables")
+    install_project(".")
+    RUNTIME_READY.write_bytes(stamp())
+
+
+def set_up_tools() -> None:
+    """Add the packages that the tests need, unless they are there."""
+    if is_current(DEV_READY):
+        return
+    say("Adding the tools for tests ...")
+    install_project(".[dev]")
+    DEV_READY.write_bytes(stamp())
+
+
+def is_current(stamp_file: Path) -> bool:
+    return PYTHON.exists() and stamp_file.exists() and stamp_file.read_bytes() == stamp()
+
+
+def stamp() -> bytes:
+    """A digest of the dependencies, and of two paths that a virtual environment contains."""
+    digest = hashlib.sha256()
+    digest.update(os.fsencode(os.path.normcase(ROOT)))
+    digest.update(os.fsencode(os.path.normcase(sys.base_prefix)))
+    for name in ("pyproject.toml", "constraints.txt"):
+        digest.update((ROOT / name).read_bytes())
+    return digest.hexdigest().encode()
+
+
+def install_project(requirement: str) -> None:
+    install("--no-build-isolation", "--editable", requirement)
+    # The path of the source is written in UTF-8, but Python 3.11 reads it in the code page of the system, and would not
+    # find a folder with an accent. The relative path has no such letters.
+    for path_file in PACKAGES.glob("*tf_raft.pth"):
+        path_file.write_text(os.path.relpath(ROOT / "src", PACKAGES), encoding="ascii")
+
+
+def install(*arguments: str) -> None:
+    options = ["--quiet", "--disable-pip-version-check", "--constraint", "constraints.txt"]
+    # The standard input may have commands for the prompt.
+    subprocess.check_call([PYTHON, "-m", "pip", "install", *options, *arguments], cwd=ROOT, stdin=subprocess.DEVNULL)
+
+
+def say(text: str) -> None:
+    print(text, file=sys.stderr, flush=True)
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main(sys.argv[1:]))
+    except subprocess.CalledProcessError:
+        sys.exit(f"The setup of {VENV.name} failed. Remove the cause above, and run the command again.")
+    except KeyboardInterrupt:
+        sys.exit(INTERRUPTED)
