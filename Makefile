@@ -5,7 +5,7 @@
 # Use only what macOS has: make 3.81, and the BSD versions of sed, awk and find.
 
 .DEFAULT_GOAL := help
-.PHONY: help start test check lint types layers format bench reference docs site browse lessons simulate museum mutants planted faults redis programs fuzz proto clean pure impure lowest coverage chaos FORCE
+.PHONY: help start test check lint types layers format bench reference docs site browse lessons simulate museum mutants planted faults redis programs fuzz proto clean pure impure lowest coverage chaos windows FORCE
 .NOTPARALLEL:
 MAKEFLAGS += --no-builtin-rules --no-print-directory
 # If this is set, each process compiles all modules again, which takes a third of the startup time of a node.
@@ -154,6 +154,9 @@ redis: $(DEV_READY) ## run the long comparison with a real Redis
 programs: $(DEV_READY) ## run job queues against failures, and other programs for Redis; ARGS="celery rq frozen" for some
 	@$(if $(ARGS),,$(BIN)/python -m pytest tests/programs -m campaign --timeout=0)
 	@$(BIN)/python -m tests.programs $(ARGS)
+
+windows: $(DEV_READY) ## run the tests with Windows' Python under Wine; ARGS="tests/paper" for some
+	@.ci/windows $(ARGS)
 
 fuzz: $(DEV_READY) ## fuzz the parsers of files and messages for two minutes
 	@$(PIP_INSTALL) atheris

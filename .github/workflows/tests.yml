@@ -1,4 +1,4 @@
-# For each change: the quick tests on Linux and macOS, the course on Windows, and .ci/run. Each night: `make check`.
+# For each change: the quick tests on Linux, macOS and Windows, and .ci/run. Each night: `make check`.
 name: tests
 
 on:
@@ -57,19 +57,27 @@ jobs:
           .ci/install
           sudo --preserve-env env "PATH=$PATH" make check # Some tests mount disks.
 
-  course:
+  windows:
     strategy:
       fail-fast: false
       matrix:
         python: ["3.11", "3.14", "3.15"]
     runs-on: windows-latest
-    timeout-minutes: 20
+    timeout-minutes: 60
+    env:
+      PYTHON: python # `py` would choose the newest Python of the machine.
+      PIP_ONLY_BINARY: ":all:"
+    defaults:
+      run:
+        shell: cmd
     steps:
       - uses: actions/checkout@v5
         with:
+          fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
           python-version: ${{ matrix.python }}
-      - run: python -m pip install --constraint constraints.txt . hypothesis pytest pytest-timeout
-      - run: python -m pytest tests/systems/test_course_on_windows.py
+      # .ci/windows has the same two commands.
+      - run: .\make.cmd test
+      - run: .\make.cmd test tests/systems tests/contracts -m "(process or slow or ci) and not campaign"

@@ -1,4 +1,4 @@
-"""Clusters, servers and embedded nodes on macOS, and the Python client on Windows."""
+"""Clusters, servers and embedded nodes on macOS."""
 
 import subprocess
 import sys
@@ -6,7 +6,6 @@ import sys
 import pytest
 import redis
 
-from tests.support import certificates
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import Site
 from tests.support.systems import environ_of
@@ -91,34 +90,3 @@ def test_forked_child_keeps_neither_the_directory_nor_the_port_of_an_embedded_no
 def test_chaos_skips_the_faults_that_need_linux(site):
     listed = site.run("chaos", "--faults", "list").stdout
     assert listed.count("it needs Linux") == 2
-
-
-CLIENT = """
-import asyncio, sys, tfraft
-
-options = dict(zip(("tls_ca", "tls_cert", "tls_key"), sys.argv[2:]), timeout_s=60, decode_responses=True)
-with tfraft.connect(sys.argv[1], **options) as client, client.watch("a") as changes, client.lock("l") as lease:
-    with client.transaction(lease=lease) as transaction:
-        transaction.set("a", "watched")
-    print(next(iter(changes)).value, client.blpop(["empty"], 0.3))
-
-async def main():
-    async with await tfraft.aconnect(sys.argv[1], **options) as client:
-        print(await client.incr("n"))
-
-asyncio.run(main())
-"""
-
-
-def test_client_on_windows_has_tls_locks_watches_and_asyncio(tmp_path):
-    certificates.of_server(tmp_path)
-    certificates.of_client(tmp_path)
-    ca, certificate, key = (tmp_path / name for name in ("n1-ca.crt", "ada.crt", "ada.key"))
-    key.chmod(0o666)  # As Windows reports it for every file.
-    with Site(tmp_path) as site:
-        environ = environ_of("Windows", site.environ)
-        site.serve(
-            "n1", "--bootstrap", f"--tls-ca={ca}", f"--tls-cert={tmp_path}/n1.crt", f"--tls-key={tmp_path}/n1.key"
-        )
-        printed = printed_by(CLIENT, environ, site.address("n1"), ca, certificate, key)
-    assert printed == ["watched", "None", "1"]

@@ -1,20 +1,16 @@
-"""On Windows the course works, and the other commands refer to WSL. These tests also run on a real Windows."""
+"""The first steps of a student, with real processes, in a folder with an unusual name."""
 
 import json
-import os
 import subprocess
 import sys
 import zipfile
 
 import pytest
 
-from tests.support.systems import environ_of
-from tfraft.cli.commands.table import SUMMARIES
+from tests.support.systems import needs_windows
 from tfraft.course.syllabus import SYLLABUS
 
 pytestmark = pytest.mark.process
-
-USE_WSL = "needs Linux or macOS: on Windows, run it in WSL (`wsl --install` sets that up)"
 
 
 @pytest.fixture
@@ -26,12 +22,9 @@ def folder(tmp_path):
 
 @pytest.fixture
 def python(folder):
-    environ = {name: value for name, value in os.environ.items() if name not in ("HOME", "XDG_STATE_HOME")}
-    environ = environ_of("Windows", environ | {"LOCALAPPDATA": str(folder / "AppData")})
-
     def run(*args):
         command = [sys.executable, *args]
-        return subprocess.run(command, cwd=folder, env=environ, capture_output=True, encoding="utf-8", timeout=240)
+        return subprocess.run(command, cwd=folder, input="", capture_output=True, encoding="utf-8", timeout=240)
 
     return run
 
@@ -49,10 +42,18 @@ def test_printed_solution_passes_its_check(learn, folder, step):
     assert (done.returncode, errors) == (0, []), done.stdout
 
 
-def test_finished_step_is_remembered_in_the_folder_for_application_data(learn, folder):
+def test_finished_step_is_remembered(learn, folder):
     (folder / "election.py").write_text(SYLLABUS["election"].answer, encoding="utf-8")
     learn("check", "election", "--seeds", "1")
     assert "✓ election" in learn().stdout
+
+
+@needs_windows("LOCALAPPDATA")
+def test_progress_is_kept_in_the_folder_for_application_data(learn, folder, monkeypatch):
+    monkeypatch.delenv("XDG_STATE_HOME")
+    monkeypatch.setenv("LOCALAPPDATA", str(folder / "AppData"))
+    (folder / "election.py").write_text(SYLLABUS["election"].answer, encoding="utf-8")
+    learn("check", "election", "--seeds", "1")
     assert (folder / "AppData" / "tf-raft" / "learn.json").exists()
 
 
@@ -83,33 +84,8 @@ def test_package_for_a_class_is_written(learn, folder):
         assert "tfraft/course/election.py" in wheel.namelist()
 
 
-def test_other_commands_refer_to_wsl_in_one_sentence(python):
-    commands = [*(name for name in SUMMARIES if name != "learn"), "learn run", "learn grade"]
-    program = f"from tfraft.cli.main import main\nfor line in {commands}: print(main(line.split()))"
-    done = python("-c", program)
-    assert done.stderr.splitlines() == [f"error: tf-raft {command} {USE_WSL}" for command in commands]
-    assert done.stdout.split() == ["2"] * len(commands)
-
-
-def test_replay_refers_to_wsl(learn):
-    assert learn("check", "election", "--replay").stderr == f"error: --replay {USE_WSL}\n"
-
-
 def test_help_lists_the_commands(python):
     assert "Write your own Raft, step by step." in python("-m", "tfraft", "--help").stdout
-
-
-@pytest.mark.parametrize(
-    "line",
-    [
-        "tfraft.EmbeddedNode('a', 'a=127.0.0.1:1', data='a')",
-        "asyncio.run(tfraft.MemoryCluster(3, data='a').__aenter__())",
-        "asyncio.run(tfraft.TcpCluster(3).__aenter__())",
-    ],
-)
-def test_nodes_with_files_refer_to_wsl(python, line):
-    last = python("-c", f"import asyncio, tfraft\n{line}").stderr.splitlines()[-1]
-    assert (last.partition(":")[0], last.endswith(USE_WSL)) == ("tfraft.errors.SettingError", True)
 
 
 def test_each_public_name_can_be_imported(python):
