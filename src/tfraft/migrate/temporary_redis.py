@@ -17,6 +17,7 @@ from tfraft.migrate.local_files import needing_room
 from tfraft.migrate.redis_endpoint import RedisEndpoint
 from tfraft.migrate.redis_files import RedisFiles
 from tfraft.migrate.transfer import MoveObserver
+from tfraft.system.platforms import require_unix
 from tfraft.system.shell import which
 
 _SETTINGS: Final = {
@@ -59,6 +60,7 @@ def serving(
 ) -> Iterator[RedisEndpoint]:
     """A Redis with all data of the files, on a Unix socket that only this user can reach. Raises DataError if it cannot
     load all of them."""
+    require_unix("reading the files of Redis")
     found = _find_program(program, files)
     with TemporaryDirectory(prefix="tf-raft-") as directory, Path(directory, "log").open("a+b") as log:
         options = {"connection_class": redis.UnixDomainSocketConnection, "path": f"{directory}/socket"}

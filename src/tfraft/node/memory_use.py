@@ -8,10 +8,10 @@ from contextlib import suppress
 from typing import Final
 
 from tfraft.node.counters import Sample
-from tfraft.system.memory import memory_sizes
-from tfraft.system.platforms import HAS_PROCESSES, IS_WINDOWS
+from tfraft.system.memory import memory_sizes, program_symbols
+from tfraft.system.platforms import HAS_PROCESSES
 
-_PROGRAM: Final = ctypes.pythonapi if IS_WINDOWS else ctypes.CDLL(None)
+_PROGRAM: Final = program_symbols()
 _trim: Final = getattr(_PROGRAM, "malloc_trim", None)
 """Only available in glibc."""
 _M_ARENA_MAX: Final = -8

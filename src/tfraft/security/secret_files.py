@@ -1,13 +1,13 @@
 """Reads files with secrets, and refuses those that other users can access."""
 
 import os
-import shlex
 import stat
 from pathlib import Path
 from typing import Final
 
 from tfraft.errors import SettingError
-from tfraft.system.platforms import IS_WINDOWS
+from tfraft.system.owners import is_open_to_others
+from tfraft.system.shell import command_line
 
 MAX_BYTES: Final = 1024 * 1024
 
@@ -15,7 +15,6 @@ MAX_BYTES: Final = 1024 * 1024
 def read_secret(path: Path) -> bytes:
     """The contents of `path`. Raises `SettingError` if it is unreadable, or accessible to anyone but its owner.
 
-    A file that belongs to root may be readable for its group, because secrets are passed to containers that way.
     Windows reports the same mode for all files, so there is no check."""
     try:
         with path.open("rb") as file:
@@ -23,13 +22,12 @@ def read_secret(path: Path) -> bytes:
             text = file.read(MAX_BYTES + 1)
     except OSError as error:
         raise SettingError(f"{path} cannot be read: {error.strerror or error}") from None
-    of_group = stat.S_IWGRP if status.st_uid == 0 else stat.S_IRWXG
-    if status.st_mode & (stat.S_IRWXO | of_group) and not IS_WINDOWS:
+    if is_open_to_others(status):
         if not stat.S_ISREG(status.st_mode):  # Do not suggest a chmod of a device such as /dev/null.
             raise SettingError(f"{path} is not safe for a secret: other users than its owner can access it")
         raise SettingError(
             f"{path} contains a secret, but other users than its owner can access it   "
-            f"(chmod 600 {shlex.quote(str(path))})"
+            f"({command_line(['chmod', '600', str(path)])})"
         )
     if len(text) > MAX_BYTES:
         raise SettingError(f"{path} does not contain a secret: it has more than {MAX_BYTES:,} bytes")

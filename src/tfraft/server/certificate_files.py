@@ -14,6 +14,7 @@ from tfraft.security.authority import Authority, KeyPair, expiry_of, hosts_in
 from tfraft.security.secret_files import read_secret
 from tfraft.server.addresses import is_ip_address
 from tfraft.server.settings import ID_PATTERN
+from tfraft.system.files import check_file_name
 
 AUTHORITY: Final = "ca"
 AUTHORITY_DAYS: Final = 3650
@@ -138,3 +139,4 @@ def _check(name: str) -> None:
         raise SettingError(
             f"{name[:200]!r} is not a name: use 1 to 63 characters of a-z, 0-9 and -, but not {AUTHORITY}"
         )
+    check_file_name(name)

@@ -22,6 +22,7 @@ from tfraft.record import inspected, record
 from tfraft.server.directory_file import parse_fields, refuse_foreign_files, toml_table
 from tfraft.server.node_storage import StateKind, state_file
 from tfraft.server.settings import ID_PATTERN
+from tfraft.system.files import check_file_name
 
 SERVER_FILE: Final = "server.toml"
 FORMAT: Final = 1
@@ -87,6 +88,7 @@ class ServerDirectory:
 
         Raises a `DataError` if it cannot be used: it is not ours, in use, damaged, or that of another server, of one
         that was removed, or of one that has lost its state. Then nothing in it has been changed."""
+        check_file_name(server_id)
         refuse_foreign_files(path, SERVER_FILE)
         with as_data_error(path, "made a directory"):
             make_directory(path)

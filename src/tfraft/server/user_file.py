@@ -1,14 +1,13 @@
 """Changes the file of users atomically, readable only by its owner."""
 
-import fcntl
-import os
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
 
 from tfraft.adapters.state.files import Files, reason_of, replace_file, resolve_links
 from tfraft.errors import SettingError
 from tfraft.security.users import User, read_users, write_users
+from tfraft.system.files import changing
 
 
 def users_in(path: Path) -> dict[str, User]:
@@ -25,25 +24,9 @@ def edit_users(path: Path) -> Iterator[dict[str, User]]:
     Other changes wait meanwhile."""
     try:
         target = resolve_links(path)
-        with _locked(target):
+        with changing(target):
             users = users_in(path)
             yield users
             replace_file(Files(), target, write_users(users.values()))
     except OSError as error:
         raise SettingError(f"{path} cannot be written: {reason_of(error)}") from None
-
-
-@contextmanager
-def _locked(path: Path) -> Iterator[None]:
-    """Lock the file, which other users cannot open, or its directory as long as there is no file."""
-    while True:
-        descriptor = os.open(path if path.exists() else path.parent, os.O_RDONLY | os.O_NONBLOCK)
-        try:
-            with suppress(OSError):  # Some network file systems have no such locks.
-                fcntl.flock(descriptor, fcntl.LOCK_EX)
-            # The previous holder has usually replaced the file: then lock the new one.
-            if os.path.samestat(os.fstat(descriptor), (path if path.exists() else path.parent).stat()):
-                yield
-                return
-        finally:
-            os.close(descriptor)

@@ -1,37 +1,77 @@
 """Opening, locking and syncing files."""
 
 import errno
-import operator
 import os
+import re
 import sys
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
 from typing import Final
 
+from tfraft.errors import SettingError
 from tfraft.system.platforms import IS_WINDOWS
 
 if sys.platform == "win32":
     from tfraft.system import windows_files
 
-    pread, pwrite, patiently = windows_files.pread, windows_files.pwrite, windows_files.patiently
+    pread = windows_files.pread
+    pwrite = windows_files.pwrite
 else:
-    pread, pwrite, patiently = os.pread, os.pwrite, operator.call
+    pread = os.pread
+    pwrite = os.pwrite
+
+_NOT_A_FILE_ON_WINDOWS: Final = re.compile(r"(con|prn|aux|nul|com[0-9]|lpt[0-9])(\..*)?|.*:.*", re.IGNORECASE)
+"""The names of devices, and a colon, which denotes a drive or a hidden stream of another file."""
 
 
-def open_file(path: os.PathLike[str], flags: int) -> int:
-    """Open a binary file, but not through a link. Only its owner can read a new one."""
+def check_file_name(name: str) -> None:
+    """Raise SettingError if this system gives a special meaning to files that are named after `name`."""
+    if IS_WINDOWS and _NOT_A_FILE_ON_WINDOWS.fullmatch(name):
+        raise SettingError(f"Windows does not allow a file named {name[:80]!r}: choose another name")
+
+
+def open_file(path: Path, flags: int) -> int:
+    """Open a binary file, but not through a link. Only its owner can read a new one. Close it with `close_file`."""
     if sys.platform == "win32":
-        return patiently(windows_files.open_file, path, flags)
+        return windows_files.open_file(path, flags)
     return os.open(path, flags | os.O_NOFOLLOW, 0o600)
 
 
-def allow_replacing(file: int) -> None:
-    """Windows cannot replace an open file. Afterwards, the descriptor is only good for closing it."""
-    if IS_WINDOWS:
-        with open(os.devnull, "rb") as null:
-            os.dup2(null.fileno(), file, inheritable=False)
+def open_stream(path: Path) -> int:
+    """Open a device or a pipe for writing bytes. Raises OSError with ENXIO instead of waiting for a reader."""
+    if sys.platform == "win32":
+        return os.open(path, os.O_WRONLY | os.O_BINARY)
+    stream = os.open(path, os.O_WRONLY | os.O_NOCTTY | os.O_NONBLOCK)
+    os.set_blocking(stream, True)
+    return stream
 
 
-def sync_directory(path: os.PathLike[str]) -> None:
+def close_file(file: int) -> None:
+    """Close a descriptor."""
+    if sys.platform == "win32":
+        windows_files.close(file)
+    else:
+        os.close(file)
+
+
+def rename_file(source: Path, target: Path) -> None:
+    """Rename a file atomically. If it replaces one, the descriptors from `open_file` keep the old contents."""
+    if sys.platform == "win32":
+        windows_files.replace(source, target)
+    else:
+        os.replace(source, target)
+
+
+def remove_file(path: Path) -> None:
+    """Delete a file, if it exists. The descriptors from `open_file` keep its contents."""
+    if sys.platform == "win32":
+        windows_files.remove(path)
+    else:
+        path.unlink(missing_ok=True)
+
+
+def sync_directory(path: Path) -> None:
     """Make the names in a directory durable."""
     if sys.platform == "win32":
         windows_files.sync_directory(path)
@@ -49,7 +89,7 @@ _NO_FULL_SYNC: Final = ("ENOTSUP", "EOPNOTSUPP", "ENOTTY", "ENODEV", "EINVAL", "
 
 def sync(file: int) -> None:
     """Make a file or a directory durable. On macOS, `fsync` would leave the data in the cache of the drive."""
-    if IS_WINDOWS:
+    if sys.platform == "win32":
         os.fsync(file)
         return
     import fcntl
@@ -95,6 +135,29 @@ def lock(file: int) -> None:
     fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
 
+@contextmanager
+def changing(path: Path) -> Iterator[None]:
+    """Wait until no other process is in such a block for `path`. The block may create or replace the file."""
+    if sys.platform == "win32":
+        with windows_files.changing(path):
+            yield
+        return
+    import fcntl
+
+    while True:
+        # Lock the file, which other users cannot open, or its directory as long as there is no file.
+        descriptor = os.open(path if path.exists() else path.parent, os.O_RDONLY | os.O_NONBLOCK)
+        try:
+            with suppress(OSError):  # Some network file systems have no such locks.
+                fcntl.flock(descriptor, fcntl.LOCK_EX)
+            # The previous holder has usually replaced the file: then lock the new one.
+            if os.path.samestat(os.fstat(descriptor), (path if path.exists() else path.parent).stat()):
+                yield
+                return
+        finally:
+            os.close(descriptor)
+
+
 def open_descriptors() -> list[int]:
     """The file descriptors of this process, and one that is closed again."""
     try:
@@ -109,7 +172,7 @@ _FILES_WITHOUT_HARD_LIMIT: Final = (61_440, 24_576, 10_240)
 
 def raise_file_limit() -> None:
     """Allow this process as many open files as possible. The default is 1,024 on Linux and 256 on macOS."""
-    if IS_WINDOWS:
+    if sys.platform == "win32":
         return
     import resource
 

@@ -9,15 +9,17 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from typing import Any, Final, TypeVar
 
+from tfraft.system.connections import UnlimitedSelector
+
 T = TypeVar("T")
 
 
 class WindowsLoop(asyncio.SelectorEventLoop):
     """The default loop of Windows stops listening after a client's early reset (python/cpython#93821), and has no
-    `add_reader`. This one allows only 512 sockets, and needs a socket for Ctrl-C to end its wait."""
+    `add_reader`. This one needs a socket for Ctrl-C to end its wait."""
 
     def __init__(self) -> None:
-        super().__init__()
+        super().__init__(UnlimitedSelector())
         self._wakeup_sockets: tuple[socket.socket, ...] = ()
         if threading.current_thread() is threading.main_thread():
             self._wake_up_on_signals()

@@ -1,10 +1,9 @@
 """The memory of this process and of the machine."""
 
+import ctypes
 import os
 import sys
 from typing import NamedTuple
-
-from tfraft.system.platforms import IS_WINDOWS
 
 
 class MemorySizes(NamedTuple):
@@ -15,25 +14,37 @@ class MemorySizes(NamedTuple):
     shared: int
 
 
+def program_symbols() -> ctypes.CDLL:
+    """The C functions of this program. Except on Windows, they include those of the C library."""
+    return ctypes.pythonapi if sys.platform == "win32" else ctypes.CDLL(None)
+
+
 def memory_sizes() -> MemorySizes:
     """The sizes of this process. A leader with a memory limit asks before each script, so Linux gets a shortcut."""
+    if sys.platform == "win32":
+        return _sizes_from_psutil()
     try:
-        page_bytes, file = os.sysconf("SC_PAGE_SIZE"), os.open("/proc/self/statm", os.O_RDONLY)
-    except (AttributeError, FileNotFoundError):
-        import psutil
-
-        sizes = psutil.Process().memory_info()
-        return MemorySizes(sizes.vms, sizes.rss, 0)
+        file = os.open("/proc/self/statm", os.O_RDONLY)
+    except FileNotFoundError:
+        return _sizes_from_psutil()
     try:
         mapped, resident, shared, _ = os.read(file, 256).split(None, 3)
     finally:
         os.close(file)
+    page_bytes = os.sysconf("SC_PAGE_SIZE")
     return MemorySizes(int(mapped) * page_bytes, int(resident) * page_bytes, int(shared) * page_bytes)
+
+
+def _sizes_from_psutil() -> MemorySizes:
+    import psutil
+
+    sizes = psutil.Process().memory_info()
+    return MemorySizes(sizes.vms, sizes.rss, 0)
 
 
 def address_space_limit() -> float:
     """The limit of `ulimit -v` in bytes; infinite if there is none."""
-    if IS_WINDOWS:
+    if sys.platform == "win32":
         return float("inf")
     import resource
 
@@ -52,7 +63,7 @@ def total_memory_bytes() -> int:
 
 def peak_memory_bytes() -> int:
     """The most memory that this process has had. macOS counts it in bytes, Linux in KiB."""
-    if IS_WINDOWS:
+    if sys.platform == "win32":
         import psutil
 
         return int(psutil.Process().memory_info().peak_wset)

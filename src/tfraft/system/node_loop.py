@@ -4,8 +4,9 @@ import asyncio
 import socket
 import sys
 from collections.abc import Coroutine
-from time import monotonic
 from typing import Any, TypeVar
+
+from tfraft.system.clocks import exact_s
 
 if sys.platform == "win32":
     from tfraft.system.loops import WindowsLoop as Loop
@@ -21,7 +22,7 @@ class NodeLoop(Loop):
 
     `time()` is called for every message and every turn, and a Python method would take longer than the clock itself."""
 
-    time = staticmethod(monotonic)
+    time = staticmethod(exact_s)
 
     async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
         """Use a thread of Python. Once those of libuv have been started, a forked child crashes when it exits."""

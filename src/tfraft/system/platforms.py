@@ -11,6 +11,8 @@ HAS_PROCESSES: Final = sys.platform != "emscripten"
 IS_WINDOWS: Final = not hasattr(signal, "SIGHUP")
 LOCK_WAIT_S: Final = 0.1 if IS_WINDOWS else -1
 """The timeout for waiting for a `threading.Lock` in a loop. On Windows, Ctrl-C does not interrupt such a wait."""
+SERVER_WARNING: Final = "on Windows, a server is for development: run permanent clusters on Linux" if IS_WINDOWS else ""
+"""What `serve` logs about this system; empty if there is nothing to say."""
 
 
 def require_unix(what: str) -> None:

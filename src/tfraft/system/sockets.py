@@ -46,9 +46,9 @@ def hold_port(host: str, port: int = 0) -> tuple[socket.socket, int]:
     return holder, port
 
 
-def bound_socket(host: str, port: int) -> socket.socket:
+def bound_socket(host: str, port: int, family: int = socket.AF_INET) -> socket.socket:
     """A TCP socket that is bound to this port. Raises OSError if it is in use."""
-    sock = socket.socket()
+    sock = socket.socket(family)
     try:
         # On Windows, this option would let us take a port that is in use.
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, not IS_WINDOWS)

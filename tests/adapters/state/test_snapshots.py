@@ -13,6 +13,7 @@ from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.state.base_json import encode_base
 from tfraft.adapters.state.snapshots import FileSnapshotStore
 from tfraft.errors import CorruptSnapshot, SettingError
+from tfraft.testing.contracts.snapshot_store import made, run
 
 
 def test_snapshot_file_has_the_documented_encoding(tmp_path: Path) -> None:
@@ -34,6 +35,20 @@ def test_older_snapshot_files_are_removed(tmp_path: Path) -> None:
     for index in (7, 8, 0x1234ABCD):
         make(tmp_path, index)
     assert names_in(tmp_path) == ["000000001234abcd.snapshot"]
+
+
+@pytest.mark.parametrize("index", [7, 8])
+def test_snapshot_can_be_replaced_while_it_is_being_read(tmp_path, index):
+    data = bytes(range(256)) * 10_000
+
+    async def use(store):
+        pieces = store.pieces(await made(store, 7, data))
+        first = next(pieces)
+        await made(store, index, b"new")
+        return first + b"".join(pieces)
+
+    _, read = run(lambda: FileSnapshotStore(tmp_path), use)
+    assert (read, found(tmp_path)) == (data, (snapshot_of(index, b"new"), b"new"))
 
 
 def test_servers_in_one_directory_use_separate_snapshot_files(tmp_path: Path) -> None:

@@ -16,12 +16,15 @@ from typing import Any, Final, NoReturn, Protocol
 
 from tfraft.adapters.state.files import SYNC_EVERY_BYTES, Files, reason_of, resolve_links
 from tfraft.errors import DataError, SettingError, StorageFailed
+from tfraft.system.files import open_stream
 
 _WINDOW: Final = 1 << 20
 """Number of bytes read at a time."""
 _SHOWN_CHARACTERS: Final = 300
 _WITHOUT_TRANSACTIONS: Final = frozenset({"hdfs", "arrow_hdfs", "webhdfs", "dbfs"})
 """File systems for which fsspec writes directly to the final name, or cannot replace an existing file."""
+_CANNOT_BE_SYNCED: Final = (errno.EINVAL, errno.ENOTSUP, errno.EROFS, errno.EBADF)
+"""How pipes and terminals refuse a sync. The last is that of Windows."""
 
 READER_PATIENCE_S: Final = 10.0
 _DESCRIPTORS: Final = re.compile(r"/dev/(stdout|stderr)|/(?:dev|proc/self)/fd/([0-9]+)")
@@ -348,7 +351,7 @@ def descriptor_of(path: Path) -> int | None:
     """The file descriptor that /dev/stdout or a similar path stands for; None for other paths.
 
     It may be a regular file that receives the rest of a shell command's output, so it must not be replaced."""
-    if match := _DESCRIPTORS.fullmatch(str(path)):
+    if match := _DESCRIPTORS.fullmatch(path.as_posix()):
         return {"stdout": 1, "stderr": 2}.get(match[1]) or int(match[2])
     return None
 
@@ -360,27 +363,24 @@ def opened_stream(path: Path) -> int:
     ends_at_s = monotonic() + READER_PATIENCE_S
     while True:
         try:
-            stream = os.open(path, os.O_WRONLY | os.O_NOCTTY | os.O_NONBLOCK)
+            return open_stream(path)
         except OSError as error:
             if error.errno != errno.ENXIO:
                 raise
             if monotonic() >= ends_at_s:
                 raise OSError(errno.ENXIO, "its reader has closed it") from None
             sleep(0.05)
-        else:
-            os.set_blocking(stream, True)
-            return stream
 
 
 class StreamSink:
     """A BackupSink that writes directly to a device or a pipe."""
 
-    def __init__(self, path: Path, files: Files, open_stream: Callable[[], int]) -> None:
+    def __init__(self, path: Path, files: Files, open_descriptor: Callable[[], int]) -> None:
         self._path = path
         self._files = files
         self._stream: int | None = None
         try:
-            self._stream = open_stream()
+            self._stream = open_descriptor()
         except OSError as error:
             self._fail(error)
 
@@ -398,7 +398,7 @@ class StreamSink:
         try:
             self._files.sync(self._stream)
         except OSError as error:
-            if error.errno not in (errno.EINVAL, errno.ENOTSUP, errno.EROFS):  # Pipes and terminals answer with these.
+            if error.errno not in _CANNOT_BE_SYNCED:
                 self._fail(error)
         self.abort()
 

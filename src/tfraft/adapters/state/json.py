@@ -24,6 +24,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save, Saved
 from tfraft.errors import ForeignData, SettingError, StorageFailed
 from tfraft.ports import OnSaved
+from tfraft.system.files import check_file_name
 
 _Change = Callable[[Document], None]
 
@@ -38,6 +39,7 @@ def state_path(directory: Path, server_id: ServerId) -> Path:
             f"a server that stores its state in files needs an id of 1 to 63 letters, digits and _ . : - that starts "
             f"with a letter or a digit, not {server_id[:80]!r}"
         )
+    check_file_name(server_id)
     return directory / f"{server_id}.json"
 
 
