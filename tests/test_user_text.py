@@ -73,7 +73,7 @@ READERS = {
 def test_a_file_has_the_same_meaning_with_any_line_ends(kind, form, tmp_path):
     text, read = READERS[kind]
     clean, other = tmp_path / "clean", tmp_path / "other"
-    clean.write_text(text)
+    clean.write_bytes(text.encode())
     other.write_bytes(FORMS[form](text))
     for path in (clean, other):
         path.chmod(0o600)
@@ -88,7 +88,7 @@ def test_the_error_for_another_encoding_names_the_line(tmp_path):
 
 
 def test_a_history_may_have_the_line_ends_of_old_macs(tmp_path):
-    (tmp_path / "h.jsonl").write_text(HISTORY.replace("\n", "\r"))
+    (tmp_path / "h.jsonl").write_text(HISTORY.replace("\n", "\r"), encoding="utf-8")
     assert len(read_history(tmp_path / "h.jsonl")) == 1
 
 
@@ -97,13 +97,13 @@ def test_a_history_may_have_the_line_ends_of_old_macs(tmp_path):
 )
 def test_an_invisible_or_similar_character_is_named_in_the_error(character, name, tmp_path):
     """For example from text that was copied from a web page."""
-    (tmp_path / "n1.toml").write_text(f'id ={character}"n1"\n')
+    (tmp_path / "n1.toml").write_text(f'id ={character}"n1"\n', encoding="utf-8")
     with pytest.raises(SettingError, match=name):
         from_file(tmp_path / "n1.toml")
 
 
 def test_the_error_for_a_history_as_json_array_names_the_expected_format(tmp_path):
-    (tmp_path / "h.json").write_text("[" + HISTORY.strip().replace("\n", ",\n") + "]")
+    (tmp_path / "h.json").write_text("[" + HISTORY.strip().replace("\n", ",\n") + "]", encoding="utf-8")
     with pytest.raises(SettingError, match="one object per line"):
         read_history(tmp_path / "h.json")
 

@@ -10,7 +10,6 @@ from tfraft.resp.commands.registry import CONNECTION_COMMANDS
 from tfraft.server.settings import SETTINGS
 from tfraft.store.command import Command, Group
 from tfraft.store.registry import COMMANDS
-from tfraft.testing.chaos.faults import FAULTS
 from tfraft.testing.museum.bug_search import known
 from tfraft.testing.museum.registry import CHAPTERS
 
@@ -75,6 +74,8 @@ def metrics() -> Iterator[str]:
 
 def faults() -> Iterator[str]:
     """The faults of `tf-raft chaos`."""
+    from tfraft.testing.chaos.faults import FAULTS  # Windows cannot import it, but needs the other tables.
+
     yield from ("| fault | what happens |", "|---|---|")
     yield from (f"| `{name}` | {fault.what} |" for name, fault in FAULTS.items())
 

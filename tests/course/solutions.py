@@ -29,7 +29,7 @@ def changed(step, before, after):
 
 def checked(tmp_path, step, code, seeds=30) -> Report:
     path = tmp_path / f"{step}.py"
-    path.write_text(code)
+    path.write_text(code, encoding="utf-8")
     return check(STEPS[step], path, seeds)
 
 

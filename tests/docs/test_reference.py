@@ -7,9 +7,11 @@ import pytest
 
 from tests.docs.blocks import PAGES
 from tests.support.project import ROOT, source_files
+from tests.support.systems import needs_unix
 from website.reference import GENERATED, current
 
 
+@needs_unix("the pages include `tf-raft chaos`")
 @pytest.mark.parametrize("page", GENERATED)
 def test_generated_page_is_current(page):
     assert PAGES[page] == current(page), "run `make reference`"

@@ -8,6 +8,7 @@ import pytest
 from bench.compare import measure, report
 from bench.loads import Figure, Load
 from bench.rivals import System
+from tests.support.systems import needs_unix
 
 SMALL, LARGE, READS = LOADS = (Load(1), Load(1, value_bytes=100_000), Load(1, reads=True))
 FIGURE = Figure(1000.0, 0.001, 0.002)
@@ -73,6 +74,7 @@ def test_writes_without_an_effect_count_as_a_failure():
     }
 
 
+@needs_unix("the benchmarks show the load of the machine")
 def test_the_table_shows_the_failed_rounds_beside_the_results_of_the_others(capsys):
     report({"etcd": {SMALL: [None, None]}, "other": {SMALL: [None, FIGURE]}}, LOADS, "title")
     *_, first, second, rates = capsys.readouterr().out.splitlines()

@@ -6,6 +6,7 @@ import tomllib
 from collections.abc import Iterable
 from contextlib import suppress
 from importlib.metadata import PackageNotFoundError, packages_distributions, requires, version
+from importlib.util import find_spec
 
 import pytest
 from packaging.requirements import Requirement
@@ -95,7 +96,8 @@ def test_every_transitive_dependency_is_pinned() -> None:
             waiting.extend(wanted_by(requirement))
     names = {canonicalize_name(Requirement(text).name) for text in seen}
     assert sorted(names - PINS.keys()) == []
-    if sys.version_info < (3, 12):  # Later versions do not install all packages, whose dependencies are then unknown.
+    # The dependencies of a package that is not installed are unknown. Later versions of Python do not install all.
+    if sys.version_info < (3, 12) and find_spec("hatchling"):
         assert sorted(PINS.keys() - names) == [], "pinned, but nothing asks for it"
 
 

@@ -3,7 +3,8 @@
 import asyncio
 
 import pytest
-import uvloop
+
+uvloop = pytest.importorskip("uvloop", reason="needs Linux or macOS: uvloop")
 
 
 def test_uvloop_with_an_open_server_can_be_closed() -> None:

@@ -134,7 +134,7 @@ def _is_in_powershell() -> bool:
     """Whether the nearest shell among the parents is PowerShell. A cmd that only runs a batch file does not count."""
     import psutil
 
-    with suppress(psutil.Error):
+    with suppress(psutil.Error, OSError):
         for parent in psutil.Process().parents():
             name = parent.name().lower()
             if name in ("powershell.exe", "pwsh.exe"):

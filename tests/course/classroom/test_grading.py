@@ -14,6 +14,7 @@ import pytest
 
 from tests.course.final.nodes import JAVASCRIPT, edited, needs_node
 from tests.course.solutions import answer, changed
+from tests.support.systems import skip_module_on_windows
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.course.classroom.exports import entries_of
@@ -21,6 +22,7 @@ from tfraft.course.classroom.sandbox import best_confinement
 from tfraft.course.classroom.submissions import read_submission
 from tfraft.course.syllabus import SYLLABUS, first_seed_of
 
+skip_module_on_windows("grading")
 pytestmark = [pytest.mark.slow, pytest.mark.process]
 
 START = SYLLABUS["election"].start

@@ -5,6 +5,7 @@ from zipfile import ZipFile
 
 import pytest
 
+from tests.support.systems import needs_unix
 from tfraft.course.classroom.exports import entries_of
 from tfraft.course.classroom.programs import language_in, read_program
 from tfraft.course.classroom.submissions import MAX_FILE_BYTES, read_submission
@@ -88,6 +89,7 @@ def test_language_of_a_whole_node_is_found_from_its_files(tmp_path):
     assert [entry.name for entry in entries_of(tmp_path, "node")[0] if language_in(entry)] == ["ann", "di", "flo"]
 
 
+@needs_unix("named pipes in a folder")
 def test_links_pipes_and_huge_files_are_not_read(tmp_path):
     filled(tmp_path, "ann.py", "bo/notes.txt")
     (tmp_path / "bo" / "log.py").symlink_to(tmp_path / "ann.py")

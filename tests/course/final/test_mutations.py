@@ -7,6 +7,7 @@ import pytest
 
 from tests.course.final.mutations import KINDS, Mutant, Original
 from tests.course.final.snapshot_mutants import ORIGINALS, all_mutants, check_all, results_in, verdict_of
+from tests.support.systems import needs_unix
 
 NODE = """
 def on_start(me, saved):
@@ -60,11 +61,13 @@ def test_variable_is_replaced_only_by_one_of_its_family():
     assert [name for name in mutants_of("variable") if name.startswith("7:")] == ["7:26 `term` -> `me.current_term`"]
 
 
+@needs_unix("a timer for CPU time stops endless mutants")
 def test_endless_loop_fails(tmp_path):
     code = ORIGINALS["snapshots"] + "def on_start(me, saved):\n    while True:\n        pass\n"
     assert verdict_of(code, tmp_path / "node.py", run_limit_s=0.05)["symptom"] == "endless loop"
 
 
+@needs_unix("a timer for CPU time stops endless mutants")
 def test_run_continues_where_its_file_ends(tmp_path):
     path = tmp_path / "results.jsonl"
     path.write_text(json.dumps({"name": "first", "passed": True}) + "\n")

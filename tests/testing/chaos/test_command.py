@@ -14,8 +14,11 @@ import pytest
 from tests.process.lab import children_of, wait_until_gone
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import eventually
+from tests.support.systems import needs_unix
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
+
+pytestmark = needs_unix("`tf-raft chaos` stops and pauses servers with signals")
 
 COMMAND = [sys.executable, "-m", "tfraft", "chaos"]
 

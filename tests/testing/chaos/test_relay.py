@@ -7,12 +7,13 @@ from random import Random
 from typing import Any
 
 import pytest
-import uvloop
 
 from tests.support.recorder import DEADLINE_S
 from tfraft.adapters.network.tcp.frames import GREETING, FrameKind, frame, write_hello
 from tfraft.adapters.network.wire.identity import Claim
 from tfraft.testing.chaos.relay import Relay, RelayLinks
+
+uvloop = pytest.importorskip("uvloop", reason="needs Linux or macOS: `tf-raft chaos` runs on uvloop")
 
 HELLO = GREETING + frame(FrameKind.HELLO, write_hello(Claim("", "n1", "n2")))
 HOST = "127.0.0.1"

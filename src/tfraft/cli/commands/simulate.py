@@ -306,8 +306,8 @@ def reports(settings: CampaignSettings, trace: Path | None) -> Iterator[SeedResu
         with open_trace(trace) as file:
             yield run_plan(settings.plan(settings.seeds[0]), Trace(file))
         return
-    ends_at = float("inf") if settings.at_most_s is None else time.monotonic() + settings.at_most_s
-    in_time = takewhile(lambda _: time.monotonic() < ends_at, settings.seeds)
+    ends_at = float("inf") if settings.at_most_s is None else time.perf_counter() + settings.at_most_s
+    in_time = takewhile(lambda _: time.perf_counter() < ends_at, settings.seeds)
     if settings.dask is not None:
         yield from run_on_dask(settings.dask, in_time, settings.run)
     else:
