@@ -1,5 +1,6 @@
 """How many connections a process can have, and how it opens them."""
 
+import errno
 import os
 import select
 import selectors
@@ -14,6 +15,16 @@ if sys.platform == "win32":
 SELECT_LIMIT: Final = 512
 """Python's `select` on Windows raises ValueError for more sockets."""
 _POLL_INTERVAL_S: Final = 0.005
+_FIRST_WINSOCK_ERROR: Final = 10_000
+
+
+def reason_of(error: OSError) -> str:
+    """Why a socket cannot listen, without the address that Python may have added."""
+    if error.errno == errno.EADDRINUSE:  # Windows: "Only one usage of each socket address … is normally permitted".
+        return "Address already in use"
+    if error.errno is not None and 0 < error.errno < _FIRST_WINSOCK_ERROR:
+        return os.strerror(error.errno)
+    return error.strerror or str(error)
 
 
 def descriptor_limit() -> int | None:

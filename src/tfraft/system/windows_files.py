@@ -72,6 +72,8 @@ def _open(path: Path, disposition: int, options: int, sharing: int = _SHARE_READ
     if handle == _INVALID_HANDLE_VALUE:
         error = ctypes.WinError(ctypes.get_last_error())
         error.filename = os.fspath(path)
+        if isinstance(error, FileNotFoundError):  # The same words as for the files that Python opens.
+            error.strerror = os.strerror(errno.ENOENT)
         raise error
     return msvcrt.open_osfhandle(handle, os.O_NOINHERIT)  # Binary, since O_TEXT is not given.
 
