@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import re
 import threading
 from collections.abc import Iterable, Iterator
 from pathlib import Path
@@ -12,6 +13,7 @@ import pytest
 from tests.support.cluster_lab import run
 from tests.support.hosted import CLUSTER, Hosted
 from tests.support.recorder import DEADLINE_S
+from tests.support.systems import needs_unix
 from tfraft.adapters.network.grpc.server import connector
 from tfraft.adapters.state.backup_file import Backup, BackupReader, file_bytes
 from tfraft.adapters.state.backup_places import BackupPlace, LocalFile, LocalSink, place_of
@@ -313,7 +315,7 @@ def test_damaged_backup_is_refused_before_anything_is_written(place: LocalFile, 
     damages += [whole[:place] + bytes([whole[place] ^ 1]) + whole[place + 1 :] for place in range(0, len(whole), 97)]
     for damaged in damages:
         path.write_bytes(damaged)
-        with pytest.raises(CorruptState, match=f"^{path} is not a complete backup of tf-raft: "):
+        with pytest.raises(CorruptState, match=f"^{re.escape(str(path))} is not a complete backup of tf-raft: "):
             restored(place, directory)
         assert not directory.exists()
 
@@ -326,7 +328,9 @@ def test_restore_refuses_a_directory_that_is_not_empty_and_leaves_it_unchanged(
     directory = tmp_path / "m1"
     directory.mkdir()
     (directory / file).write_bytes(b"mine")
-    with pytest.raises(DataError, match=f"m1 is not empty .{file}.: a backup is restored to an empty directory"):
+    with pytest.raises(
+        DataError, match=f"m1 is not empty .{re.escape(str(file))}.: a backup is restored to an empty directory"
+    ):
         restored(place, directory)
     assert contents(directory) == {file: b"mine"}
 
@@ -419,6 +423,7 @@ def test_backup_header_is_read_without_the_data(place: LocalFile) -> None:
     assert (reader.backup, reader.is_complete) == (backup, False)
 
 
+@needs_unix("Windows has no FIFOs")
 def test_restore_refuses_a_pipe_before_reading_it(tmp_path):
     os.mkfifo(tmp_path / "pipe")
     with pytest.raises(SettingError, match=r"must be read twice, but .*pipe can only be read once"):

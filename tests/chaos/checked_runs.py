@@ -4,7 +4,6 @@ import asyncio
 from pathlib import Path
 
 import pytest
-import uvloop
 
 from tests.support.recorder import DEADLINE_S
 from tfraft.testing.chaos.chaos_cluster import wait_until
@@ -12,6 +11,8 @@ from tfraft.testing.chaos.checks import linearizability_errors
 from tfraft.testing.chaos.plan import ChaosPlan, ChaosResult
 from tfraft.testing.chaos.run import Scenario, run_scenario
 from tfraft.testing.chaos.run_recorder import RunRecorder
+
+uvloop = pytest.importorskip("uvloop", reason="needs Linux or macOS: Windows has no uvloop")
 
 SMALL = ("--snapshot-log-entries", "100", "--keep-entries", "20")
 """Causes frequent snapshots, so that a server needs one after each absence."""

@@ -5,7 +5,6 @@ from pathlib import Path
 from random import Random
 
 import pytest
-import uvloop
 
 from tests.chaos.checked_runs import short_and_long
 from tfraft.testing.chaos.checks import linearizability_errors
@@ -13,6 +12,8 @@ from tfraft.testing.chaos.faults import FAULTS, split_by_availability
 from tfraft.testing.chaos.plan import ChaosPlan, disks_for, random_options
 from tfraft.testing.chaos.run import run_chaos
 from tfraft.testing.load.progress import NoProgress
+
+uvloop = pytest.importorskip("uvloop", reason="needs Linux or macOS: Windows has no uvloop")
 
 pytestmark = pytest.mark.process
 

@@ -1,7 +1,6 @@
 """Scenarios that caused data loss in other systems, reproduced with real processes."""
 
 import asyncio
-import resource
 import signal
 from contextlib import suppress
 from pathlib import Path
@@ -20,6 +19,8 @@ from tfraft.testing.chaos.process_faults import kill_and_restart
 from tfraft.testing.chaos.run_recorder import RunRecorder
 from tfraft.testing.load.redis_connection import connect
 from tfraft.testing.load.workload import packed
+
+resource = pytest.importorskip("resource", reason="needs Linux or macOS: Windows has no resource")
 
 pytestmark = pytest.mark.process
 

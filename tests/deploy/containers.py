@@ -22,7 +22,9 @@ from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import eventually
 
 needs_namespaces = pytest.mark.skipif(
-    os.geteuid() != 0 or any(shutil.which(tool) is None for tool in ("ip", "nsenter", "setpriv")),
+    not hasattr(os, "geteuid")
+    or os.geteuid() != 0
+    or any(shutil.which(tool) is None for tool in ("ip", "nsenter", "setpriv")),
     reason="only root has containers, and it needs iproute2 and util-linux for them",
 )
 
@@ -70,7 +72,7 @@ class Container:
 
     @property
     def log(self) -> str:
-        return self._log.read_text()
+        return self._log.read_text("utf-8")
 
     def run(
         self, *command: str, script: str = "", stdout: IO[bytes] | int = subprocess.PIPE

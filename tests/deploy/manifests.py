@@ -18,7 +18,7 @@ class Image:
     """The settings that the Dockerfile gives each container: variables, command and health check."""
 
     def __init__(self) -> None:
-        text = re.sub(r"\\\n\s*", "", (DEPLOY / "Dockerfile").read_text())
+        text = re.sub(r"\\\n\s*", "", (DEPLOY / "Dockerfile").read_text("utf-8"))
         last = text.rpartition("\nFROM ")[2]
         lines = re.findall(r"^([A-Z]+) (.*)$", last, re.MULTILINE)
         said = dict(lines)
@@ -35,7 +35,7 @@ class Compose:
     def __init__(self, directory: Path) -> None:
         self._directory = directory
         self._image = Image()
-        self._services = yaml.safe_load((DEPLOY / "compose.yaml").read_text())["services"]
+        self._services = yaml.safe_load((DEPLOY / "compose.yaml").read_text("utf-8"))["services"]
 
     def service(self, name: str) -> Spec:
         """The container of one service."""
@@ -60,7 +60,7 @@ class Kubernetes:
         self._directory = directory
         self._secrets = secrets
         self._image = Image()
-        self.documents: list[dict[str, Any]] = list(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text()))
+        self.documents: list[dict[str, Any]] = list(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text("utf-8")))
         self.servers: dict[str, str] = self.the("ConfigMap")["data"]
         self._set = self.the("StatefulSet")["spec"]
         (self.container,) = self._set["template"]["spec"]["containers"]
@@ -113,7 +113,7 @@ class Kubernetes:
 
 def restore_documents() -> list[dict[str, Any]]:
     """The claim and the pod of kubernetes-restore.yaml."""
-    return list(yaml.safe_load_all((DEPLOY / "kubernetes-restore.yaml").read_text()))
+    return list(yaml.safe_load_all((DEPLOY / "kubernetes-restore.yaml").read_text("utf-8")))
 
 
 def made(path: Path) -> Path:

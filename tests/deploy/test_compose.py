@@ -23,13 +23,13 @@ urllib.request.urlopen("https://n1:7070/livez", context=trust, timeout=20)
 """One service connects to another by its name."""
 SENTINEL = """
 import pathlib, redis
-password = pathlib.Path("/etc/tf-raft/admin.password").read_text().strip()
+password = pathlib.Path("/etc/tf-raft/admin.password").read_text("utf-8").strip()
 access = {"username": "admin", "password": password, "ssl": True, "ssl_ca_certs": "/etc/tf-raft/ca.crt"}
 sentinel = redis.Sentinel([("n1", 6379)], sentinel_kwargs=access)
 print(sorted([sentinel.discover_master("mymaster"), *sentinel.discover_slaves("mymaster")]))
 """
 COMPOSE = "docker compose -f deploy/compose.yaml"
-SERVICES = yaml.safe_load((DEPLOY / "compose.yaml").read_text())["services"]
+SERVICES = yaml.safe_load((DEPLOY / "compose.yaml").read_text("utf-8"))["services"]
 
 
 @pytest.mark.slow

@@ -4,7 +4,7 @@ import yaml
 
 from tests.deploy.manifests import DEPLOY, restore_documents
 
-*_, STATEFUL_SET = yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text())
+*_, STATEFUL_SET = yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text("utf-8"))
 SPEC = STATEFUL_SET["spec"]
 
 

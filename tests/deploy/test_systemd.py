@@ -11,7 +11,7 @@ import pytest
 from tests.deploy.manifests import DEPLOY
 from tfraft.server.setting_sources import read_settings
 
-UNIT = (DEPLOY / "systemd" / "tf-raft@.service").read_text()
+UNIT = (DEPLOY / "systemd" / "tf-raft@.service").read_text("utf-8")
 EXPOSURE = 15
 """Out of 100, as rated by `systemd-analyze security`; most services have more than 90."""
 

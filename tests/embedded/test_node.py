@@ -3,7 +3,6 @@
 import asyncio
 import gc
 import logging
-import resource
 import signal
 import socket
 import subprocess
@@ -41,6 +40,7 @@ from tfraft import (
     query,
 )
 from tfraft.core.roles import YIELD_TIMEOUTS
+from tfraft.system.connections import descriptor_limit
 
 pytestmark = pytest.mark.slow
 
@@ -99,7 +99,7 @@ def test_data_and_idempotency_keys_survive_a_restart(nodes, tmp_path):
 def test_the_process_keeps_its_signals_collector_limits_and_threads(nodes):
     def process():
         handlers = [signal.getsignal(number) for number in signal.Signals]
-        limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+        limit = descriptor_limit()
         return handlers, gc.get_threshold(), limit, logging.root.handlers[:]
 
     gc.collect()

@@ -1,6 +1,7 @@
 """A node with a damaged disk moves the files away and starts without a vote, or reports why it cannot."""
 
 import asyncio
+import re
 from pathlib import Path
 
 import pytest
@@ -226,7 +227,7 @@ def test_a_damaged_repair_file_is_refused_and_not_changed(directory: Path) -> No
     opened(directory)
     flip(directory / REPAIR_NAME, 30)
     before = {path: path.read_bytes() for path in directory.rglob("*") if path.is_file()}
-    with pytest.raises(CorruptState, match=f"{directory / REPAIR_NAME} is damaged: "):
+    with pytest.raises(CorruptState, match=f"{re.escape(str(directory / REPAIR_NAME))} is damaged: "):
         opened(directory)
     assert {path: path.read_bytes() for path in directory.rglob("*") if path.is_file()} == before
 

@@ -1,6 +1,5 @@
 """Clients cannot use up what the servers need: the places at their port, and the open files of the process."""
 
-import resource
 import socket
 from contextlib import ExitStack, suppress
 
@@ -15,6 +14,8 @@ from tests.support.systems import needs_linux
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.raft_pb2_grpc import RaftNodeStub
 from tfraft.server.addresses import host_of, port_of
+
+resource = pytest.importorskip("resource", reason="needs Linux or macOS: Windows has no resource")
 
 pytestmark = pytest.mark.process
 

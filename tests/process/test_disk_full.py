@@ -2,7 +2,6 @@
 
 import errno
 import os
-import resource
 import shutil
 import signal
 import subprocess
@@ -32,6 +31,8 @@ from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import AnswerStatus, TransferLeadership
 from tfraft.node.status import Event, EventKind
+
+resource = pytest.importorskip("resource", reason="needs Linux or macOS: Windows has no resource")
 
 pytestmark = pytest.mark.process
 

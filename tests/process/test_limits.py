@@ -1,7 +1,6 @@
 """A server at its memory or disk limit refuses only what adds data, and accepts it again once there is room."""
 
 import re
-import resource
 import shutil
 import signal
 import subprocess
@@ -14,6 +13,8 @@ import redis
 from tests.process.test_disk_full import may_mount
 from tests.support.server_processes import CALM, Site, eventually
 from tests.support.systems import needs_linux
+
+resource = pytest.importorskip("resource", reason="needs Linux or macOS: Windows has no resource")
 
 pytestmark = pytest.mark.process
 

@@ -1,7 +1,6 @@
 """`tf-raft serve`: independent servers create a cluster, join it, leave it, and shut down cleanly."""
 
 import json
-import resource
 import shutil
 import signal
 import socket
@@ -18,6 +17,8 @@ from tests.support.server_processes import CALM, Site, eventually
 from tests.support.systems import needs_linux
 from tfraft.clusters.local.ports import HOST
 from tfraft.server.server_directory import SERVER_FILE, decode
+
+resource = pytest.importorskip("resource", reason="needs Linux or macOS: Windows has no resource")
 
 pytestmark = pytest.mark.process
 

@@ -47,8 +47,8 @@ def environment(name: str) -> Path:
     """An environment with the packages in the requirements file of this name."""
     folder, requirements = FOLDER / name, HERE / f"{name}.txt"
     stamp = folder / "requirements.txt"
-    packages = requirements.read_text() + "".join(f"# {package}\n" for package in NODE_PACKAGES)
-    if not stamp.exists() or stamp.read_text() != packages:
+    packages = requirements.read_text("utf-8") + "".join(f"# {package}\n" for package in NODE_PACKAGES)
+    if not stamp.exists() or stamp.read_text("utf-8") != packages:
         print(f"Installing the programs in {folder} ...", file=sys.stderr)
         venv.create(folder, clear=True, with_pip=True)
         pip = (folder / "bin" / "python", "-m", "pip", "install", "--quiet", "--disable-pip-version-check")
@@ -81,7 +81,7 @@ def write_table(page: str, lines: list[str], mark: str = "make programs") -> Non
     """Replace the table after a comment with `mark` in a page of the documentation."""
     path = ROOT / "docs" / page
     table = re.compile(rf"(?<=<!-- {mark} -->\n).*?(?=<!-- end -->)", re.DOTALL)
-    path.write_text(table.sub(lambda found: "\n".join(["", *lines, "", ""]), path.read_text(), count=1))
+    path.write_text(table.sub(lambda found: "\n".join(["", *lines, "", ""]), path.read_text("utf-8"), count=1))
 
 
 async def check_queues(chosen: set[str]) -> bool:

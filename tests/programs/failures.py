@@ -170,7 +170,9 @@ async def disk_limit(cluster: ChaosCluster) -> AsyncIterator[None]:
         with path.open("wb") as file:
             os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(path).free - FREE_DISK_MIB * MIB)
     await asyncio.sleep(AT_THE_LIMIT_S)
-    assert "writes are now refused: the disk" in cluster.servers[leader].log.read_text(), "the limit was not reached"
+    assert "writes are now refused: the disk" in cluster.servers[leader].log.read_text("utf-8"), (
+        "the limit was not reached"
+    )
     for path in files:
         path.unlink()
     await wait_for_writes(cluster, leader)

@@ -20,7 +20,7 @@ from tfraft.errors import Unavailable
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster, wait_until
 
 STEP_S = 90.0
-USER = "nobody" if os.getuid() == 0 else None
+USER = "nobody" if hasattr(os, "getuid") and os.getuid() == 0 else None
 """PostgreSQL does not run as root."""
 
 
@@ -96,7 +96,7 @@ class Member:
             self._process.kill()
             self._process.wait()
         with suppress(FileNotFoundError, ProcessLookupError):
-            os.kill(int((self._folder / "data" / "postmaster.pid").read_text().split()[0]), signal.SIGQUIT)
+            os.kill(int((self._folder / "data" / "postmaster.pid").read_text("utf-8").split()[0]), signal.SIGQUIT)
 
     def has_role(self, role: str) -> bool:
         """Whether the health check of this name succeeds."""

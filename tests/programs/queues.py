@@ -113,10 +113,10 @@ def kill_children(pid: int) -> None:
     """RQ runs each job in a process group of its own, which would retry for ever once the cluster is gone."""
     with suppress(OSError):
         os.kill(pid, signal.SIGSTOP)
-        for child in Path(f"/proc/{pid}/task/{pid}/children").read_text().split():
+        for child in Path(f"/proc/{pid}/task/{pid}/children").read_text("utf-8").split():
             os.kill(int(child), signal.SIGKILL)
 
 
 def numbers_in(path: Path) -> list[int]:
     """The numbers in the complete lines of a file that is being written."""
-    return [int(line) for line in path.read_text().split("\n")[:-1]]
+    return [int(line) for line in path.read_text("utf-8").split("\n")[:-1]]

@@ -11,6 +11,7 @@ from unittest.mock import patch
 from tests.support.loops import SteadyLoop
 from tests.support.recorder import eventually, run
 from tests.support.steady_uvloop import SteadyUvloop
+from tests.support.systems import IS_WINDOWS
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, ClientRequest, PubSub, RegisterClient
 from tfraft.node.service.freeing import LazyFreeing
@@ -238,7 +239,7 @@ def on_both_loops(test: Callable[P, Coroutine[Any, Any, None]]) -> Callable[P, N
 
     @wraps(test)
     def runs(*args: P.args, **kwargs: P.kwargs) -> None:
-        for new_loop in (SteadyLoop, SteadyUvloop):
+        for new_loop in [SteadyLoop] if IS_WINDOWS else [SteadyLoop, SteadyUvloop]:
             run(test(*args, **kwargs), new_loop)
 
     return runs

@@ -10,6 +10,7 @@ import pytest
 
 from tests.support.certificates import DAYS, HERE, authority, of_client, of_server, write
 from tests.support.recorder import run
+from tests.support.systems import needs_unix
 from tfraft.errors import SettingError
 from tfraft.security.authority import Authority, KeyPair
 from tfraft.security.tls import Tls
@@ -32,6 +33,11 @@ def test_error_for_an_unusable_certificate_names_the_file(tmp_path: Path) -> Non
         Tls(ca, certificate, tmp_path / "n2.key")
     with pytest.raises(SettingError, match=r"n1\.key does not contain a certificate"):
         Tls(key, certificate, key)
+
+
+@needs_unix("Windows has no modes of files")
+def test_key_that_others_can_read_is_refused(tmp_path):
+    ca, certificate, key = files(tmp_path)
     key.chmod(0o644)
     with pytest.raises(SettingError, match="contains a secret, but other users than its owner can access it"):
         Tls(ca, certificate, key)

@@ -9,6 +9,7 @@ import pytest
 
 from tests.support.people import ROLES, cheap, password_of, users, users_file
 from tests.support.recorder import DEADLINE_S, eventually, run
+from tests.support.systems import needs_unix
 from tfraft.errors import SettingError
 from tfraft.security import users as users_module
 from tfraft.security.passwords import hash_password, matches
@@ -56,6 +57,7 @@ def test_error_for_an_invalid_users_file_does_not_contain_secrets(text: str, sai
 
 
 @pytest.mark.parametrize("mode", [0o644, 0o640, 0o602])
+@needs_unix("Windows has no modes of files")
 def test_users_file_that_others_can_access_is_refused(mode: int, tmp_path: Path) -> None:
     path = users_file(tmp_path / "users.toml")
     path.chmod(mode)

@@ -5,6 +5,7 @@ import os
 import pytest
 
 from tests.clusters.stored import FOUNDING, LOG, stored
+from tests.support.systems import needs_unix
 from tfraft.backup.recover import Recovery
 from tfraft.core.base import Base
 from tfraft.core.effects import Save
@@ -12,7 +13,7 @@ from tfraft.server.certificate_files import CertificateFiles
 from tfraft.server.server_directory import ServerDirectory
 from tfraft.server.user_file import edit_users
 
-as_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root gives files away")
+as_root = pytest.mark.skipif(not hasattr(os, "geteuid") or os.geteuid() != 0, reason="only root gives files away")
 SERVER = 61_234
 """The user id of the server; the user needs no name."""
 
@@ -86,6 +87,7 @@ def test_file_with_a_hard_link_elsewhere_keeps_its_owner(tmp_path, server_direct
     assert secret.stat().st_uid == 0
 
 
+@needs_unix("on Windows, symbolic links need a privilege")
 def test_users_file_is_written_through_a_symbolic_link(tmp_path):
     real, link = tmp_path / "real.toml", tmp_path / "users.toml"
     link.symlink_to(real)
@@ -95,6 +97,7 @@ def test_users_file_is_written_through_a_symbolic_link(tmp_path):
     assert real.exists()
 
 
+@needs_unix("on Windows, symbolic links need a privilege")
 def test_certificates_are_written_through_symbolic_links(tmp_path):
     (tmp_path / "elsewhere").mkdir()
     directory = tmp_path / "certs"

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.systems import IS_WINDOWS
 from tfraft.errors import CorruptState, DataError, DataLocked, ForeignData, TfRaftError
 from tfraft.server import serve
 from tfraft.server.node_storage import StateKind, state_file
@@ -39,7 +40,7 @@ def file_of(path: Path) -> ServerFile | None:
 
 def test_new_data_directory_is_created_without_a_server_file(tmp_path: Path) -> None:
     assert file_of(tmp_path / "a" / "b") is None
-    assert (tmp_path / "a" / "b").stat().st_mode & 0o777 == 0o700
+    assert IS_WINDOWS or (tmp_path / "a" / "b").stat().st_mode & 0o777 == 0o700
     assert file_of(tmp_path / "a" / "b") is None
 
 

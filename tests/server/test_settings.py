@@ -1,5 +1,6 @@
 """The settings of `tf-raft serve`: their sources, the precedence of these, and the errors for invalid values."""
 
+import re
 from dataclasses import fields
 from pathlib import Path
 
@@ -286,8 +287,8 @@ def test_valid_ids_are_accepted(name: str) -> None:
 
 
 def test_unreadable_settings_file_is_named(tmp_path: Path) -> None:
-    for path, why in ((tmp_path / "none", "No such file"), (tmp_path, "Is a directory")):
-        with pytest.raises(SettingError, match=f"{path} cannot be read: {why}"):
+    for path, why in ((tmp_path / "none", "No such file"), (tmp_path, "(Is a directory|Permission denied)")):
+        with pytest.raises(SettingError, match=f"{re.escape(str(path))} cannot be read: {why}"):
             read_settings(NEEDED, {}, config=str(path))
 
 

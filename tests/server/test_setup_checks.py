@@ -16,6 +16,7 @@ from tests.support.certificates import DAYS, HERE, authority, long_ago, of_clien
 from tests.support.project import ROOT
 from tests.support.recorder import DEADLINE_S, run
 from tests.support.servers import server
+from tests.support.systems import needs_unix
 from tfraft.adapters.network.access import trust_watch
 from tfraft.adapters.network.sockets import listen
 from tfraft.adapters.state.worker import BoundedCall
@@ -146,12 +147,14 @@ def test_single_server_needs_no_certificate_for_its_id(tmp_path):
 
 
 @pytest.mark.parametrize("file", ["n1.key", "users.toml"])
+@needs_unix("Windows has no modes of files")
 def test_wrong_mode_of_a_loaded_file_is_reported(file, tmp_path):
     machine = Machine(tmp_path)
     (tmp_path / file).chmod(0o644)
     assert machine.kinds() == ["restart-fails"]
 
 
+@needs_unix("Windows has no modes of files")
 def test_users_are_loaded_once_their_mode_is_corrected(tmp_path):
     machine = Machine(tmp_path)
     people.users_file(machine.users, {"ada": Rank.ADMIN}).chmod(0o644)

@@ -1,7 +1,6 @@
 """Shutdown: the causes that end a process with a node."""
 
 import asyncio
-import os
 import signal
 import subprocess
 import sys
@@ -10,6 +9,7 @@ import pytest
 
 from tests.support.cluster_lab import run
 from tests.support.recorder import DEADLINE_S
+from tests.support.systems import needs_unix
 from tfraft.errors import StorageFailed
 from tfraft.server.shutdown import Shutdown
 
@@ -18,7 +18,7 @@ from tfraft.server.shutdown import Shutdown
 def test_signal_causes_a_clean_shutdown(number: signal.Signals) -> None:
     async def main() -> None:
         shutdown = Shutdown()
-        os.kill(os.getpid(), number)
+        signal.raise_signal(number)
         await shutdown.wait()
 
     run(main())
@@ -81,6 +81,7 @@ def test_startup_work_is_cancelled_by_a_shutdown() -> None:
 
 
 @pytest.mark.process
+@needs_unix("a process sends signals to itself")
 def test_second_ctrl_c_ends_the_process_immediately() -> None:
     program = (
         "import asyncio, os, signal\n"

@@ -1,8 +1,10 @@
 """A cluster runs on uvloop: nodes use only what asyncio guarantees for every event loop."""
 
-import uvloop
+import pytest
 
 from tfraft import MemoryCluster
+
+uvloop = pytest.importorskip("uvloop", reason="needs Linux or macOS: Windows has no uvloop")
 
 
 def test_cluster_on_uvloop_survives_a_leader_crash() -> None:

@@ -45,7 +45,7 @@ def test_a_declaration_needs_a_version():
 
 def test_released_cluster_versions_have_exactly_the_commands_of_their_releases():
     """Fails if a new command has the `since` of an old one. Each paragraph of the file has those of one version."""
-    paragraphs = Path(__file__).with_name("released_commands.txt").read_text().split("\n\n")
+    paragraphs = Path(__file__).with_name("released_commands.txt").read_text("utf-8").split("\n\n")
     released = {name: version for version, text in enumerate(paragraphs, start=1) for name in text.split()[2:]}
     declared = {command.name.replace(" ", "|"): command.since for command in ALL_COMMANDS.values()}
     assert {name: since for name, since in declared.items() if since <= len(paragraphs)} == released

@@ -1,13 +1,17 @@
-"""The counterpart of `SteadyLoop` for uvloop. It has its own file, because Windows lacks uvloop."""
+"""The counterpart of `SteadyLoop` for uvloop."""
 
 import asyncio
 
-import uvloop
+from tests.support.loops import STEP_S, SteadyLoop
+from tests.support.systems import IS_WINDOWS
 
-from tests.support.loops import STEP_S
+if IS_WINDOWS:
+    from asyncio import SelectorEventLoop as Loop
+else:
+    from uvloop import Loop
 
 
-class SteadyUvloop(uvloop.Loop):
+class _SteadyUvloop(Loop):
     """uvloop has no selector to replace. Its clock advances by at most two steps between two readings."""
 
     def __init__(self):
@@ -34,3 +38,7 @@ class SteadyUvloop(uvloop.Loop):
 
     def _timer_handle_cancelled(self, timer):
         pass
+
+
+SteadyUvloop = SteadyLoop if IS_WINDOWS else _SteadyUvloop
+"""Windows has no uvloop: nodes run on a selector loop there."""

@@ -9,7 +9,7 @@ HERE = Path(__file__).parent
 
 def listed_names():
     """The names in `public_names.txt`."""
-    lines = (HERE / "public_names.txt").read_text().splitlines()
+    lines = (HERE / "public_names.txt").read_text("utf-8").splitlines()
     return {line.strip() for line in lines if line.strip() and not line.startswith("#")}
 
 
@@ -18,6 +18,6 @@ def public_names():
     """All public names with their module, such as `tfraft.Client.get`."""
     names = listed_names()
     for file in HERE.glob("*.interface.json"):
-        for module, members in json.loads(file.read_text())["python"].items():
+        for module, members in json.loads(file.read_text("utf-8"))["python"].items():
             names.update(f"{module}.{member}" for member in members)
     return frozenset(names)

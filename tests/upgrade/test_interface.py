@@ -11,7 +11,7 @@ from tests.upgrade.public_names import listed_names, public_names
 from tests.upgrade.releases import HERE, RELEASES
 from tfraft import __version__
 
-INTERFACES = {release: json.loads((HERE / f"{release}.interface.json").read_text()) for release in RELEASES}
+INTERFACES = {release: json.loads((HERE / f"{release}.interface.json").read_text("utf-8")) for release in RELEASES}
 RELEASED = [pytest.param(recorded, id=str(release)) for release, recorded in INTERFACES.items()]
 MADE_BY_US = {"tfraft.Client", "tfraft.client.transaction.BlockingTransaction.on"}
 """Created by `connect` and by methods of a client; their arguments come from undocumented modules."""

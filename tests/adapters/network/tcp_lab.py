@@ -10,6 +10,7 @@ import pytest
 from tests.support import recorder
 from tests.support.recorder import DEADLINE_S, Recorder
 from tests.support.steady_uvloop import SteadyUvloop
+from tests.support.systems import needs_unix
 from tfraft.adapters.network.tcp.frames import GREETING, Frame, FrameKind, FrameReader, frame, write_hello
 from tfraft.adapters.network.tcp.server import TcpServer
 from tfraft.adapters.network.wire.identity import Claim
@@ -25,7 +26,8 @@ OK = Answer(AnswerStatus.OK, b"answer")
 MIB = 1024 * 1024
 WELCOME = frame(FrameKind.WELCOME)
 
-on_each_loop = pytest.mark.parametrize("loop_factory", [None, SteadyUvloop], ids=["asyncio", "uvloop"])
+_ON_UVLOOP = pytest.param(SteadyUvloop, marks=needs_unix("Windows has no uvloop"))
+on_each_loop = pytest.mark.parametrize("loop_factory", [None, _ON_UVLOOP], ids=["asyncio", "uvloop"])
 
 
 def run(story: Coroutine[Any, Any, None], loop_factory: LoopFactory | None) -> None:

@@ -11,6 +11,7 @@ from grpc import StatusCode
 
 from tests.adapters.network.admin_lab import Node, administered, event, running, status
 from tests.support.recorder import Recorder, eventually, run, vote
+from tests.support.systems import not_under_wine
 from tfraft import __version__
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import admin as admin_module
@@ -85,6 +86,7 @@ def test_log_entries_are_received_in_several_pages(monkeypatch: pytest.MonkeyPat
     run(story())
 
 
+@not_under_wine("gRPC aborts when a socket takes only part of a large message")
 def test_pages_can_contain_entries_of_8_mib() -> None:
     async def story() -> None:
         admin, node = AdminServer(Links()), Node(entries=3, data=bytes(8 * 1024 * 1024))

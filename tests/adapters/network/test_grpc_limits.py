@@ -7,6 +7,7 @@ from grpc import StatusCode
 
 from tests.adapters.network.grpc_lab import OK, raw_client, serving, status_of
 from tests.support.recorder import Recorder, eventually, run, vote
+from tests.support.systems import not_under_wine
 from tfraft.adapters.network import outbox
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import peer as peer_module
@@ -30,6 +31,7 @@ from tfraft.core.requests import (
 
 
 @pytest.mark.ci
+@not_under_wine("gRPC aborts when a socket takes only part of a large message")
 def test_request_above_the_size_limit_is_refused_and_not_sent() -> None:
     async def story() -> None:
         handler = Recorder(answer=lambda _: OK)
@@ -89,6 +91,7 @@ def test_name_that_is_not_unicode_is_refused_and_not_sent() -> None:
     run(story())
 
 
+@not_under_wine("gRPC aborts when a socket takes only part of a large message")
 def test_server_refuses_a_message_above_the_size_limit() -> None:
     async def story() -> None:
         handler = Recorder(answer=lambda _: OK)

@@ -30,7 +30,7 @@ from tests.adapters.network.tcp_lab import (
     serving,
 )
 from tests.support.recorder import DEADLINE_S, Recorder, eventually, vote
-from tests.support.systems import needs_linux
+from tests.support.systems import needs_linux, needs_unix
 from tfraft.adapters.network import sockets
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp import link, requester
@@ -144,6 +144,7 @@ def test_data_that_wait_for_a_server_that_does_not_read_have_no_time_limit(monke
 
 @needs_linux("TCP_USER_TIMEOUT")
 @on_each_loop
+@needs_unix("it finds sockets among the descriptors")
 def test_both_ends_of_a_connection_use_keepalive_and_a_user_timeout(
     loop_factory: LoopFactory | None,
 ) -> None:
@@ -344,6 +345,7 @@ def test_invalid_address_is_unreachable_and_does_no_harm(loop_factory: LoopFacto
 @on_each_loop
 @pytest.mark.parametrize("said", [b"", GREETING[:3], hello(), b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"], ids=repr)
 @pytest.mark.parametrize("turns", range(6))
+@needs_unix("it finds sockets among the descriptors")
 def test_server_stops_cleanly_during_an_incoming_connection(
     loop_factory: LoopFactory | None, turns: int, said: bytes
 ) -> None:

@@ -10,6 +10,7 @@ import pytest
 from tests.adapters.network.grpc_lab import raw_client
 from tests.adapters.network.tcp_lab import MIB, OK, LoopFactory, on_each_loop, raw_connection, run, serving
 from tests.support.recorder import DEADLINE_S, Recorder, eventually
+from tests.support.systems import not_under_wine
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc.relay import RelayEnd
 from tfraft.adapters.network.grpc.server import connect as connect_grpc
@@ -177,6 +178,7 @@ def test_unconnected_splice_ends_ignore_all_events() -> None:
 
 
 @on_each_loop
+@not_under_wine("gRPC aborts when a socket takes only part of a large message")
 def test_pending_grpc_call_ends_without_leftover_tasks_when_the_server_stops(loop_factory: LoopFactory | None) -> None:
     async def story() -> None:
         handler = Recorder()

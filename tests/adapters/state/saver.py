@@ -8,7 +8,6 @@ files.
 """
 
 import asyncio
-import resource
 import sys
 
 from tfraft.adapters.state.json import LocalStateManager
@@ -33,12 +32,17 @@ async def main(directory: str) -> None:
     manager.close()
 
 
-def let_files_grow_to(size: int) -> None:
-    resource.setrlimit(resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
+def let_files_grow_to(size: int | None) -> None:
+    import resource
+
+    resource.setrlimit(
+        resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY if size is None else size, resource.RLIM_INFINITY)
+    )
 
 
 if __name__ == "__main__":
     if len(sys.argv) > 2:
         let_files_grow_to(int(sys.argv[2]))
     asyncio.run(main(sys.argv[1]))
-    let_files_grow_to(resource.RLIM_INFINITY)
+    if len(sys.argv) > 2:
+        let_files_grow_to(None)

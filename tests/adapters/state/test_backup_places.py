@@ -4,6 +4,7 @@ import errno
 import gc
 import io
 import os
+import re
 import sys
 from pathlib import Path
 from typing import Any, ClassVar
@@ -14,6 +15,7 @@ from fsspec import AbstractFileSystem, register_implementation
 from fsspec.spec import AbstractBufferedFile
 
 from tests.adapters.state.disks import FailingFiles
+from tests.support.systems import needs_unix
 from tfraft.adapters.state.backup_places import BackupPlace, LocalFile, UrlPlace, place_of
 from tfraft.errors import DataError, SettingError, StorageFailed
 
@@ -77,10 +79,11 @@ def test_abort_after_a_commit_does_nothing(place: BackupPlace) -> None:
 
 def test_aborted_first_backup_leaves_no_file(place: BackupPlace) -> None:
     place.create().abort()
-    with pytest.raises(DataError, match=f"^{place.name} cannot be read: "):
+    with pytest.raises(DataError, match=f"^{re.escape(place.name)} cannot be read: "):
         read(place)
 
 
+@needs_unix("Windows has no modes of files")
 def test_backup_file_is_private_to_its_owner_and_leaves_no_other_file(tmp_path: Path) -> None:
     """PROOF §3: it contains all data of the cluster, whatever the umask."""
     write(LocalFile(tmp_path / "monday"), b"x")
@@ -160,6 +163,7 @@ def test_any_exception_of_an_fsspec_file_system_becomes_a_tf_raft_error(monkeypa
 # --- Devices, pipes and links ---
 
 
+@needs_unix("Windows has no FIFOs")
 def test_backup_is_written_into_a_pipe(tmp_path):
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
@@ -172,6 +176,7 @@ def test_backup_is_written_into_a_pipe(tmp_path):
     assert pipe.is_fifo()
 
 
+@needs_unix("Windows has no FIFOs")
 def test_backup_into_a_pipe_without_a_reader_fails_after_a_timeout(tmp_path, monkeypatch):
     monkeypatch.setattr("tfraft.adapters.state.backup_places.READER_PATIENCE_S", 0.0)
     os.mkfifo(tmp_path / "pipe")
@@ -188,6 +193,7 @@ def test_backup_to_redirected_standard_output_is_appended(tmp_path):
     assert (tmp_path / "output").read_bytes() == b"first backup last"
 
 
+@needs_unix("on Windows, symbolic links need a privilege")
 def test_backup_is_written_through_a_symbolic_link(tmp_path):
     (tmp_path / "disk").mkdir()
     (tmp_path / "latest").symlink_to(tmp_path / "disk" / "monday")

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.state_runs import SMALL, STORED, contents, entry, loaded, saves
+from tests.support.systems import needs_unix
 from tfraft.adapters.state.json import LocalStateManager
 from tfraft.adapters.state.json_format import Codec
 from tfraft.core.base import Base
@@ -43,7 +44,7 @@ def test_json_file_has_one_line_for_each_entry(tmp_path: Path) -> None:
         entry(b"two\nlines", term=2),
     )
     saves(LocalStateManager("n1", tmp_path, cluster_id="c1", codec=COMMANDS), Save(2, "n2", 1, entries))
-    text = (tmp_path / "n1.json").read_text()
+    text = (tmp_path / "n1.json").read_text("utf-8")
     assert text.splitlines() == [
         "{",
         '"format": 2,',
@@ -93,7 +94,7 @@ def test_json_file_with_readable_commands_requires_its_codec(tmp_path: Path) -> 
 
 
 def test_edited_json_file_is_refused_with_the_checksum_that_would_match(path: Path) -> None:
-    text = path.read_text().replace('"hello"', '"HELLO"')
+    text = path.read_text("utf-8").replace('"hello"', '"HELLO"')
     path.write_text(text)
     with pytest.raises(CorruptState, match=r"n1\.json is damaged: the checksum at line 12, column 1") as refusal:
         loaded(LocalStateManager("n1", path.parent))
@@ -105,6 +106,7 @@ def test_edited_json_file_is_refused_with_the_checksum_that_would_match(path: Pa
     )
 
 
+@needs_unix("Windows has no modes of files")
 def test_directories_and_files_are_private_to_their_owner(tmp_path: Path) -> None:
     directory = tmp_path / "new" / "deeper"
     saves(LocalStateManager("n1", directory), SMALL)
@@ -122,7 +124,9 @@ def test_server_id_that_is_not_a_valid_file_name_is_refused(tmp_path: Path, serv
         LocalStateManager(server_id, tmp_path)
 
 
-@pytest.mark.parametrize("server_id", ["n1", "NODE", "NODE0:55000", "a.b_c-d", "x" * 63])
+@pytest.mark.parametrize(
+    "server_id", ["n1", "NODE", pytest.param("NODE0:55000", marks=needs_unix("a colon")), "a.b_c-d", "x" * 63]
+)
 def test_valid_server_id_is_the_name_of_the_file(tmp_path: Path, server_id: str) -> None:
     assert loaded(LocalStateManager(server_id, tmp_path)) is None
     assert (tmp_path / f"{server_id}.json").exists()
@@ -214,7 +218,7 @@ def with_checksum(text: str) -> bytes:
 def test_error_for_a_wrong_field_with_a_matching_checksum_names_the_field(
     path: Path, old: str, new: str, place: str
 ) -> None:
-    text = path.read_text()
+    text = path.read_text("utf-8")
     assert old in text
     path.write_bytes(with_checksum(text.replace(old, new)))
     with pytest.raises(CorruptState, match=place) as refusal:
@@ -236,7 +240,7 @@ def test_command_that_the_codec_cannot_encode_is_damage(tmp_path: Path) -> None:
     data = store_codec.encode([b"SET", b"a", b"1"])
     saves(LocalStateManager("n1", tmp_path, codec=COMMANDS), Save(1, None, 1, Entries.of(entry(data))))
     path = tmp_path / "n1.json"
-    path.write_bytes(with_checksum(path.read_text().replace('["SET","a","1"]', "[7]")))
+    path.write_bytes(with_checksum(path.read_text("utf-8").replace('["SET","a","1"]', "[7]")))
     with pytest.raises(CorruptState, match="entry 1 of the log is wrong: its json is not valid for the codec"):
         loaded(LocalStateManager("n1", tmp_path, codec=COMMANDS))
 
@@ -244,7 +248,7 @@ def test_command_that_the_codec_cannot_encode_is_damage(tmp_path: Path) -> None:
 def test_decreasing_terms_are_damage(tmp_path: Path) -> None:
     saves(LocalStateManager("n1", tmp_path), Save(3, None, 1, Entries.of(entry(b"a"), entry(b"b", term=2))))
     path = tmp_path / "n1.json"
-    path.write_bytes(with_checksum(path.read_text().replace('"index": 1, "term": 1', '"index": 1, "term": 3')))
+    path.write_bytes(with_checksum(path.read_text("utf-8").replace('"index": 1, "term": 1', '"index": 1, "term": 3')))
     with pytest.raises(CorruptState, match=r"entry 2 .* its term is 2, after 3"):
         loaded(LocalStateManager("n1", tmp_path))
 
@@ -291,7 +295,7 @@ def test_manager_without_a_cluster_id_accepts_any_file_and_keeps_its_cluster_id(
 
 
 def test_json_file_of_a_newer_format_is_refused(path: Path) -> None:
-    path.write_text(path.read_text().replace('"format": 2', '"format": 4'))
+    path.write_text(path.read_text("utf-8").replace('"format": 2', '"format": 4'))
     before = contents(path.parent)
     with pytest.raises(ForeignData, match=r"n1\.json has format 4 of a newer tf-raft; this version reads format 3"):
         loaded(LocalStateManager("n1", path.parent))
@@ -316,23 +320,23 @@ def test_manager_that_refused_its_file_has_released_the_lock(path: Path) -> None
 
 
 def test_json_file_of_format_1_is_read_and_rewritten_in_the_current_format(path: Path) -> None:
-    text = path.read_text().replace('"format": 2', '"format": 1')
+    text = path.read_text("utf-8").replace('"format": 2', '"format": 1')
     base = '"base": {"index":0,"term":0,"configuration":{"voters":{"n1":":1"}},"configuration_index":0}'
     assert base in text
     path.write_bytes(with_checksum(text.replace(base, '"configuration": {"voters":{"n1":":1"}}')))
     assert loaded(LocalStateManager("n1", path.parent)) == STORED
-    assert path.read_text().startswith('{\n"format": 2,\n')
+    assert path.read_text("utf-8").startswith('{\n"format": 2,\n')
 
 
 def test_json_file_of_a_compacted_log_starts_after_its_base(path: Path) -> None:
     save = Save(2, "n2", 5, Entries.of(entry(b"fifth", term=2)), Base(4, 2, STORED.base.configuration, 3))
     saves(LocalStateManager("n1", path.parent), save)
-    lines = path.read_text().splitlines()
+    lines = path.read_text("utf-8").splitlines()
     assert lines[6:9] == [
         '"base": {"index":4,"term":2,"configuration":{"voters":{"n1":":1"}},"configuration_index":3},',
         '"log": [',
         '{"index": 5, "term": 2, "kind": "command", "text": "fifth"}',
     ]
-    path.write_bytes(with_checksum(path.read_text().replace('"index": 5', '"index": 4')))
+    path.write_bytes(with_checksum(path.read_text("utf-8").replace('"index": 5', '"index": 4')))
     with pytest.raises(CorruptState, match="entry 5 of the log is wrong: its index is 4"):
         loaded(LocalStateManager("n1", path.parent))

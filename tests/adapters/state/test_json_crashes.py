@@ -14,7 +14,7 @@ from tests.adapters.state.bad_disks import (
 )
 from tests.adapters.state.disks import FailingFiles, FullFiles, RecordingFiles, SlowFiles, VirtualFiles
 from tests.support.state_runs import SMALL, STORED, acknowledged, contents, entry, loaded, saves
-from tests.support.systems import needs_linux
+from tests.support.systems import needs_linux, needs_unix
 from tfraft.adapters.state.json import LocalStateManager
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries
@@ -123,7 +123,7 @@ def test_disk_error_is_reported_and_no_operation_is_retried(tmp_path: Path, oper
     files = FailingFiles()
     errors = saves_around_a_failure(LocalStateManager("n1", tmp_path, files=files), files, SMALL, operation)
     assert all(isinstance(error, StorageFailed) for error in errors)
-    assert {str(error) for error in errors} == {f"{tmp_path}/n1.json could not be saved: Input/output error"}
+    assert {str(error) for error in errors} == {f"{tmp_path / 'n1.json'} could not be saved: Input/output error"}
     assert files.failures == 1
     assert loaded(LocalStateManager("n1", tmp_path)) in (STORED, Saved(2, None, STORED.base, STORED.entries))
 
@@ -141,7 +141,7 @@ def test_full_disk_is_reported_and_the_old_state_is_kept(tmp_path: Path) -> None
         manager.close()
         return error
 
-    assert str(asyncio.run(run())) == f"{tmp_path}/n1.json could not be saved: No space left on device"
+    assert str(asyncio.run(run())) == f"{tmp_path / 'n1.json'} could not be saved: No space left on device"
     assert loaded(LocalStateManager("n1", tmp_path)) == STORED
 
 
@@ -160,11 +160,12 @@ def test_full_disk_is_detected_when_the_state_is_loaded(tmp_path: Path) -> None:
 def test_invalid_save_is_reported_as_an_error(tmp_path: Path) -> None:
     errors = saves(LocalStateManager("n1", tmp_path), Save(1, None, 5, Entries.of(entry(b"x"))))
     assert [str(error) for error in errors] == [
-        f"{tmp_path}/n1.json could not be saved: AssertionError: a gap in the log: the last index is 0, the "
+        f"{tmp_path / 'n1.json'} could not be saved: AssertionError: a gap in the log: the last index is 0, the "
         "next entry is 5"
     ]
 
 
+@needs_unix("Windows reports a directory as Permission denied")
 def test_directory_at_the_path_of_the_state_file_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "n1.json").mkdir()
     with pytest.raises(DataError, match=r"n1\.json cannot be read: Is a directory"):

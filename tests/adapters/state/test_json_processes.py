@@ -10,6 +10,7 @@ from random import Random
 
 import pytest
 
+from tests.support.systems import needs_unix
 from tfraft.adapters.state.json import LocalStateManager
 from tfraft.core.entry import Entries, Entry, EntryKind
 
@@ -67,6 +68,7 @@ def test_kill_9_at_any_moment_loses_no_acknowledged_save(tmp_path: Path) -> None
         assert_state_is_complete(directory, done)
 
 
+@needs_unix("it uses the module `resource`")
 def test_file_size_limit_is_reported_and_the_old_state_is_kept(tmp_path: Path) -> None:
     """The kernel accepts a part of the write, then refuses the rest."""
     with saver(*SAVER, str(tmp_path), "2000") as process:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.systems import needs_unix
 from tfraft.adapters.state.lock import LOCK_NAME, DirectoryLock
 from tfraft.errors import DataError, DataLocked
 
@@ -48,6 +49,7 @@ def test_locks_with_different_names_are_independent(tmp_path: Path) -> None:
         lock.release()
 
 
+@needs_unix("Windows has no modes of files")
 def test_lock_file_is_private_to_its_owner_and_contains_the_process_id(tmp_path: Path) -> None:
     lock = DirectoryLock(tmp_path)
     assert stat.S_IMODE((tmp_path / LOCK_NAME).stat().st_mode) == 0o600
@@ -105,6 +107,7 @@ def test_child_process_does_not_inherit_the_lock(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("planted", ["directory", "symbolic link"])
+@needs_unix("on Windows, symbolic links need a privilege")
 def test_directory_or_link_at_the_path_of_the_lock_file_is_an_error(tmp_path: Path, planted: str) -> None:
     if planted == "directory":
         (tmp_path / LOCK_NAME).mkdir()

@@ -160,7 +160,7 @@ def test_disk_error_ends_the_snapshot_writer_and_keeps_the_latest_snapshot(
         assert isinstance(failure, StorageFailed)
         is_renamed = operation in ("rename", "sync_directory")
         assert isinstance(failure, SnapshotNotWritten) is (error == errno.ENOSPC or not is_renamed)
-        assert str(failure) == f"{tmp_path}/0000000000000008.snapshot could not be saved: {os.strerror(error)}"
+        assert str(failure) == f"{tmp_path / '0000000000000008.snapshot'} could not be saved: {os.strerror(error)}"
         assert first in (None, failure)
         files.broken = ""
         assert await finish(writer) is failure

@@ -9,6 +9,7 @@ import pytest
 
 from tests.adapters.state.disks import FailingFiles
 from tests.adapters.state.snapshot_runs import NAME, base_at, found, make, names_in, snapshot_of, write
+from tests.support.systems import IS_WINDOWS, needs_unix
 from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.state.base_json import encode_base
 from tfraft.adapters.state.snapshots import FileSnapshotStore
@@ -25,6 +26,7 @@ def test_snapshot_file_has_the_documented_encoding(tmp_path: Path) -> None:
     assert (tmp_path / NAME).read_bytes() == b"".join(parts)
 
 
+@needs_unix("Windows has no modes of files")
 def test_snapshot_files_and_directories_are_private_to_their_owner(tmp_path: Path) -> None:
     make(tmp_path / "new")
     modes = [stat.S_IMODE(path.stat().st_mode) for path in (tmp_path / "new", tmp_path / "new" / NAME)]
@@ -53,7 +55,7 @@ def test_snapshot_can_be_replaced_while_it_is_being_read(tmp_path, index):
 
 def test_servers_in_one_directory_use_separate_snapshot_files(tmp_path: Path) -> None:
     """For example servers whose states are JSON files in the same directory."""
-    servers = ["n1", "n1.0000000000000007", "NODE0:55000", "0000000000000007"]
+    servers = ["n1", "n1.0000000000000007", "NODE0" if IS_WINDOWS else "NODE0:55000", "0000000000000007"]
     (tmp_path / "n1.json").write_text("mine")
     for number, server in enumerate(servers):
         make(tmp_path, 7 + number, server.encode(), server)

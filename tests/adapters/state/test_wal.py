@@ -10,6 +10,8 @@ import pytest
 from tests.adapters.state.wal_disks import MARK
 from tests.adapters.state.wal_runs import SMALL, STORED
 from tests.support.state_runs import contents, entry, loaded, saves
+from tests.support.systems import needs_unix
+from tfraft.adapters.state import segments_on_disk
 from tfraft.adapters.state.segments_on_disk import LogFiles
 from tfraft.adapters.state.wal import WalStateManager
 from tfraft.core.base import Base
@@ -19,6 +21,7 @@ from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import SettingError
 
 
+@needs_unix("Windows has no modes of files")
 def test_wal_directories_and_files_are_private_to_their_owner(tmp_path: Path) -> None:
     directory = tmp_path / "new" / "deeper"
     large = Save(1, "n1", 3, Entries.of(Entry(1, EntryKind.COMMAND, bytes(5000))))
@@ -90,8 +93,8 @@ def test_save_larger_than_a_segment_gets_its_own_segment(tmp_path: Path) -> None
 
 
 def test_save_is_written_completely_despite_partial_writes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    write = os.pwrite
-    monkeypatch.setattr(os, "pwrite", lambda file, data, offset: write(file, data[:100], offset))
+    write = segments_on_disk.pwrite
+    monkeypatch.setattr(segments_on_disk, "pwrite", lambda file, data, offset: write(file, data[:100], offset))
     entry = Entries.of(Entry(1, EntryKind.COMMAND, bytes(range(256)) * 4))
     assert saves(WalStateManager("n1", tmp_path), Save(1, "n1", 1, entry)) == [None]
     assert loaded(WalStateManager("n1", tmp_path)) == Saved(1, "n1", entries=entry)

@@ -12,6 +12,7 @@ from random import Random
 import pytest
 
 from tests.adapters.state.wal_saver import save_of
+from tests.support.systems import needs_unix
 from tfraft.adapters.state.wal import WalStateManager
 from tfraft.core.entry import Entries, Entry
 from tfraft.errors import DataError, DataLocked
@@ -94,6 +95,7 @@ def test_log_is_refused_to_a_second_process_until_the_first_has_ended(tmp_path: 
     found_save(tmp_path)
 
 
+@needs_unix("it uses the module `resource`")
 def test_file_size_limit_is_reported_and_acknowledged_saves_are_kept(tmp_path: Path) -> None:
     """The kernel accepts a part of the write, then refuses the rest."""
     found_save(tmp_path)
@@ -124,7 +126,7 @@ def small_disk(path: Path, size: str) -> Iterator[Path]:
 
 
 def mount_works() -> bool:
-    if os.geteuid() or shutil.which("unshare") is None:
+    if shutil.which("unshare") is None or os.geteuid():
         return False
     command = "mount -t tmpfs -o size=64k tmpfs /mnt"
     return subprocess.run(["unshare", "--mount", "sh", "-c", command], capture_output=True).returncode == 0
@@ -255,6 +257,7 @@ asyncio.run(main())
 """
 
 
+@needs_unix("it uses the module `resource`")
 def test_recovery_takes_less_than_three_times_the_live_data(tmp_path: Path) -> None:
     subprocess.run([sys.executable, "-c", FILL, str(tmp_path)], check=True)
     output = subprocess.run([sys.executable, "-c", MEASURE, str(tmp_path)], check=True, capture_output=True, text=True)

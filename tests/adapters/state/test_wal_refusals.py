@@ -6,6 +6,7 @@ import pytest
 
 from tests.adapters.state.wal_runs import SMALL, STORED
 from tests.support.state_runs import contents, loaded, saves
+from tests.support.systems import needs_unix
 from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.state.wal import WalStateManager
 from tfraft.errors import CorruptState, DataError, DataLocked, ForeignData
@@ -58,6 +59,7 @@ def test_manager_that_refused_its_directory_has_released_the_lock(directory: Pat
 
 
 @pytest.mark.parametrize("planted", ["directory", "symbolic link"])
+@needs_unix("on Windows, symbolic links need a privilege")
 def test_directory_or_link_at_the_path_of_a_segment_is_an_error(directory: Path, planted: str) -> None:
     path = directory / "0000000001.wal"
     path.rename(directory / "elsewhere")

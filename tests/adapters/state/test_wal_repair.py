@@ -8,6 +8,7 @@ from random import Random
 import pytest
 
 from tests.adapters.state.wal_disks import LOSSES, MARK, PowerCut, VirtualLogFiles
+from tests.support.systems import needs_unix
 from tfraft.adapters.state.lock import DirectoryLock
 from tfraft.adapters.state.segment import CorruptLog
 from tfraft.adapters.state.segments_on_disk import METADATA_NAME
@@ -157,6 +158,7 @@ def test_note_has_the_base_index_if_there_are_no_entries(tmp_path: Path) -> None
     assert loaded(tmp_path) == expected_after_repair(5, 100)
 
 
+@needs_unix("Windows has no modes of files")
 def test_only_metadata_and_segments_are_moved_aside_unchanged(directory: Path) -> None:
     flip(directory / FIRST, 110)
     others = {name: name.encode() for name in ("0000000000000007.snapshot", "0000000001.wal.torn-64", "notes.txt")}

@@ -8,7 +8,6 @@ prints `failed: …`, saves once more, prints that too, and ends. BYTES limits t
 """
 
 import asyncio
-import resource
 import sys
 
 from tfraft.adapters.state.wal import WalStateManager
@@ -40,8 +39,12 @@ async def main(directory: str, segment_bytes: int) -> None:
     manager.close()
 
 
-def let_files_grow_to(size: int) -> None:
-    resource.setrlimit(resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
+def let_files_grow_to(size: int | None) -> None:
+    import resource
+
+    resource.setrlimit(
+        resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY if size is None else size, resource.RLIM_INFINITY)
+    )
 
 
 if __name__ == "__main__":
@@ -51,4 +54,5 @@ if __name__ == "__main__":
         asyncio.run(main(sys.argv[1], int(sys.argv[2])))
     finally:
         # Standard error may be a file, too: what Python prints there when it exits must not fail.
-        let_files_grow_to(resource.RLIM_INFINITY)
+        if len(sys.argv) > 3:
+            let_files_grow_to(None)

@@ -1,6 +1,5 @@
 """The commands that are executed by the connection itself, with the replies of Redis 7.4."""
 
-import resource
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -8,6 +7,7 @@ import pytest
 
 from tests.resp.resp_lab import STATUS, lab, on_both_loops, request, requests
 from tests.support.recorder import eventually
+from tests.support.systems import needs_unix
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp.commands.clients import _LINES_PER_STEP, _join_in_steps, verbatim
 from tfraft.resp.commands.declaration import ConnectionCommand
@@ -204,8 +204,9 @@ async def test_info_shows_no_persistence_for_a_node_with_state_in_memory() -> No
 
 
 @on_both_loops
+@needs_unix("it replaces `resource.getrusage`")
 async def test_peak_memory_is_never_less_than_used_memory(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(resource, "getrusage", lambda who: SimpleNamespace(ru_maxrss=1))  # It is updated with a delay.
+    monkeypatch.setattr("resource.getrusage", lambda who: SimpleNamespace(ru_maxrss=1))  # It is updated with a delay.
     async with lab() as one:
         client = await one.client()
         lines = (await client.replies_to(requests("INFO memory"))).decode().splitlines()
