@@ -144,7 +144,14 @@ def test_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", [9300130, 9300218], ids=["two pipelines of a session", "overload that draws no fault"])
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(9300130, id="two pipelines of a session"),
+        pytest.param(9300218, id="overload that draws no fault"),
+        pytest.param(9410171, id="snapshot after a pipeline was cut"),
+    ],
+)
 def test_later_seeds_that_once_failed_break_no_rule(seed):
     assert run_plan(plan_of(seed), Trace()).violation is None
 

@@ -58,6 +58,8 @@ FITTING_QUEUE_S: Final = (5.5, 8.0)
 LONG_QUEUE_S: Final = (12.0, 35.0)
 PIPELINE_S: Final = (6.0, 18.0)
 """The ranges of the work in each kind of overload. Python clients have a timeout of 10 s."""
+PIPELINE_PIECE_BYTES: Final = 64 * 1024
+"""A pipeline that is cut adds 1 MiB to the state. In pieces of 64 bytes, a lossy link would need hours for that."""
 MIGRATED_BYTES: Final = 900
 """With this limit for effects, a migration of the shop fits, and the scripts that are meant to exceed it still do."""
 SHORTEST_HEARTBEAT_S: Final = 0.125
@@ -152,6 +154,8 @@ def with_overload(plan: Plan) -> Plan:
         script_clients=0,
         redis_clients=2,
     )
+    if plan.overload is not None and plan.overload.pipeline_length:
+        plan = replace(plan, config=replace(plan.config, snapshot_piece_bytes=PIPELINE_PIECE_BYTES))
     with_faults = with_drawn_faults(plan)
     # Without a fault, no call may be refused without need. That holds only with the default limits.
     if not has(plan, "overload without faults") and not with_faults.is_peaceful:
