@@ -9,7 +9,7 @@ from tfraft.clusters.health import ClusterHealth, quorum_in
 from tfraft.node.status import PeerStatus
 from tfraft.trace.step import Network
 
-WELL = {"current_term": 1, "last_index": 1, "is_behind": False, "leader_id": "a"}
+WELL = {"current_term": 1, "last_index": 1, "is_behind": False, "leader_id": "a", "catching_up": False}
 
 
 @pytest.mark.parametrize(("silent_s", "spare"), [(0.1, 1), (5.0, 0)])

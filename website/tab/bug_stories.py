@@ -251,15 +251,13 @@ def a_snapshot_goes_backwards(stage: Stage) -> None:
         stage.settle()
     stage.run_until(lambda: stage.data("s3") == "a = 7", "s3 catches up")
     stage.settle(HEARTBEAT_S)
-    stage.promise("s3 keeps up with its leader.", "s3 fell behind for good.")
+    stage.promise("s3 keeps what it has acknowledged.", "s3 lost what it had acknowledged.")
     stage.say("The snapshot is held up, so s1 sends it again, and s3 catches up.", stage.data("s3") == "a = 7")
     stage.run_until(lambda: stage.data("s3") != "a = 7", "the first copy arrives")
     stage.settle()
     stage.say("The first copy arrives, and s3 goes back from `a = 7` to `a = 4`.", stage.data("s3") == "a = 4")
-    stage.ask("s1", "SET a 8")
-    stage.settle(2 * HEARTBEAT_S)
-    is_stuck = (stage.data("s2"), stage.data("s3")) == ("a = 8", "a = 4")
-    stage.harm("s1 believes that s3 has those entries, and never sends them again. **s3 stays behind.**", is_stuck)
+    has_forgotten = stage.raft("s3").log.last_index < stage.raft("s1").progress["s3"].match_index
+    stage.harm("**s3 has lost entries that it had acknowledged**, and s1 still counts on them.", has_forgotten)
 
 
 @story()
