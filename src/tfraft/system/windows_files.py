@@ -182,7 +182,7 @@ def lock(file: int) -> None:
     with _at(file, _LOCKED_BYTE):
         try:
             msvcrt.locking(file, msvcrt.LK_NBLCK, 1)
-        except PermissionError:
+        except OSError:  # For a valid descriptor, the only documented error is that the byte is locked.
             raise BlockingIOError from None
 
 

@@ -95,7 +95,7 @@ def test_backup_file_is_private_to_its_owner_and_leaves_no_other_file(tmp_path: 
 def test_disk_failure_leaves_the_previous_backup_and_no_other_file(operation: str, tmp_path: Path) -> None:
     path = tmp_path / "monday"
     path.write_bytes(b"before")
-    told = f"^the backup could not be written to {path}: No space left on device$"
+    told = f"^the backup could not be written to {re.escape(str(path))}: No space left on device$"
     files = FailingFiles(errno.ENOSPC)
     files.broken = operation
     with pytest.raises(StorageFailed, match=told):
