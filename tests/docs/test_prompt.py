@@ -10,6 +10,7 @@ import pytest
 
 from tests.docs.blocks import the_block
 from tests.support.project import ROOT
+from tests.support.systems import needs_unix
 from tfraft.cli.prompt.verbs.table import VERBS
 from tfraft.clusters.faults import FAULTS, LastingFault
 from tfraft.store.registry import COMMANDS
@@ -31,6 +32,7 @@ def test_the_prompt_page_lists_every_verb() -> None:
 
 
 @pytest.mark.process
+@needs_unix("the script is for bash")
 def test_the_script_on_the_prompt_page_prints_what_the_page_shows() -> None:
     typed = the_block("docs/prompt.md", "$ printf").typed()
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"

@@ -37,7 +37,7 @@ def test_learn_lists_all_steps_and_the_next_command(capsys):
 
 def test_new_creates_a_file_once(folder, capsys):
     assert learn("new", "election") == 0
-    assert (folder / "election.py").read_text() == STEPS["election"].start
+    assert (folder / "election.py").read_text(encoding="utf-8") == STEPS["election"].start
     assert learn("new", "election") == ExitCode.USAGE
     assert "election.py exists already" in capsys.readouterr().err
 
@@ -167,7 +167,7 @@ def test_new_carries_forward_the_file_that_has_passed_under_another_name(folder,
     learn("check", "election", "mine.py", "--seeds", "1")
     assert learn("new", "persistence") == 0
     assert "Your code of mine.py is copied into it.\nThere is no log.py here" in capsys.readouterr().out
-    assert "# Zoë\n" in (folder / "persistence.py").read_text()
+    assert "# Zoë\n" in (folder / "persistence.py").read_text(encoding="utf-8")
 
 
 def test_pass_says_what_was_tried_and_that_it_is_no_proof(folder, capsys):

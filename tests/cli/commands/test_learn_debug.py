@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.course.final.nodes import ANSWER, FIGURE_8, JAVASCRIPT, edited, needs_node
+from tests.support.systems import needs_unix
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.course.syllabus import NODE
@@ -100,6 +101,7 @@ def test_saved_input_repeats_the_wrong_commit_outside_of_the_check(check, folder
 @pytest.mark.process
 @pytest.mark.parametrize("options", [(), ("--scene", "figure-8")])
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+@needs_unix("sending a signal to one process")
 def test_signal_ends_the_node_that_hangs(options, number):
     os.mkfifo("pid")
     hangs = "sh -c 'read line; echo $$ > pid; exec sleep 600'"

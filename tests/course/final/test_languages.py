@@ -9,6 +9,7 @@ import pytest
 
 from tests.course.final.nodes import edited, needs_node
 from tests.course.final.other_languages import GO, JAVA, YOUR_PART, needs_go, needs_java
+from tests.support.systems import IS_WINDOWS
 from tfraft.cli.app import run
 from tfraft.cli.commands.learn_code import code_of
 from tfraft.cli.exit_codes import ExitCode
@@ -87,9 +88,8 @@ def test_program_that_is_called_node_is_not_taken_for_javascript(line, name):
     assert getattr(language_of(line.split()), "name", None) == name
 
 
-def test_go_program_has_the_ending_exe_on_windows(monkeypatch):
-    monkeypatch.setattr("tfraft.course.final.builds.IS_WINDOWS", True)
-    assert code_for("node.go").command[0].endswith(".exe")
+def test_go_program_has_the_ending_exe_only_on_windows():
+    assert code_for("node.go").command[0].endswith(".exe") == IS_WINDOWS
 
 
 @pytest.mark.process

@@ -16,6 +16,7 @@ import pytest
 from tests.cli.test_main import restored_logging
 from tests.support.project import ROOT
 from tests.support.server_processes import eventually
+from tests.support.systems import needs_unix
 from tests.testing.load.fake_redis import FakeRedis, closed_port
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
@@ -115,6 +116,7 @@ def test_json_html_and_text_output_have_the_same_figures(tmp_path: Path, capsys:
 
 
 @pytest.mark.process
+@needs_unix("sending SIGINT to one process")
 def test_ctrl_c_prints_the_figures_so_far_and_removes_the_keys(state_home: Path) -> None:
     with FakeRedis() as fake:
         command = [sys.executable, "-m", "tfraft", "bench", fake.address, "--duration", "1h"]
@@ -130,6 +132,7 @@ def test_ctrl_c_prints_the_figures_so_far_and_removes_the_keys(state_home: Path)
 
 
 @pytest.mark.process
+@needs_unix("a pseudo-terminal")
 def test_terminal_shows_the_progress_then_only_the_figures(state_home: Path) -> None:
     with FakeRedis() as fake:
         environ = {**os.environ, "XDG_STATE_HOME": str(state_home), "NO_COLOR": "1", "TERM": "xterm", "COLUMNS": "120"}
