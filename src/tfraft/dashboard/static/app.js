@@ -177,7 +177,7 @@ async function whyNot({ kind, name, minutes }, response) {
   const run =
     kind === "bug" ? `museum run ${name} --script` : `simulate --seed ${name} --minutes ${minutes || DEFAULT_MINUTES}`;
   const text = "This page has no simulator. These commands show the run:";
-  return ["This run is not recorded", text, `tf-raft ${run} --trace run.trace; tf-raft replay run.trace`];
+  return ["This run is not recorded", text, `tf-raft ${run} --trace run.trace\ntf-raft replay run.trace`];
 }
 
 /** For other scripts on the page, such as the lessons of the page without a server. */
