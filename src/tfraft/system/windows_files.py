@@ -189,15 +189,17 @@ def lock(file: int) -> None:
 @contextmanager
 def changing(path: Path) -> Iterator[None]:
     """See `files.changing`. An open file cannot be replaced, so the lock is a file beside it, which nobody shares."""
-    lock_path = path.with_name(f"{path.name}.lock")
-    while True:
-        try:
-            file = _patiently(lambda: _open(lock_path, _OPEN_ALWAYS, _FILE_FLAG_DELETE_ON_CLOSE, _SHARE_NOTHING))
-            break
-        except PermissionError as error:
-            if error.winerror != _ERROR_SHARING_VIOLATION:
-                raise
+    file = _wait_for_unshared(path.with_name(f"{path.name}.lock"))
     try:
         yield
     finally:
         os.close(file)
+
+
+def _wait_for_unshared(path: Path) -> int:
+    while True:
+        try:
+            return _patiently(lambda: _open(path, _OPEN_ALWAYS, _FILE_FLAG_DELETE_ON_CLOSE, _SHARE_NOTHING))
+        except PermissionError as error:
+            if error.winerror != _ERROR_SHARING_VIOLATION:
+                raise
