@@ -51,7 +51,7 @@ async def address_in(output):
 @pytest.mark.parametrize("network", ["memory", "TCP"])
 def test_dashboard_writes_a_key_and_reads_it_after_killing_the_leader(tmp_path, network):
     async def story():
-        serving = served_by_windows(tmp_path, "start", network, "--dashboard=127.0.0.1:0")
+        serving = served_by_windows(tmp_path, "start", network)
         async with serving as url, browsing(url, f"windows-{network}") as page:
             leader = page.locator(".node[data-role=leader]")
             await expect(leader).to_be_visible()

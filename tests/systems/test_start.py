@@ -5,6 +5,7 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
@@ -28,6 +29,7 @@ sys.exit(main())
 FIRST_PORT = 21_000 + os.getpid() % 100 * 50
 """Or the next free one. The connections of other tests could take a port from 50051 on."""
 MAX_WRITES = 100_000
+WRITES_BEFORE_THE_KILL = 20
 
 
 class Prompt:
@@ -104,20 +106,26 @@ def test_nine_commands_work_across_a_killed_leader(start, network):
 def test_every_answered_write_is_there_after_all_nodes_are_killed_during_writes(start, network, state):
     arguments = (network, "--data=demo", f"--state={state}")
     answered = []
+    progress = threading.Semaphore(0)
+    killed = threading.Event()
 
-    def write_until_it_fails(prompt):
+    def write_until_killed(prompt):
         for number in range(MAX_WRITES):
-            if not prompt.answer(f"SET key{number} {number}")["ok"]:
+            if prompt.answer(f"SET key{number} {number}")["ok"]:
+                answered.append(number)
+                progress.release()
+            if killed.is_set():
                 return
-            answered.append(number)
 
     with ThreadPoolExecutor(1) as pool, start(*arguments) as prompt:
         prompt.leader()
         pids = prompt.node_pids()
         assert len(pids) == 3
-        writing = pool.submit(write_until_it_fails, prompt)
-        eventually(lambda: len(answered) >= 50, "50 writes")
+        writing = pool.submit(write_until_killed, prompt)
+        for _ in range(WRITES_BEFORE_THE_KILL):
+            assert progress.acquire(timeout=DEADLINE_S), "no write is answered"
         kill_all(pids)
+        killed.set()
         writing.result(DEADLINE_S)
     with start(*arguments, f"--timeout={DEADLINE_S}") as prompt:
         found = [prompt.value(f"GET key{number}") for number in answered]
