@@ -15,6 +15,7 @@ from typing import Final, Protocol
 
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp.gateway.gateway import Gateway
+from tfraft.resp.gateway.impatient import ClientGateway
 from tfraft.resp.protocol.answers import UNKNOWN, cluster_down, reply_to_write
 from tfraft.resp.protocol.resp2 import NIL_ARRAY
 from tfraft.resp.reply_queue import ReplySlot
@@ -53,6 +54,7 @@ class WaitingClient(Protocol):
 
     blocking: Blocker | None
     database: int
+    gateway: ClientGateway
     in_resp2: bool
     is_closing: bool
 
@@ -120,7 +122,7 @@ class BlockingCommand:
             words = [BLOCK, *self._words, self._ticket, b"%d" % self._attempts, mode]
         else:
             words = [WAIT, *self._words, self._ticket]
-        gateway.write([codec.encode(in_database(self._client.database, words))], self._on_answer, values)
+        self._client.gateway.write([codec.encode(in_database(self._client.database, words))], self._on_answer, values)
 
     def call(self) -> None:
         """Continue soon, as the store has news for this client."""

@@ -231,6 +231,8 @@ class Connection(asyncio.Protocol):
             self._abort()  # The request may have no slot, and the next one would take its place.
             raise
         client.follows_writes = (client.follows_writes or queue.open_writes > 0) if unprocessed else False
+        if not unprocessed:
+            client.gateway = self._server.gateway
         if self._is_half_closed and (pause := self._server.pause) and client.connection_id in pause.blocked_ids:
             client.close()
 

@@ -83,7 +83,7 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     encoded = codec.encode(args)
     if writes:
         queue.open_writes += 1
-        client.server.gateway.write([encoded], slot.on_write, values_returned(args) if command.name in COUNTERS else 0)
+        client.gateway.write([encoded], slot.on_write, values_returned(args) if command.name in COUNTERS else 0)
     else:
         client.send_read(encoded, slot)
     return True
@@ -213,7 +213,7 @@ def _ask_cluster(client: ClientState, order: Order, ask: ClusterReply) -> None:
     slot = client.slot(_PendingChange(client, ask.then) if ask.changes_connection else ask.then)
     request = ask.request
     if order is Order.FREE:
-        client.server.gateway.request(request, slot.on_answer)
+        client.gateway.request(request, slot.on_answer)
     elif isinstance(request, ClientRequest) and ask.seems_to_read and not client.replies.open_writes:
         send_as_query(client, request.command, slot)
     elif isinstance(request, ClientQuery):

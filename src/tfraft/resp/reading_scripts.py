@@ -30,4 +30,4 @@ def send_as_query(client: ClientState, command: bytes, slot: ReplySlot) -> None:
     """Send `command` as a query, and again as a write if the leader refuses that. No write may be open."""
     slot.query = command
     client.replies.open_reads.append(slot)
-    client.server.gateway.read(command, slot.on_script_read)
+    client.gateway.read(command, slot.on_script_read)

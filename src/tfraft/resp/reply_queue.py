@@ -80,6 +80,7 @@ class ReplyQueue:
         "more_in_runs",
         "on_change",
         "on_drop",
+        "on_outage",
         "open_reads",
         "open_writes",
         "pending",
@@ -101,6 +102,8 @@ class ReplyQueue:
         self.statistics = statistics
         self.on_change = on_change
         self.on_drop = on_change
+        self.on_outage: Callable[[], None] = lambda: None
+        """Called when a reply is CLUSTERDOWN or UNKNOWN."""
         self.postpones: Callable[[ReplySlot, int], bool] = lambda read, size_bytes: False
         """Whether a read with a reply of this size is repeated later, for lack of memory (see `reply_budget`)."""
         self.dropped: set[ReplySlot] = set()
@@ -245,6 +248,8 @@ class ReplySlot:
             if reply is NO_REPLY or (queue.disconnects_on_outage and self._is_outage(reply)):
                 self.skip()
                 return
+            if type(reply) is OutageError:
+                queue.on_outage()
             reply = b"" if self._is_silent else self._in_client_protocol(reply, self.command)
         self.reply = reply
         if statistics.timed is self:

@@ -19,6 +19,7 @@ from tfraft.resp.authentication import DEFAULT_USER, Authentication
 from tfraft.resp.blocked_clients import BlockedClients
 from tfraft.resp.blocking_command import Blocker
 from tfraft.resp.gateway.gateway import Gateway
+from tfraft.resp.gateway.impatient import ClientGateway, ImpatientGateway
 from tfraft.resp.gateway.leader_contact import LeaderContact
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.notifications import KeyspaceNotifier
@@ -278,6 +279,7 @@ class ClientState:
         "database",
         "delay",
         "follows_writes",
+        "gateway",
         "identity",
         "in_resp2",
         "is_closed",
@@ -303,6 +305,8 @@ class ClientState:
         self, server: ServerState, identity: ConnectionInfo, queue: ReplyQueue, abort: Callable[[], None]
     ) -> None:
         self.server = server
+        self.gateway: ClientGateway = server.gateway
+        """Executes its commands. It is impatient from an outage error until no request is `unprocessed`."""
         self.identity = identity
         self.replies = queue
         self.abort = abort
@@ -318,6 +322,7 @@ class ClientState:
         self.is_closed = False
         """Whether no further request is executed, even if it has arrived."""
         queue.on_drop = self._on_drop
+        queue.on_outage = self._on_outage
         self.blocking: Blocker | None = None
         """A command in progress that may wait; later requests are dispatched after it."""
         self.follows_writes = False
@@ -384,6 +389,12 @@ class ClientState:
         self.close()
         if queue.open_writes:
             self.server.gateway.withdraw_writes(lambda on_answer: getattr(on_answer, "__self__", None) in queue.dropped)
+
+    def _on_outage(self) -> None:
+        """The `unprocessed` requests have waited for a leader together with the one that has failed."""
+        server = self.server
+        if self.unprocessed:
+            self.gateway = ImpatientGateway(server.gateway, server.leader_contact, server.loop)
 
     def stop_tracking(self) -> None:
         """Send no more messages about changed keys."""
@@ -454,20 +465,20 @@ class ClientState:
         queue = self.replies
         if queue.open_writes or (self.follows_writes and self.read_mode.consistency is Consistency.STALE):
             queue.open_writes += 1
-            self.server.gateway.write([command], slot.on_logged_read, values_in_reply_to(command), is_read=True)
+            self.gateway.write([command], slot.on_logged_read, values_in_reply_to(command), is_read=True)
             return
         slot.query = command
         queue.open_reads.append(slot)
         mode = self.read_mode
         if mode.consistency is _LINEARIZABLE:
-            self.server.gateway.read(command, slot.on_read)
+            self.gateway.read(command, slot.on_read)
             return
-        self.server.gateway.request(ClientQuery(command, mode.consistency, mode.max_staleness_s), slot.on_read)
+        self.gateway.request(ClientQuery(command, mode.consistency, mode.max_staleness_s), slot.on_read)
 
     def send_write(self, request: ClientCall, slot: ReplySlot, mark: bytes = b"") -> None:
         """Send a write whose reply goes to `slot`. No read may be open. `mark` is from `TrackedKeys.mark`."""
         self.replies.open_writes += 1
-        gateway = self.server.gateway
+        gateway = self.gateway
         if not isinstance(request, ClientRequest):
             gateway.request(request, slot.on_write)
         elif request.client_id:

@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
-from tfraft.core.requests import Answer, ClientQuery, Consistency
+from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, Consistency
 from tfraft.record import record
 from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
 from tfraft.resp.limits import MAX_BULK_BYTES, RespLimits
@@ -328,7 +328,7 @@ def _store_in_cluster(client: ClientState, settings: list[bytes], on_reply: Call
     """Reply when this server has applied the new values, too, so that CONFIG GET shows them."""
     client.replies.open_writes += 1
     change = _ClusterChange(client, on_reply)
-    client.server.gateway.write([codec.encode([b"TF.CONFIG", *settings])], change.on_stored)
+    client.gateway.write([codec.encode([b"TF.CONFIG", *settings])], change.on_stored)
 
 
 class _ClusterChange:
@@ -339,6 +339,9 @@ class _ClusterChange:
         """See `sender_of`."""
 
     def on_stored(self, answer: Answer) -> None:
+        if answer.status is AnswerStatus.NOT_LEADER:  # There is nothing to apply.
+            self._finish(answer)
+            return
         applied = ClientQuery(codec.encode([b"DBSIZE"]), Consistency.FOLLOWER)
         self._client.server.gateway.request(applied, lambda _: self._finish(answer))
 

@@ -1,0 +1,62 @@
+"""Lets a pipeline wait for a leader once, instead of once for each of its commands.
+
+Many commands are sent only after earlier ones have their replies, such as a write behind a read. If each waited for a
+leader in turn, a node that is cut off would keep a client for minutes, although it wants to send it away.
+"""
+
+import asyncio
+from typing import Protocol
+
+from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, Consistency
+from tfraft.ports import OnAnswer
+from tfraft.resp.gateway.leader_contact import LeaderContact
+
+
+class ClientGateway(Protocol):
+    """The part of `Gateway` that executes the commands of a client."""
+
+    def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
+        """See `Gateway`."""
+
+    def write(self, commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
+        """See `Gateway`."""
+
+    def read(self, query: bytes, on_answer: OnAnswer) -> None:
+        """See `Gateway`."""
+
+
+class ImpatientGateway:
+    """Passes requests to `gateway`, but refuses those that need the leader while the node is cut off."""
+
+    def __init__(self, gateway: ClientGateway, contact: LeaderContact, loop: asyncio.AbstractEventLoop) -> None:
+        self._gateway = gateway
+        self._contact = contact
+        self._loop = loop
+
+    def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
+        """See `Gateway`."""
+        is_stale_read = isinstance(request, ClientQuery) and request.consistency is Consistency.STALE
+        if self._is_cut_off() and not is_stale_read:
+            self._refuse(on_answer)
+        else:
+            self._gateway.request(request, on_answer)
+
+    def write(self, commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
+        """See `Gateway`."""
+        if self._is_cut_off():
+            self._refuse(on_answer)
+        else:
+            self._gateway.write(commands, on_answer, values, is_read)
+
+    def read(self, query: bytes, on_answer: OnAnswer) -> None:
+        """See `Gateway`."""
+        if self._is_cut_off():
+            self._refuse(on_answer)
+        else:
+            self._gateway.read(query, on_answer)
+
+    def _is_cut_off(self) -> bool:
+        return self._contact.is_cut_off(self._loop.time())
+
+    def _refuse(self, on_answer: OnAnswer) -> None:
+        self._loop.call_soon(on_answer, Answer(AnswerStatus.NOT_LEADER, reason=self._contact.cause))

@@ -1,0 +1,61 @@
+"""A pipeline at a node that is cut off waits for a leader once, and not again for each of its commands."""
+
+import pytest
+
+from tests.resp.resp_lab import lab, on_both_loops, requests
+from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.resp.protocol.answers import NO_LEADER
+
+FIRST = "WATCH a"
+"""All later requests wait for its reply."""
+
+
+async def after_a_wait_in_vain(one, *, is_cut_off):
+    """A client whose next request finds no leader. The gateway would execute all later ones."""
+    one.server._outage_watch = None
+    one.server.state.leader_contact.is_cut_off = lambda now_s: is_cut_off
+    one.gateway.lose_leader()
+    one.gateway.refusals.append(Answer(AnswerStatus.NOT_LEADER))
+    return await one.client()
+
+
+@pytest.mark.parametrize(
+    ("rest", "replies"),
+    [
+        ("GET a\nSET a 1\nGET a", NO_LEADER * 3),
+        ("SET a 1\nSET b 2", NO_LEADER * 2),
+        ("SESSION OPEN\nWATCH b", NO_LEADER * 2),
+        ("BLPOP jobs 0\nBLPOP jobs 0", NO_LEADER * 2),
+        ("UNWATCH\nMULTI\nSET a 1\nEXEC", b"+OK\r\n+OK\r\n+QUEUED\r\n" + NO_LEADER),
+        ("READMODE follower\nGET a", b"+OK\r\n" + NO_LEADER),
+        ("CONFIG SET notify-keyspace-events KEA", NO_LEADER),
+    ],
+)
+@on_both_loops
+async def test_rest_of_a_pipeline_is_refused_without_a_wait(rest, replies):
+    async with lab() as one:
+        client = await after_a_wait_in_vain(one, is_cut_off=True)
+        await client.ask(requests(f"{FIRST}\n{rest}"), NO_LEADER + replies)
+        assert len(one.gateway.asked) == 1
+
+
+@on_both_loops
+async def test_stale_read_in_the_rest_is_answered():
+    async with lab() as one:
+        client = await after_a_wait_in_vain(one, is_cut_off=True)
+        await client.ask(requests(f"{FIRST}\nREADMODE stale 60\nGET a"), NO_LEADER + b"+OK\r\n$-1\r\n")
+
+
+@on_both_loops
+async def test_rest_is_executed_unless_the_node_is_cut_off():
+    async with lab() as one:
+        client = await after_a_wait_in_vain(one, is_cut_off=False)
+        await client.ask(requests(f"{FIRST}\nSET a 1\nGET a"), NO_LEADER + b"+OK\r\n$1\r\n1\r\n")
+
+
+@on_both_loops
+async def test_next_pipeline_waits_for_a_leader_again():
+    async with lab() as one:
+        client = await after_a_wait_in_vain(one, is_cut_off=True)
+        await client.ask(requests(f"{FIRST}\nSET a 1"), NO_LEADER * 2)
+        await client.ask(requests("SET a 2\nGET a"), b"+OK\r\n$1\r\n2\r\n")
