@@ -8,6 +8,7 @@ from pathlib import PurePosixPath
 import psutil
 
 from tests.support.project import from_root, project_files
+from tests.support.systems import needs_unix
 from tfraft.system.memory import memory_sizes, peak_memory_bytes
 from tfraft.system.sockets import set_keepalive, user_of
 
@@ -17,6 +18,7 @@ def test_peak_memory_has_the_unit_of_the_resident_memory():
     assert resident / 2 < peak_memory_bytes() < resident * 500
 
 
+@needs_unix("only macOS refuses to list all sockets")
 def test_user_of_a_port_is_found_without_the_right_to_list_all_sockets(monkeypatch):
     def refuse(kind):
         raise psutil.AccessDenied
