@@ -7,7 +7,6 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
-import uvloop
 
 from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
@@ -17,6 +16,7 @@ from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.blocking import Client
 from tfraft.core.requests import AddServer, Consistency, RemoveServer
 from tfraft.errors import CommandError, OutcomeUnknown, SettingError, Unavailable, WatchedKeyChanged
+from tfraft.system.node_loop import NodeLoop
 
 AsyncUse = Callable[[AsyncClient, Hosted], Coroutine[Any, Any, None]]
 
@@ -54,7 +54,7 @@ async def has_reached(client: AsyncClient, count: int) -> None:
         await asyncio.sleep(0)
 
 
-@pytest.mark.parametrize("loop", [None, uvloop.new_event_loop], ids=["asyncio", "uvloop"])
+@pytest.mark.parametrize("loop", [None, NodeLoop], ids=["asyncio", "loop of nodes"])
 def test_client_needs_one_address_and_returns_python_values(loop: Callable[[], asyncio.AbstractEventLoop]) -> None:
     async def use(client: AsyncClient, hosted: Hosted) -> None:
         assert await client.set("a", 1) is True

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.clusters.data_directories import NODES, files_in, opened, run_nodes
+from tests.support.systems import needs_unix
 from tfraft.clusters.cluster_file import ClusterKind, NodeRecord
 from tfraft.errors import DataError, SettingError
 from tfraft.server.node_storage import StateKind
@@ -49,7 +50,7 @@ def test_node_id_that_is_not_a_valid_file_name_is_not_recorded(path: Path, serve
 def test_failed_write_of_the_cluster_file_raises_and_keeps_the_recorded_nodes(path: Path) -> None:
     with opened(path, nodes=NODES) as directory:
         (path / "cluster.toml.new").mkdir()
-        with pytest.raises(DataError, match=r"cluster\.toml cannot be written: Is a directory"):
+        with pytest.raises(DataError, match=r"cluster\.toml cannot be written: (Is a directory|Access (is )?denied)"):
             directory.record_nodes([])
         assert directory.nodes == tuple(NODES)
         (path / "cluster.toml.new").rmdir()
@@ -57,6 +58,7 @@ def test_failed_write_of_the_cluster_file_raises_and_keeps_the_recorded_nodes(pa
         assert directory.nodes == tuple(NODES)
 
 
+@needs_unix("modes of files")
 def test_data_directory_and_its_files_are_private_to_the_owner(path: Path) -> None:
     with opened(path / "deeper") as directory:
         modes = {
@@ -71,6 +73,7 @@ def test_state_path_is_where_the_state_manager_stores_the_state(path: Path) -> N
         assert directory.state_path("n1").read_bytes().startswith(b"{")
 
 
+@needs_unix("modes of files")
 def test_empty_directory_is_accepted_and_keeps_its_mode(path: Path) -> None:
     path.mkdir(mode=0o750)
     with opened(path):

@@ -37,7 +37,7 @@ def test_node_without_its_json_state_must_not_restart_under_its_id(path: Path) -
         assert directory.wiped == ("n2",)
         directory.check_state("n1")
         with pytest.raises(
-            CorruptState, match=r"the state of n2 is lost: .*demo/n2\.json is missing\. .* --fresh"
+            CorruptState, match=r"the state of n2 is lost: .*demo.n2\.json is missing\. .* --fresh"
         ) as refusal:
             directory.check_state("n2")
         assert "\n" not in str(refusal.value)
@@ -54,7 +54,7 @@ def test_node_without_its_write_ahead_log_must_not_restart_under_its_id(path: Pa
         (path / "n2").mkdir()
     with opened(path) as directory:
         assert directory.wiped == ("n1", "n2")
-        with pytest.raises(CorruptState, match=r"the state of n2 is lost: .*demo/n2/metadata\.json is missing\."):
+        with pytest.raises(CorruptState, match=r"the state of n2 is lost: .*demo.n2.metadata\.json is missing\."):
             directory.check_state("n2")
 
 

@@ -12,6 +12,7 @@ from starlette.responses import PlainTextResponse
 from tests.dashboard.test_modules import NODE
 from tests.support.people import cheap, password_of, users
 from tests.support.project import SOURCE
+from tests.support.systems import not_under_wine
 from tfraft.adapters.network.access.guard import NO_GUARD
 from tfraft.adapters.network.access.guard import Guard as NodeGuard
 from tfraft.dashboard.guard import TOKEN_HEADER, HttpGuard, minimum_rank
@@ -154,6 +155,7 @@ def test_response_contains_the_role_of_the_user(tmp_path: Path, monkeypatch: pyt
     assert answer_to("GET", "/openapi.json", NO_GUARD, host="localhost") == (200, "")
 
 
+@not_under_wine("the Node.js of Playwright crashes")
 def test_page_offers_each_role_exactly_the_changes_that_the_server_allows() -> None:
     changes = [(one.method, PREFIX + one.path) for one in OPERATIONS if one.method != "GET"]
     program = (

@@ -10,7 +10,9 @@ import pytest
 
 from tests.e2e.processes import end, node_processes, runs, wait_until
 from tests.e2e.terminal import Terminal
-from tests.support.systems import needs_linux
+from tests.support.systems import needs_linux, skip_module_on_windows
+
+skip_module_on_windows("pseudo-terminals and signals")
 
 pytestmark = pytest.mark.process
 

@@ -11,6 +11,7 @@ import pytest
 
 from tests.cli.fake_cluster import FakeCluster
 from tests.support.recorder import eventually
+from tests.support.systems import needs_unix
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.prompt.batch import MAX_LINE_BYTES, BatchStreams, lines, run_batch
 from tfraft.cli.prompt.event_watcher import EventWatcher
@@ -145,6 +146,7 @@ def test_a_closed_terminal_is_the_end_of_the_input() -> None:
         ([b"12345678", b"9\n1\n"], [None, "1"]),
     ],
 )
+@needs_unix("it polls a pipe")
 def test_a_line_can_arrive_in_many_pieces(pieces: list[bytes], found: list[str | None]) -> None:
     async def gather() -> list[str | None]:
         read_end, write_end = os.pipe()

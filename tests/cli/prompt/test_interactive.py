@@ -1,7 +1,6 @@
 """The interactive prompt, controlled by the keys that a terminal sends."""
 
 import asyncio
-import os
 import signal
 from collections.abc import Awaitable, Callable
 from pathlib import Path
@@ -14,6 +13,7 @@ from prompt_toolkit.output import DummyOutput
 from tests.cli.fake_cluster import FakeCluster
 from tests.cli.transcript import Shell
 from tests.support.recorder import eventually
+from tests.support.systems import needs_unix
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.prompt.interactive import Prompt
 from tfraft.cli.signals import Signals
@@ -48,7 +48,7 @@ def run(play: Play, shell: Shell, history: Path | None = None) -> str:
 async def kill_when(event: asyncio.Event, number: signal.Signals) -> None:
     """Send this process a signal after the event is set."""
     await event.wait()
-    os.kill(os.getpid(), number)
+    signal.raise_signal(number)
 
 
 def typing(*keys: str) -> Play:
@@ -94,7 +94,7 @@ def test_ctrl_c_stops_waiting_for_a_command_in_flight(shell: Shell) -> None:
         keys.send_text("SET a 1" + ENTER)
         await shell.cluster.asked.wait()
         shell.cluster.holding = set()
-        os.kill(os.getpid(), signal.SIGINT)
+        signal.raise_signal(signal.SIGINT)
         await shell.wrote.wait()
         keys.send_text("GET a" + ENTER + CTRL_D)
 
@@ -106,18 +106,19 @@ def test_ctrl_c_stops_waiting_for_a_command_in_flight(shell: Shell) -> None:
 
 def test_an_interrupt_without_a_running_command_is_ignored(shell: Shell) -> None:
     async def play(keys: PipeInput, shell: Shell) -> None:
-        os.kill(os.getpid(), signal.SIGINT)
+        signal.raise_signal(signal.SIGINT)
         await asyncio.sleep(0)
         keys.send_text("DBSIZE" + ENTER + CTRL_D)
 
     assert run(play, shell) == "(integer) 0"
 
 
-@pytest.mark.parametrize(("number", "code"), [(signal.SIGTERM, ExitCode.TERMINATED), (signal.SIGHUP, ExitCode.HANGUP)])
+@pytest.mark.parametrize(
+    ("name", "code"),
+    [("SIGTERM", ExitCode.TERMINATED), pytest.param("SIGHUP", ExitCode.HANGUP, marks=needs_unix("SIGHUP"))],
+)
 @pytest.mark.parametrize("in_flight", [False, True])
-def test_a_signal_ends_the_session_cleanly(
-    shell: Shell, number: signal.Signals, code: ExitCode, in_flight: bool
-) -> None:
+def test_a_signal_ends_the_session_cleanly(shell: Shell, name: str, code: ExitCode, in_flight: bool) -> None:
     async def run() -> ExitCode | None:
         with create_pipe_input() as keys, Signals() as signals:
             prompt = Prompt(
@@ -126,7 +127,7 @@ def test_a_signal_ends_the_session_cleanly(
             try:
                 shell.cluster.holding = {"execute"} if in_flight else set()
                 keys.send_text("DBSIZE" + ENTER)
-                killing = asyncio.create_task(kill_when(shell.cluster.asked, number))
+                killing = asyncio.create_task(kill_when(shell.cluster.asked, signal.Signals[name]))
                 await prompt.run(signals)
                 await killing
             except asyncio.CancelledError:

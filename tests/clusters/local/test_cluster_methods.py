@@ -215,7 +215,7 @@ def test_node_stops_after_a_disk_failure_and_can_be_restarted(kind: str, tmp_pat
                 return member_of(cluster, node).state is NodeState.FAILED
 
             await until(failed)
-            assert f"{node}.json could not be saved: Is a directory" in member_of(cluster, node).detail
+            assert f"{node}.json could not be saved: " in member_of(cluster, node).detail
             assert [event.server_id for event in events if event.kind is EventKind.STOPPED] == [node]
             in_the_way.rmdir()
             await cluster.start_node(node)

@@ -81,7 +81,7 @@ def test_directory_with_unrelated_files_is_refused_and_not_changed(path: Path, n
 def test_path_below_a_file_is_refused_as_data_directory(path: Path) -> None:
     path.write_text("mine")
     with (
-        pytest.raises(DataError, match=r"cannot be made a directory: (File exists|Not a directory); correct this"),
+        pytest.raises(DataError, match=r"cannot be made a directory: .*; correct this"),
         opened(path / "x"),
     ):
         pass
@@ -124,7 +124,7 @@ def test_damaged_cluster_file_is_refused_and_not_changed(path: Path) -> None:
     with opened(path):
         pass
     (path / "cluster.toml").write_text("format = 1\nkind =")
-    assert_refused(path, CorruptState, r"demo/cluster\.toml is damaged: .*end of document.* Nothing was changed")
+    assert_refused(path, CorruptState, r"demo.cluster\.toml is damaged: .*end of document.* Nothing was changed")
 
 
 @pytest.mark.parametrize("fresh", [False, True])

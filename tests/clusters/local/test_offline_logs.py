@@ -1,5 +1,6 @@
 """Reading the logs in a data directory while no server uses it."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -65,7 +66,7 @@ def test_all_logs_of_a_cluster_of_tf_raft_start_are_found(state: str, tmp_path: 
         finding = verify(log)
         assert (finding.problems, finding.last_index >= 2) == ((), True)
         assert [b"SET", b"greeting", b"hello"] in [entry.words for entry in entries_of(log)]
-    with pytest.raises(SettingError, match=f"there is no log of n4 in {tmp_path}, only those of n1 n2 n3"):
+    with pytest.raises(SettingError, match=re.escape(f"there is no log of n4 in {tmp_path}, only those of n1 n2 n3")):
         logs_in(tmp_path, "n4")
 
 

@@ -1,6 +1,7 @@
 """The parts of a local cluster, one at a time: faults, leadership, ports, peers, and the public names."""
 
 import ast
+import errno
 import socket
 import subprocess
 import sys
@@ -11,10 +12,12 @@ import pytest
 
 import tfraft
 from tests.support.cluster_lab import run
+from tests.support.systems import not_under_wine
 from tfraft.adapters.network.links import LinkFaults, link_faults
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.clusters.faults import FAULTS, LastingFault
 from tfraft.clusters.leadership import Leadership
+from tfraft.clusters.local import ports as local_ports
 from tfraft.clusters.local.faults import NetworkFaults
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.clusters.local.node_process import NodeSpec, StartupResult
@@ -186,6 +189,7 @@ def test_node_can_listen_on_its_reserved_port(ports: Ports) -> None:
         node.listen()
 
 
+@not_under_wine("it does not say which process has a port")
 def test_port_in_use_is_replaced_by_the_next_free_one_and_its_user_is_named(ports: Ports) -> None:
     with socket.socket() as stranger:
         stranger.bind((HOST, 0))
@@ -349,3 +353,25 @@ def test_import_of_the_package_and_a_memory_cluster_does_not_load_grpc() -> None
     program = "import tfraft, sys; tfraft.MemoryCluster, tfraft.open_cluster; print('grpc' in sys.modules)"
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     assert done.stdout == "False\n"
+
+
+def test_port_that_windows_has_reserved_is_skipped(ports, monkeypatch):
+    hold_port = local_ports.hold_port
+
+    def refuse_first(host, port):
+        if port == local_ports.FIRST_PORT:
+            error = PermissionError(errno.EACCES, "forbidden")
+            error.winerror = 10013
+            raise error
+        return hold_port(host, port)
+
+    monkeypatch.setattr(local_ports, "hold_port", refuse_first)
+    assigned, _ = ports.assign({"a": local_ports.FIRST_PORT})
+    assert assigned["a"] > local_ports.FIRST_PORT
+
+
+def test_port_of_a_node_that_is_down_cannot_be_taken(ports):
+    assigned, _ = ports.assign({"a": local_ports.FIRST_PORT})
+    ports.set_idle("a", True)
+    with socket.socket() as stranger, pytest.raises(OSError):  # noqa: PT011 -- each system has its own text
+        stranger.bind((HOST, assigned["a"]))

@@ -67,8 +67,8 @@ def command(
     credentials: Credentials,
 ) -> int:
     """The command gets signals and standard streams passed on, and the fencing token in TFRAFT_LOCK_TOKEN. If the lock
-    cannot be renewed, all its processes get SIGTERM, and SIGKILL before the lock expires. On Windows, they are killed at
-    once, also by Ctrl-C."""
+    cannot be renewed, all its processes get SIGTERM, and SIGKILL before the lock expires. On Windows, they are killed
+    at once, also by Ctrl-C."""
     if not 1 <= ttl <= MAX_TTL_S:
         raise SettingError(f"--ttl must be a number of seconds from 1 to {MAX_TTL_S:,.0f}, not {ttl:g}")
     if wait is not None and not wait >= 0:
