@@ -8,6 +8,7 @@ import logging
 import os
 import shlex
 import signal
+import socket
 import sys
 import tempfile
 from asyncio.selector_events import BaseSelectorEventLoop
@@ -19,6 +20,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
+from tests.support.systems import IS_WINE
 from tfraft.clusters.local import ports, redis_ports
 from tfraft.store.scripting.runtime import has_lua
 
@@ -42,6 +44,10 @@ if "TMPDIR" not in os.environ and hasattr(os, "statvfs") and os.access(IN_MEMORY
         os.environ["TMPDIR"] = tempfile.tempdir = IN_MEMORY
 
 faulthandler.enable()
+
+# Wine refuses these options, and redis-py gives up if it cannot set one that Python has.
+for option in ("TCP_KEEPIDLE", "TCP_KEEPINTVL", "TCP_KEEPCNT") if IS_WINE else ():
+    vars(socket).pop(option, None)
 
 # Tests that open a terminal fork this process, which may have gRPC threads. gRPC's fork handlers, meant for children
 # that continue to use it, have killed such children before exec. gRPC reads this variable when it is first imported.

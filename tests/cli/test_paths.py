@@ -25,6 +25,7 @@ def home(tmp_path, monkeypatch):
     (tmp_path / "home").mkdir()
     (tmp_path / "here").mkdir()
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
+    monkeypatch.setenv("USERPROFILE", str(tmp_path / "home"))
     monkeypatch.chdir(tmp_path / "here")
     return tmp_path / "home"
 
@@ -75,9 +76,9 @@ def test_each_path_parameter_expands_the_home_directory(home):
 def test_a_tilde_in_settings_is_the_home_directory(home):
     (home / "n1.toml").write_text('id = "n1"\ndata_dir = "~/n1"\ntrace = "~/n1.trace"\n')
     from_file = read_settings({"users": "~/users.toml"}, {}, config="~/n1.toml")
-    assert (from_file.data_dir, from_file.trace) == (f"{home}/n1", f"{home}/n1.trace")
-    assert from_file.users == f"{home}/users.toml"
-    assert read_settings({}, {"TFRAFT_CONFIG": "~/n1.toml", "TFRAFT_DATA_DIR": "~/n2"}).data_dir == f"{home}/n2"
+    assert (Path(from_file.data_dir), Path(from_file.trace)) == (home / "n1", home / "n1.trace")
+    assert Path(from_file.users) == home / "users.toml"
+    assert read_settings({}, {"TFRAFT_CONFIG": "~/n1.toml", "TFRAFT_DATA_DIR": "~/n2"}).data_path == home / "n2"
 
 
 @pytest.mark.parametrize("name", ["my data", "~", "it's"])

@@ -10,7 +10,6 @@ from tests.support.cluster_lab import QuickCluster, run
 from tests.support.hosted import Hosted
 from tests.support.people import users
 from tests.support.redis_py import needs_new_redis_py
-from tests.support.systems import not_under_wine
 from tfraft import Dashboard, aconnect
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
 from tfraft.adapters.network.access.guard import Guard
@@ -43,7 +42,6 @@ def test_client_at_the_redis_port_or_the_dashboard_port_gets_an_explanation():
 
 
 @needs_new_redis_py
-@not_under_wine("it lacks the keepalive options that redis-py sets")
 def test_redis_client_at_the_dashboard_port_gets_an_explanation():
     async def main():
         async with ports() as (_, for_browsers):

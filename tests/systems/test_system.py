@@ -9,6 +9,7 @@ import psutil
 
 from tests.support.project import from_root, project_files
 from tests.support.systems import needs_unix
+from tfraft.adapters.network.tcp.frames import FrameKind, FrameReader, frame
 from tfraft.system.memory import memory_sizes, peak_memory_bytes
 from tfraft.system.sockets import set_keepalive, user_of
 
@@ -40,3 +41,8 @@ def test_repository_can_be_cloned_where_names_ignore_case_and_some_are_reserved(
     assert [path for path, count in Counter(paths).items() if count > 1] == []
     reserved = {"aux", "con", "nul", "prn"}
     assert [path for path in paths if path.stem in reserved or set(str(path)) & set('<>:"\\|?*')] == []
+
+
+def test_frames_are_bytes_if_the_event_loop_passes_a_bytearray():
+    [(_, body)] = FrameReader(100).feed(bytearray(frame(FrameKind.HELLO, b"body")))
+    assert type(body) is bytes

@@ -19,7 +19,7 @@ from tfraft.cli.output.answers import Failure
 from tfraft.cli.output.json_lines import JsonOutput
 from tfraft.cli.output.results import print_line
 from tfraft.errors import CommandError, TfRaftError
-from tfraft.system.console import prepare_output
+from tfraft.system.console import is_closed_pipe, prepare_output
 from tfraft.terminal.escapes import safe
 from tfraft.terminal.streams import forget_unwritten, print_to_stderr, require_open
 from tfraft.version import __version__
@@ -66,9 +66,9 @@ def _code_of(args: list[str]) -> int:
             error.args = (text,)
         _answer_failure(args, error)
         return _failed(str(error), exit_code_of(error))
-    except BrokenPipeError:
-        return ExitCode.PIPE_CLOSED
     except OSError as error:
+        if is_closed_pipe(error):
+            return ExitCode.PIPE_CLOSED
         logger.exception("the operating system refused")
         return _failed(error.strerror or str(error), ExitCode.INTERNAL)
     except Exception as error:

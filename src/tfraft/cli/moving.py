@@ -60,7 +60,7 @@ def existing_data(*, replace: bool, flush: bool) -> ExistingData:
 
 def redis_options(password_file: str | None, ca: str | None, cert: str | None, key: str | None) -> dict[str, Any]:
     """The arguments for a connection of redis-py."""
-    password = password_of("Redis", password_file) if password_file else os.environb.get(b"REDISCLI_AUTH")
+    password = password_of("Redis", password_file) if password_file else os.fsencode(os.getenv("REDISCLI_AUTH", ""))
     files = {"ssl_ca_certs": ca, "ssl_certfile": cert, "ssl_keyfile": key}
     for path in filter(None, files.values()):
         if not os.access(path, os.R_OK):

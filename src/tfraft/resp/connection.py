@@ -102,6 +102,7 @@ class Connection(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """Execute all requests that are complete now."""
+        data = bytes(data)  # The default event loop of Windows may pass a bytearray.
         client = self._client
         reader, queue, server, size = self._reader, self._replies, self._server, len(data)
         if client is None or client.is_closing or self._reader.failure is not None:

@@ -1,5 +1,6 @@
 """The terminal and the standard streams, and the directory for the files of a user."""
 
+import errno
 import os
 import sys
 from collections.abc import Mapping
@@ -32,6 +33,12 @@ def is_terminal(stream: IO[Any] | None) -> bool:
     if sys.platform == "win32":
         return not windows_console.is_other_device(stream)
     return True
+
+
+def is_closed_pipe(error: OSError) -> bool:
+    """Whether a write has failed because its reader has gone. Windows reports that as an invalid argument."""
+    is_invalid_write = error.errno == errno.EINVAL and error.filename is None and not getattr(error, "winerror", None)
+    return isinstance(error, BrokenPipeError) or (sys.platform == "win32" and is_invalid_write)
 
 
 def can_ask_for_password() -> bool:

@@ -70,7 +70,7 @@ def test_the_help_of_serve_has_every_setting(capsys: pytest.CaptureFixture[str])
         (["serve"], "id is missing: --id ID, or TFRAFT_ID, or id in the file of --config"),
         (["serve", "--id", "n1"], "data_dir is missing: --data-dir DIR, or TFRAFT_DATA_DIR, or data_dir in"),
         (["serve", "--id", "N1"], "id must be 1 to 63 characters of a-z, 0-9 and -, not starting with -, not 'N1'"),
-        (["serve", "--config", "/nowhere.toml"], "/nowhere.toml cannot be read: No such file or directory"),
+        (["serve", "--config", "nowhere.toml"], "nowhere.toml cannot be read: No such file or directory"),
         (
             ["serve", "--lsten", "x"],
             "no such option: --lsten. Did you mean --http-listen or --listen or --resp-listen",

@@ -11,6 +11,7 @@ import pytest
 from tests.backup.test_backup import backup_of_one_server
 from tests.cli.test_main import restored_logging
 from tests.clusters.stored import FOUNDING, LOG, OLD, stored
+from tests.support.systems import IS_WINDOWS
 from tfraft.adapters.state.backup_places import LocalFile
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
@@ -125,7 +126,7 @@ def test_restore_prints_the_next_steps(monday: Path, capsys: Captured) -> None:
     ]
     assert main(args) == ExitCode.DATA_REFUSED
     assert capsys.readouterr().err.startswith(f"error: {target} is not empty (m1, {SERVER_FILE}): a backup is")
-    assert {stat.S_IMODE(path.stat().st_mode) for path in target.rglob("*")} == {0o600, 0o700}
+    assert IS_WINDOWS or {stat.S_IMODE(path.stat().st_mode) for path in target.rglob("*")} == {0o600, 0o700}
 
 
 def test_restore_with_json_output_contains_the_old_and_the_new_cluster_id(monday: Path, capsys: Captured) -> None:

@@ -12,6 +12,7 @@ import pytest
 
 from tests.cli.test_main import restored_logging
 from tests.support.people import cheap
+from tests.support.systems import IS_WINDOWS, needs_unix
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
 from tfraft.security.authority import expiry_of, hosts_in
@@ -49,7 +50,7 @@ def test_users_are_added_changed_listed_and_removed(capsys: Captured, monkeypatc
     ]
     path = Path("users.toml")
     assert matches(b"two", read_users(path)["ada"].password_hash)
-    assert path.stat().st_mode & 0o777 == 0o600
+    assert IS_WINDOWS or path.stat().st_mode & 0o777 == 0o600
     assert main(["user", "list", "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["value"] == {"ada": "admin"}
     assert main(["user", "remove", "ada"]) == 0
@@ -120,12 +121,18 @@ def test_created_certificates_can_be_used(capsys: Captured) -> None:
     assert main(["cert", "--client", "ada", "--days", "9"]) == 0
     for name in ("n1", "n2", "ada"):
         assert Tls(Path("certs/ca.crt"), Path(f"certs/{name}.crt"), Path(f"certs/{name}.key")).version == 0
+
+
+@needs_unix("modes of files")
+def test_keys_are_private_and_are_refused_otherwise(capsys):
+    assert main(["cert", "n1"]) == ExitCode.OK
     assert all(path.stat().st_mode & 0o777 == 0o600 for path in Path("certs").iterdir())
     Path("certs/ca.key").chmod(0o644)
     assert main(["cert", "n3"]) == ExitCode.USAGE
     assert "other users than its owner can access it" in capsys.readouterr().err
 
 
+@needs_unix("named pipes and devices")
 def test_users_file_must_be_a_regular_file(capsys, tmp_path):
     """Reading a pipe would block, and a device would be replaced by a file."""
     os.mkfifo(tmp_path / "pipe", 0o600)
@@ -180,9 +187,12 @@ def test_cert_prints_the_hosts_and_the_expiry_of_each_certificate(capsys):
     assert main(["cert", "--client", "ada", "--days", "9"]) == 0
     n1, ca, ada = (expiry_of(Path(f"certs/{name}.crt").read_bytes()).date() for name in ("n1", "ca", "ada"))
     assert capsys.readouterr() == (
-        f"certs/n1.crt  certs/n1.key  expires on {n1}, for the hosts n1, localhost, 127.0.0.1, ::1, 10.0.0.1\n"
-        f"certs/ca.crt  certs/ca.key  expires on {ca}, a new authority\n"
-        f"certs/ada.crt  certs/ada.key  expires on {ada}, for a client\n",
+        f"certs{os.sep}n1.crt  certs{os.sep}n1.key  "
+        f"expires on {n1}, for the hosts n1, localhost, 127.0.0.1, ::1, 10.0.0.1\n"
+        f"certs{os.sep}ca.crt  certs{os.sep}ca.key  "
+        f"expires on {ca}, a new authority\n"
+        f"certs{os.sep}ada.crt  certs{os.sep}ada.key  "
+        f"expires on {ada}, for a client\n",
         "",
     )
 
@@ -193,14 +203,14 @@ def test_cert_asks_for_a_missing_file_of_the_authority_and_changes_nothing(missi
     Path("certs", missing).unlink()
     before = {path: path.read_bytes() for path in Path("certs").iterdir()}
     assert main(["cert", "n1"]) == ExitCode.USAGE
-    assert f"certs/{missing} is missing: copy it back" in capsys.readouterr().err
+    assert f"{missing} is missing: copy it back" in capsys.readouterr().err
     assert {path: path.read_bytes() for path in Path("certs").iterdir()} == before
 
 
 @pytest.mark.parametrize(
     ("missing", "options", "warning"),
     [
-        (["n1.crt"], [], "warning: there was no certificate in certs/n1.crt to take the hosts from"),
+        (["n1.crt"], [], f"warning: there was no certificate in certs{os.sep}n1.crt to take the hosts from"),
         (["n1.crt"], ["--host", "10.0.0.1"], ""),
         (["ca.crt", "ca.key"], [], "warning: certs had certificates but no authority"),
         ([], [], ""),

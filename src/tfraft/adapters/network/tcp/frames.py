@@ -91,6 +91,7 @@ class FrameReader:
 
     def feed(self, data: bytes) -> list[Frame]:
         """The frames completed by `data`. Raises `MalformedMessage` for an invalid length."""
+        data = bytes(data)  # The default event loop of Windows may pass a bytearray.
         frames: list[Frame] = []
         at, end = 0, len(data)
         if self._missing:
