@@ -6,9 +6,11 @@ again only if that changes. The variable MAKE_VENV names another folder below th
 
 import hashlib
 import os
+import shlex
 import signal
 import subprocess
 import sys
+import tomllib
 from pathlib import Path
 
 USAGE = r"""  .\make start     start a cluster and a prompt; .\make start TCP 5 for five processes
@@ -28,7 +30,7 @@ DEV_READY = VENV / ".dev-ready"
 
 def main(words: list[str]) -> int:
     """Run the command, and return its exit code."""
-    match words:
+    match without_args_variable(words):
         case ["start", *arguments]:
             set_up_runtime()
             return run([PYTHON, "-P", "-m", "tfraft", "start", *arguments])
@@ -50,6 +52,17 @@ def main(words: list[str]) -> int:
             return WRONG_ARGUMENTS
 
 
+def without_args_variable(words: list[str]) -> list[str]:
+    """The words, with those of `ARGS="…"` in its place, as the manual writes them for make."""
+    result = []
+    for word in words:
+        if word.startswith("ARGS="):
+            result += shlex.split(word.removeprefix("ARGS=").replace("\\", "\\\\"))
+        else:
+            result.append(word)
+    return result
+
+
 def run(command: list[str | Path], folder: Path | None = None) -> int:
     """Run a program until it ends. Ctrl-C reaches all programs of the console, and is left to that one."""
     for number in (signal.SIGINT, signal.SIGBREAK):
@@ -66,7 +79,7 @@ def set_up_runtime() -> None:
     if Path(sys.prefix) != VENV:  # Windows cannot delete a program that runs.
         subprocess.check_call([sys.executable, "-m", "venv", "--clear", VENV])
     install("hatchling", "editables")
-    install_project(".")
+    install_project()
     RUNTIME_READY.write_bytes(stamp())
 
 
@@ -75,7 +88,9 @@ def set_up_tools() -> None:
     if is_current(DEV_READY):
         return
     say("Adding the tools for tests ...")
-    install_project(".[dev]")
+    # Not ".[dev]", which would install tf-raft again while it may be running in another window.
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    install(*project["optional-dependencies"]["dev"])
     DEV_READY.write_bytes(stamp())
 
 
@@ -93,8 +108,8 @@ def stamp() -> bytes:
     return digest.hexdigest().encode()
 
 
-def install_project(requirement: str) -> None:
-    install("--no-build-isolation", "--editable", requirement)
+def install_project() -> None:
+    install("--no-build-isolation", "--editable", ".")
     # The path of the source is written in UTF-8, but Python 3.11 reads it in the code page of the system, and would not
     # find a folder with an accent. The relative path has no such letters.
     for path_file in PACKAGES.glob("*tf_raft.pth"):

@@ -91,3 +91,8 @@ def test_start_passes_on_its_input_and_exit_code_without_another_setup():
 @needs_setup
 def test_shell_has_the_command_tf_raft():
     assert "election" in make(ROOT, "shell", script="tf-raft learn\nexit\n").stdout
+
+
+def test_args_variable_of_the_manual_is_split_into_words():
+    split = runpy.run_path(str(ROOT / "make.py"))["without_args_variable"]
+    assert split(["test", r"ARGS=tests\paper -k 'a or b'"]) == ["test", r"tests\paper", "-k", "a or b"]

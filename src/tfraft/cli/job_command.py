@@ -9,7 +9,7 @@ from tfraft.cli.exit_codes import CANNOT_RUN, ExitCode
 from tfraft.client.locking.leases import AsyncLease
 from tfraft.system.own_process import environment_for_others
 from tfraft.system.processes import kill_descendants, start_child
-from tfraft.system.shell import which
+from tfraft.system.shell import process_arguments
 
 
 async def run_holding(lease: AsyncLease, program: Sequence[str], grace_s: float) -> tuple[int, str]:
@@ -17,7 +17,7 @@ async def run_holding(lease: AsyncLease, program: Sequence[str], grace_s: float)
     environment = environment_for_others()
     environment["TFRAFT_LOCK_TOKEN"] = str(lease.token)
     try:
-        child = start_child([which(program[0]) or program[0], *program[1:]], env=environment)
+        child = start_child(process_arguments(program), env=environment)
     except OSError as error:
         return CANNOT_RUN, f"{program[0]}: {error.strerror}"
     ended = asyncio.ensure_future(asyncio.to_thread(child.wait))

@@ -77,7 +77,9 @@ def command(
         raise SettingError(f"--at-least must be a number of seconds from 0 to {MAX_TTL_S:,.0f}, not {at_least:g}")
     addresses, settings = addresses_in(connect), CallSettings(checked_timeout(timeout))
     if which(program[0]) is None:
-        return _failed(f"{program[0]}: command not found, or not executable", CANNOT_RUN)
+        local = os.path.join(os.curdir, program[0])
+        advice = f"; for the file in this folder, write {local}" if which(local) else ""
+        return _failed(f"{program[0]}: command not found, or not executable{advice}", CANNOT_RUN)
 
     async def run() -> int:
         with _showing_warnings(connection.logger):  # The addresses may lead to several clusters.
