@@ -149,7 +149,7 @@ def test_after_a_flipped_bit_all_files_are_moved_away_and_the_server_starts_with
     """§3.8: the server keeps the term as far as it can be read, and does not vote until it is repaired."""
     path = directory / name
     flip(path, used(path) + offset if name == LOG and offset < 0 else offset)
-    with pytest.raises(DataError, match=str(path)):
+    with pytest.raises(DataError, match=re.escape(str(path))):
         opened(directory, repair=False)
     found, sessions = opened(directory)
     assert str(path) in found.damage

@@ -7,8 +7,15 @@ import threading
 from pathlib import Path
 
 from tests.adapters.state.wal_disks import PowerCut
+from tests.support.systems import IS_WINDOWS, IS_WINE, not_under_wine
 from tfraft.adapters.state.files import Files
 from tfraft.adapters.state.segments_on_disk import LogFiles
+
+FILE_EXISTS = ".*already exists" if IS_WINDOWS else "File exists"
+"""A pattern for the reason that the system gives if the name of a new directory is taken."""
+
+deletes_an_open_file = not_under_wine("a deleted file stays until it is closed, and nothing shows that it was deleted")
+"""On NTFS, the name disappears at once, since Windows 10 1903."""
 
 
 class RecordingFiles(LogFiles):
@@ -44,6 +51,29 @@ class RecordingFiles(LogFiles):
     def sync_directory(self, directory: Path) -> None:
         super().sync_directory(directory)
         self.told.append("directory synced")
+
+
+class DeletingFiles(LogFiles):
+    """The real disk, which can tell whether an open file was deleted."""
+
+    def __init__(self) -> None:
+        self._deleted_inodes: set[int] = set()
+
+    def is_deleted(self, file: int) -> bool:
+        status = os.fstat(file)
+        if IS_WINE:  # It counts the link until the file is closed.
+            return status.st_ino in self._deleted_inodes
+        return status.st_nlink == 0
+
+    def create(self, path: Path) -> int:
+        file = super().create(path)
+        self._deleted_inodes.discard(os.fstat(file).st_ino)
+        return file
+
+    def remove(self, path: Path) -> None:
+        if path.exists():
+            self._deleted_inodes.add(path.stat().st_ino)
+        super().remove(path)
 
 
 class FailingFiles(LogFiles):

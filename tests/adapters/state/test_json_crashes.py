@@ -12,7 +12,7 @@ from tests.adapters.state.bad_disks import (
     assert_save_does_not_block_the_loop,
     saves_around_a_failure,
 )
-from tests.adapters.state.disks import FailingFiles, FullFiles, RecordingFiles, SlowFiles, VirtualFiles
+from tests.adapters.state.disks import FILE_EXISTS, FailingFiles, FullFiles, RecordingFiles, SlowFiles, VirtualFiles
 from tests.support.state_runs import SMALL, STORED, acknowledged, contents, entry, loaded, saves
 from tests.support.systems import needs_linux, needs_unix
 from tfraft.adapters.state.json import LocalStateManager
@@ -174,7 +174,7 @@ def test_directory_at_the_path_of_the_state_file_is_an_error(tmp_path: Path) -> 
 
 def test_file_at_the_path_of_the_directory_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "data").write_text("mine")
-    with pytest.raises(DataError, match=r"data cannot be made a directory: File exists"):
+    with pytest.raises(DataError, match=f"data cannot be made a directory: {FILE_EXISTS}"):
         loaded(LocalStateManager("n1", tmp_path / "data"))
 
 

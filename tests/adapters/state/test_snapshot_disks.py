@@ -9,11 +9,10 @@ from random import Random
 
 import pytest
 
-from tests.adapters.state.disks import FailingFiles, SlowFiles
+from tests.adapters.state.disks import DeletingFiles, FailingFiles, SlowFiles
 from tests.adapters.state.snapshot_runs import base_at, finish, found, made, make, names_in, read, snapshot_of, write
 from tests.adapters.state.wal_disks import LOSSES, VirtualLogFiles, nothing_unsynced
 from tests.support.state_runs import answer_of
-from tfraft.adapters.state.segments_on_disk import LogFiles
 from tfraft.adapters.state.snapshots import FileSnapshotStore
 from tfraft.core.base import Snapshot
 from tfraft.errors import DataError, SnapshotNotWritten, StorageFailed, TfRaftError
@@ -60,10 +59,11 @@ def test_crash_in_any_operation_leaves_the_old_or_the_new_snapshot_intact(tmp_pa
 MIB = 1 << 20
 
 
-class CountingFiles(LogFiles):
+class CountingFiles(DeletingFiles):
     """The real disk; `unsynced` has the number of bytes of each sync, and `freed` that of each truncation."""
 
     def __init__(self) -> None:
+        super().__init__()
         self.unsynced = [0]
         self.freed = []
 
@@ -80,7 +80,7 @@ class CountingFiles(LogFiles):
         super().truncate(file, size)
 
     def close(self, file):
-        if os.fstat(file).st_nlink == 0:
+        if self.is_deleted(file):
             self.freed.append(self.size(file))
         super().close(file)
 

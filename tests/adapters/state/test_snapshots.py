@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.adapters.state.disks import FailingFiles
+from tests.adapters.state.disks import FailingFiles, deletes_an_open_file
 from tests.adapters.state.snapshot_runs import NAME, base_at, found, make, names_in, snapshot_of, write
 from tests.support.systems import IS_WINDOWS, needs_unix
 from tfraft.adapters.checksum import crc32c
@@ -167,7 +167,18 @@ def test_damage_during_the_read_of_a_snapshot_is_reported_at_the_end(tmp_path: P
     assert next(pieces) == b"same data"
     with pytest.raises(CorruptSnapshot, match="its data has checksum"):
         next(pieces)
-    (tmp_path / NAME).unlink()
+    store.close()
+
+
+@pytest.mark.parametrize(
+    "lose", [pytest.param(Path.unlink, marks=deletes_an_open_file), lambda path: path.rename(path.with_name("moved"))]
+)
+def test_loss_of_a_loaded_snapshot_is_reported_by_the_next_read(tmp_path: Path, lose) -> None:
+    make(tmp_path)
+    store = FileSnapshotStore(tmp_path)
+    latest = store.load()
+    assert latest is not None
+    lose(tmp_path / NAME)
     with pytest.raises(CorruptSnapshot, match="it cannot be read: No such file or directory"):
         next(store.pieces(latest))
     store.close()

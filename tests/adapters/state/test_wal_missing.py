@@ -6,8 +6,10 @@ import shutil
 
 import pytest
 
+from tests.adapters.state.disks import deletes_an_open_file
 from tests.adapters.state.wal_runs import SMALL, STORED
 from tests.support.state_runs import acknowledged, loaded
+from tests.support.systems import IS_WINDOWS
 from tfraft.adapters.state import wal_writer
 from tfraft.adapters.state.wal import WalStateManager
 from tfraft.core.base import Base
@@ -15,10 +17,18 @@ from tfraft.core.effects import Save
 from tfraft.errors import StorageFailed
 
 FIRST = "0000000001.wal"
+DELETE_ALL = pytest.param(shutil.rmtree, marks=deletes_an_open_file)
 
 
-def move(directory):
-    directory.rename(directory.with_name("moved"))
+def move(directory, name="moved"):
+    target = directory.with_name(name)
+    if IS_WINDOWS:  # It refuses to rename a directory with open files, but the files can be moved.
+        target.mkdir()
+        for path in list(directory.iterdir()):
+            path.rename(target / path.name)
+        directory.rmdir()
+    else:
+        directory.rename(target)
 
 
 def replace_with_a_copy(directory):
@@ -55,10 +65,11 @@ def no_preparation(monkeypatch):
 @pytest.mark.parametrize(
     "change",
     [
-        shutil.rmtree,
+        DELETE_ALL,
         move,
         replace_with_a_copy,
-        lambda directory: (directory / FIRST).unlink(),
+        pytest.param(lambda directory: (directory / FIRST).unlink(), marks=deletes_an_open_file),
+        lambda directory: (directory / FIRST).rename(directory / "moved"),
         lambda directory: os.truncate(directory / FIRST, 0),
         lambda directory: (move(directory), directory.touch()),
     ],
@@ -110,12 +121,12 @@ def test_save_fails_once_the_metadata_are_found_missing(tmp_path, monkeypatch):
 def test_save_succeeds_in_a_directory_that_was_moved_back(tmp_path):
     def there_and_back(directory):
         move(directory)
-        directory.with_name("moved").rename(directory)
+        move(directory.with_name("moved"), directory.name)
 
     assert answer_after(there_and_back, tmp_path / "log") is None
 
 
-@pytest.mark.parametrize("change", [shutil.rmtree, replace_with_a_copy])
+@pytest.mark.parametrize("change", [DELETE_ALL, replace_with_a_copy])
 @pytest.mark.parametrize(("waited", "never"), [("CHECK_EVERY_S", "PAUSE_S"), ("PAUSE_S", "CHECK_EVERY_S")])
 def test_busy_log_notices_the_loss_after_the_interval_or_a_pause(waited, never, change, tmp_path, monkeypatch):
     clock = [0.0]

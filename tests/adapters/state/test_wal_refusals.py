@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.adapters.state.disks import FILE_EXISTS
 from tests.adapters.state.wal_runs import SMALL, STORED
 from tests.support.state_runs import contents, loaded, saves
 from tests.support.systems import needs_unix
@@ -73,7 +74,7 @@ def test_directory_or_link_at_the_path_of_a_segment_is_an_error(directory: Path,
 
 def test_file_at_the_path_of_the_directory_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "data").write_text("mine")
-    with pytest.raises(DataError, match=r"data cannot be made a directory: File exists"):
+    with pytest.raises(DataError, match=f"data cannot be made a directory: {FILE_EXISTS}"):
         loaded(WalStateManager("n1", tmp_path / "data"))
 
 
@@ -93,7 +94,7 @@ def test_file_at_the_path_of_the_directory_is_an_error(tmp_path: Path) -> None:
 )
 def test_damaged_metadata_are_refused(directory: Path, old: str, new: str, what: str) -> None:
     path = directory / "metadata.json"
-    path.write_text(path.read_text().replace(old, new), errors="surrogateescape")
+    path.write_text(path.read_text().replace(old, new), encoding="utf-8", errors="surrogateescape", newline="")
     with pytest.raises(CorruptState) as refusal:
         loaded(WalStateManager("n1", directory))
     assert str(refusal.value).startswith(f"{path} is damaged: {what}")
@@ -117,7 +118,7 @@ def test_error_for_wrong_metadata_with_a_matching_checksum_names_the_field(
     body = path.read_text()
     assert old in body
     body = body[: body.index('"checksum"')].replace(old, new)
-    path.write_text(body + f'"checksum": "crc32c:{crc32c(body.encode()):08x}"\n}}\n')
+    path.write_text(body + f'"checksum": "crc32c:{crc32c(body.encode()):08x}"\n}}\n', newline="")
     with pytest.raises(CorruptState, match="its fields are wrong: ") as refusal:
         loaded(WalStateManager("n1", directory))
     assert what in str(refusal.value)

@@ -1,12 +1,12 @@
 """Trimming a log: whole segments are removed, and the base describes the last entry before the rest."""
 
 import asyncio
-import os
 from pathlib import Path
 
 import pytest
 from hypothesis import given
 
+from tests.adapters.state.disks import DeletingFiles
 from tests.adapters.state.oracle import Step, as_told, histories
 from tests.adapters.state.wal_disks import DIRECTORY, VirtualLogFiles, found_in, opened_log
 from tests.support.recorder import eventually
@@ -211,10 +211,11 @@ def test_log_matches_the_model_after_any_saves_and_trims(runs: list[list[Step]])
 MIB = 1 << 20
 
 
-class CountingFiles(LogFiles):
+class CountingFiles(DeletingFiles):
     """The real disk; `freed` has the number of bytes of each truncation."""
 
     def __init__(self) -> None:
+        super().__init__()
         self.freed = [0]
 
     def truncate(self, file, size):
@@ -222,7 +223,7 @@ class CountingFiles(LogFiles):
         super().truncate(file, size)
 
     def close(self, file):
-        if os.fstat(file).st_nlink == 0:
+        if self.is_deleted(file):
             self.freed[-1] += self.size(file)
         super().close(file)
 
@@ -242,7 +243,7 @@ def test_large_segments_are_deleted_in_steps_between_saves(tmp_path: Path) -> No
         writer.trim(step) if isinstance(step, Base) else writer.append(step)
         writer.prepare()
     writer.close()
-    assert sum(files.freed) > 16 * MIB
+    assert sum(files.freed[1:]) == 16 * MIB  # Before the trim, only empty segments were replaced.
     assert max(files.freed) == 8 * MIB
 
 
