@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from tfraft.cli.commands.start import StartSettings
-from tfraft.cli.commands.table import SUMMARIES
+from tfraft.cli.commands.table import SUMMARIES, runs_here
 from tfraft.cli.exit_codes import ExitCode, exit_code_of
 from tfraft.cli.main import main
 from tfraft.cli.state_files import history_file
@@ -265,7 +265,7 @@ def test_command_loads_no_other_command(args, loaded):
     assert done.stdout.splitlines()[-1] == str(loaded)
 
 
-@pytest.mark.parametrize("name", SUMMARIES)
+@pytest.mark.parametrize("name", list(filter(runs_here, SUMMARIES)))
 def test_help_of_a_command_has_its_summary(name, capsys):
     assert main([name, "--help"]) == 0
     assert SUMMARIES[name] in " ".join(capsys.readouterr().out.split())

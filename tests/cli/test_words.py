@@ -6,6 +6,7 @@ import pytest
 import typer
 
 from tests.cli.test_main import restored_logging
+from tests.support.systems import needs_unix
 from tfraft.cli import plain_arguments
 from tfraft.cli.app import app
 from tfraft.cli.main import main
@@ -51,7 +52,7 @@ def test_addresses_may_end_with_a_comma():
     "line",
     [
         "simulate --seeds 1 --minutes 0.01 --workers 1 --faults CRASH,Split, --workload Counters,",
-        "chaos --faults LIST",
+        pytest.param("chaos --faults LIST", marks=needs_unix("tf-raft chaos")),
         "museum LIST",
         "user add ada --role WRITE",
         "check h.edn --model Register",

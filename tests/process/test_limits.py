@@ -10,11 +10,13 @@ from functools import partial
 import pytest
 import redis
 
+pytest.importorskip("resource", reason="needs Linux or macOS: Windows has no resource")
+
+import resource
+
 from tests.process.test_disk_full import may_mount
 from tests.support.server_processes import CALM, Site, eventually
 from tests.support.systems import needs_linux
-
-resource = pytest.importorskip("resource", reason="needs Linux or macOS: Windows has no resource")
 
 pytestmark = pytest.mark.process
 

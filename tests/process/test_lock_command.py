@@ -13,8 +13,10 @@ import tfraft
 from tests.process.lab import is_alive
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import Site, eventually
-from tests.support.systems import needs_linux
+from tests.support.systems import needs_linux, skip_module_on_windows
 from tfraft.cli import lock_guard
+
+skip_module_on_windows("signals and process groups")
 
 pytestmark = pytest.mark.process
 

@@ -7,6 +7,8 @@ from random import Random
 
 import pytest
 
+pytest.importorskip("resource", reason="needs Linux or macOS: Windows has no resource")
+
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
 from tfraft.testing.chaos.machine_faults import open_files
 from tfraft.testing.chaos.server_process import LaunchOptions

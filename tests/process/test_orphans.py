@@ -11,6 +11,9 @@ from pathlib import Path
 import pytest
 
 from tests.process.lab import children_of, is_alive, wait_until_gone
+from tests.support.systems import skip_module_on_windows
+
+skip_module_on_windows("signals and process groups")
 
 pytestmark = pytest.mark.process
 

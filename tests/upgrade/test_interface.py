@@ -6,6 +6,7 @@ import re
 import pytest
 
 import tfraft
+from tests.support.systems import needs_unix
 from tests.upgrade.interface import interface, public_members_of
 from tests.upgrade.public_names import listed_names, public_names
 from tests.upgrade.releases import HERE, RELEASES
@@ -60,7 +61,7 @@ def test_released_python_names_accept_the_same_arguments(released, current):
 
 
 @pytest.mark.parametrize("released", RELEASED)
-@pytest.mark.parametrize("part", ["command line", "routes"])
+@pytest.mark.parametrize("part", [pytest.param("command line", marks=needs_unix("tf-raft chaos")), "routes"])
 def test_released_options_and_routes_still_exist(released, part, current):
     gone = {name: set(words) - set(current[part].get(name, ())) for name, words in released[part].items()}
     assert {name: words for name, words in gone.items() if words} == {}

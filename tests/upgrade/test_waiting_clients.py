@@ -6,8 +6,11 @@ from contextlib import ExitStack
 import pytest
 
 from tests.support.server_processes import CALM, Site, eventually
+from tests.support.systems import skip_module_on_windows
 from tests.upgrade.releases import last_release_before
 from tests.upgrade.test_rolling_upgrade import NEWEST, Cluster
+
+skip_module_on_windows("earlier releases do not run there")
 
 pytestmark = pytest.mark.process
 

@@ -16,7 +16,7 @@ from typing import Any, Final, NoReturn, Protocol
 
 from tfraft.adapters.state.files import SYNC_EVERY_BYTES, Files, reason_of, resolve_links
 from tfraft.errors import DataError, SettingError, StorageFailed
-from tfraft.system.files import open_stream
+from tfraft.system import files as system_files
 
 _WINDOW: Final = 1 << 20
 """Number of bytes read at a time."""
@@ -363,7 +363,7 @@ def opened_stream(path: Path) -> int:
     ends_at_s = monotonic() + READER_PATIENCE_S
     while True:
         try:
-            return open_stream(path)
+            return system_files.open_stream(path)
         except OSError as error:
             if error.errno != errno.ENXIO:
                 raise
@@ -375,12 +375,12 @@ def opened_stream(path: Path) -> int:
 class StreamSink:
     """A BackupSink that writes directly to a device or a pipe."""
 
-    def __init__(self, path: Path, files: Files, open_descriptor: Callable[[], int]) -> None:
+    def __init__(self, path: Path, files: Files, open_stream: Callable[[], int]) -> None:
         self._path = path
         self._files = files
         self._stream: int | None = None
         try:
-            self._stream = open_descriptor()
+            self._stream = open_stream()
         except OSError as error:
             self._fail(error)
 
