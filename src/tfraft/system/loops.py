@@ -7,8 +7,10 @@ import sys
 import threading
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
+from time import get_clock_info
 from typing import Any, Final, TypeVar
 
+from tfraft.system.clocks import exact_s
 from tfraft.system.connections import UnlimitedSelector
 
 T = TypeVar("T")
@@ -16,10 +18,16 @@ T = TypeVar("T")
 
 class WindowsLoop(asyncio.SelectorEventLoop):
     """The default loop of Windows stops listening after a client's early reset (python/cpython#93821), and has no
-    `add_reader`. This one needs a socket for Ctrl-C to end its wait."""
+    `add_reader`. This one needs a socket for Ctrl-C to end its wait.
+
+    Its clock is exact. asyncio runs timers early by the resolution of `time.monotonic`, which is 15.6 ms on Windows:
+    shorter pauses would not happen at all."""
+
+    time = staticmethod(exact_s)
 
     def __init__(self) -> None:
         super().__init__(UnlimitedSelector())
+        self._clock_resolution = get_clock_info("perf_counter").resolution
         self._wakeup_sockets: tuple[socket.socket, ...] = ()
         if threading.current_thread() is threading.main_thread():
             self._wake_up_on_signals()
