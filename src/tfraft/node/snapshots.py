@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
 from math import inf
-from time import monotonic, time
+from time import perf_counter, time
 from typing import Final
 
 from tfraft.core.base import Base, Snapshot
@@ -190,7 +190,7 @@ class SnapshotTaker:
         if self._writer is not None or base.index == 0 or not base.configuration.members or not _has_log(self._raft):
             return
         self._entries = self._bytes = 0
-        self._began_at, self._changes_at_start = monotonic(), self._machine.changes
+        self._began_at, self._changes_at_start = perf_counter(), self._machine.changes
         self._writer = self._create(base)
         self._pieces = self._machine.snapshot()
         self._begin_pacing()
@@ -275,12 +275,12 @@ class SnapshotTaker:
     def _generate(self, pieces: list[bytes]) -> bool:
         """Add one piece, or many if writes wait for the snapshot. Returns whether the last one has the full size."""
         assert self._pieces is not None, "a snapshot on its way to disk has pieces"
-        ends_at = monotonic() + HURRIED_STEP_S
+        ends_at = perf_counter() + HURRIED_STEP_S
         for piece in self._pieces:
             pieces.append(piece)
             if len(piece) < PIECE_BYTES:
                 break
-            if not self._pace.is_behind or sum(map(len, pieces)) >= HURRIED_WRITE_BYTES or monotonic() >= ends_at:
+            if not self._pace.is_behind or sum(map(len, pieces)) >= HURRIED_WRITE_BYTES or perf_counter() >= ends_at:
                 return True
         return False
 
@@ -300,7 +300,7 @@ class SnapshotTaker:
         self._writer = self._pieces = None
         self._pace.end()
         if isinstance(outcome, Snapshot):
-            self.took_s = monotonic() - self._began_at
+            self.took_s = perf_counter() - self._began_at
             self.unsaved_bytes, self.failure = self._bytes, None
             self.last_save = LastSave(time(), self._changes_at_start, self.last_save.count + 1)
             self._on_taken(outcome)
