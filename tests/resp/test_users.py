@@ -193,7 +193,7 @@ async def _remove_a_user(tmp_path: Path) -> None:
         (b"GET / HTTP/1.1\r\nHost: a\r\n\r\n", b""),
         (b"\x16\x03\x01\x02\x00", b""),
     ],
-    ids=repr,
+    ids=lambda value: repr(value[:60]),  # The id goes into an environment variable, whose length Windows limits.
 )
 def test_large_requests_before_the_login_close_the_connection(said: bytes, error: bytes, tmp_path: Path) -> None:
     @on_both_loops

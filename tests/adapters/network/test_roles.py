@@ -15,7 +15,7 @@ from grpc import StatusCode
 from tests.adapters.network.tcp_lab import OK, LoopFactory, hello, on_each_loop, raw_connection, run, serving
 from tests.support.people import cheap, password_of, users, users_file
 from tests.support.recorder import DEADLINE_S, Recorder, vote
-from tests.support.systems import needs_linux
+from tests.support.systems import needs_linux, not_under_wine
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import Guard
@@ -251,6 +251,7 @@ def test_internal_grpc_socket_refuses_direct_connections(tmp_path: Path) -> None
     run(story(), None)
 
 
+@not_under_wine("it does not report which process has a listening socket")
 def test_internal_grpc_port_of_macos_accepts_only_relayed_connections(tmp_path, monkeypatch):
     monkeypatch.setattr(embedded_grpc, "has_abstract_sockets", lambda: False)
 

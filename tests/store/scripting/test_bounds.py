@@ -8,6 +8,7 @@ from random import Random
 import pytest
 
 from tests.support.script_lab import Leader
+from tests.support.systems import needs_unix
 from tfraft.store import replies
 from tfraft.store.scripting import interrupts
 from tfraft.store.scripting.runtime import _SOURCES
@@ -257,7 +258,9 @@ def reply_when_late(leader, script, *, is_interrupted):
 
 
 @pytest.mark.parametrize("script", ["{}", "coroutine.wrap(function() {} end)()"])
-@pytest.mark.parametrize("is_interrupted", [False, True])
+@pytest.mark.parametrize(
+    "is_interrupted", [False, pytest.param(True, marks=needs_unix("lupa for Windows does not export `lua_sethook`"))]
+)
 def test_interrupted_script_checks_the_time_within_a_few_instructions(leader, script, is_interrupted):
     script = script.format("redis.call('INFO') for i = 1, 20 do end")
     assert (b"it ran for more" in reply_when_late(leader, script, is_interrupted=is_interrupted)) == is_interrupted

@@ -3,7 +3,7 @@
 A script checks it after every 1,000 instructions, or 100 if it uses much memory. But one instruction that compares,
 joins or converts strings of many megabytes can take a second, and checking after each would slow down all scripts.
 Lua allows changing the interval of its hook at any moment, even from a signal handler. Only its C interface offers
-that, so this file calls it with ctypes.
+that, so this file calls it with ctypes. lupa for Windows hides that interface: there, only the usual checks remain.
 """
 
 import ctypes
