@@ -2,6 +2,7 @@
 
 import asyncio
 import socket
+import struct
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 
@@ -10,7 +11,7 @@ import pytest
 from tests.adapters.network.grpc_lab import raw_client
 from tests.adapters.network.tcp_lab import MIB, OK, LoopFactory, on_each_loop, raw_connection, run, serving
 from tests.support.recorder import DEADLINE_S, Recorder, eventually
-from tests.support.systems import not_under_wine
+from tests.support.systems import IS_WINDOWS, not_under_wine
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc.relay import RelayEnd
 from tfraft.adapters.network.grpc.server import connect as connect_grpc
@@ -55,16 +56,26 @@ class Relayed:
         ends[0].join(ends[1])
         for sock, end in zip((left, right), ends, strict=True):
             sock.setblocking(False)
-            await loop.create_unix_connection(lambda end=end: end, sock=sock)  # type: ignore[misc]
+            await loop.create_connection(lambda end=end: end, sock=sock)  # type: ignore[misc]
 
     async def until_both_are_lost(self) -> None:
         await eventually(lambda: len(self.lost) >= 2)
         assert sorted(self.lost) == ["left", "right"]
 
 
+def socket_pair() -> tuple[socket.socket, socket.socket]:
+    """On Windows, this is a TCP connection. It gets small buffers, like those of a Unix socket."""
+    pair = socket.socketpair()
+    if IS_WINDOWS:
+        for sock in pair:
+            sock.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, MIB // 8)
+            sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, MIB // 8)
+    return pair
+
+
 @asynccontextmanager
 async def relayed() -> AsyncIterator[Relayed]:
-    (left, left_end), (right, right_end) = socket.socketpair(), socket.socketpair()
+    (left, left_end), (right, right_end) = socket_pair(), socket_pair()
     with left, right:
         made = Relayed(Caller(left), Caller(right))
         await made.join(left_end, right_end)
@@ -150,6 +161,8 @@ def test_splice_closes_the_other_side_of_a_lost_connection(loop_factory: LoopFac
             await dying.send_all(b"last words")
             assert await other.receive(10) == b"last words"
             await other.send_all(bytes(MIB // 16))  # These data stay in the buffers.
+            if IS_WINDOWS:  # With TCP, an orderly close would only end one direction.
+                dying.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("HH", 1, 0))
             dying.sock.close()  # Closed with unread data, which the other end receives as an error.
             with suppress(ConnectionError):
                 assert await other.receive() == b""
