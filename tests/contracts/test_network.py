@@ -18,6 +18,11 @@ from tfraft.testing.contracts.traffic import ANSWERS, REQUESTS, heartbeat
 from tfraft.trace import step
 
 
+def skip_large_grpc_messages_under_wine(network):
+    if IS_WINE and network.connect is grpc.connect:
+        pytest.skip("a limit of Wine: gRPC aborts when a socket takes only part of a large message")
+
+
 class TestOurs(NetworkContract):
     @pytest.fixture(params=NETWORKS, autouse=True)
     def network(self, request):
@@ -35,9 +40,12 @@ class TestOurs(NetworkContract):
         self._network.run(scenario)
 
     def test_a_command_of_8_mib_arrives(self, network):
-        if IS_WINE and network.connect is grpc.connect:
-            pytest.skip("a limit of Wine: gRPC aborts when a socket takes only part of a large message")
+        skip_large_grpc_messages_under_wine(network)
         super().test_a_command_of_8_mib_arrives()
+
+    def test_a_batch_gets_all_answers_in_order_even_if_they_are_large(self, network):
+        skip_large_grpc_messages_under_wine(network)
+        super().test_a_batch_gets_all_answers_in_order_even_if_they_are_large()
 
     def test_a_message_to_a_stopped_server_is_dropped(self) -> None:
         async def scenario() -> None:
