@@ -241,6 +241,14 @@ def test_doctor_names_a_failed_connection_unless_its_target_has_just_started(upt
     assert [one.what for one in wrong_setup(Facts(ClusterStatus({}, {"n1": n1, "n2": n2})))] == found
 
 
+def test_new_server_needs_no_certificate_for_the_machine_of_a_removed_one():
+    voters = {"n1": "10.0.0.1:1", "n2": "10.0.0.2:1", "n4": "10.0.0.4:1"}
+    hosts = {"n1": "10.0.0.1,10.0.0.2,10.0.0.3", "n2": "10.0.0.1,10.0.0.2,10.0.0.3", "n4": "10.0.0.4"}
+    base = NodeStatus("", "follower", 1, None, None, 1, 1, 1, 1, voters, [], removed=["n3"])
+    statuses = {name: replace(base, server_id=name, shared_settings={"tls_cert": hosts[name]}) for name in voters}
+    assert list(wrong_setup(Facts(ClusterStatus({}, statuses)))) == []
+
+
 def test_older_server_that_reports_no_settings_is_not_compared():
     assert findings({"users": "a"}, {}, {"users": "a"}) == []
 

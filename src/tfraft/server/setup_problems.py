@@ -40,7 +40,9 @@ def setup_problems(statuses: Iterable[NodeStatus]) -> list[ServerProblem]:
     for key in sorted({key for status in ordered for key in status.shared_settings}):
         values = {status.server_id: status.shared_settings[key] for status in ordered if key in status.shared_settings}
         if key == CERTIFICATE_HOSTS:
-            problems += _missing_hosts(values, _own_names(ordered))
+            hosts = {server: value.split(",") for server, value in values.items()}
+            if not _may_name_removed_servers(hosts, ordered):
+                problems += _missing_hosts(hosts, _own_names(ordered))
         else:
             problems += _differences(key, values)
     return problems
@@ -78,9 +80,20 @@ def _own_names(statuses: Iterable[NodeStatus]) -> set[str]:
     return {server for server, _ in members} | {host_of(address) for _, address in members}
 
 
-def _missing_hosts(values: Mapping[ServerId, str], own_names: set[str]) -> Iterator[ServerProblem]:
+def _may_name_removed_servers(hosts: Mapping[ServerId, list[str]], statuses: Sequence[NodeStatus]) -> bool:
+    """Whether a server was removed, and a certificate lists the machines of other servers, so perhaps its machine too.
+
+    That host could not be told from the one of a load balancer."""
+    for status in statuses:
+        machines = {host_of(address) for address in members_of(status).values()}
+        listed = [host for host in machines.intersection(hosts.get(status.server_id, ())) if not is_loopback(host)]
+        if status.removed and len(listed) > 1:
+            return True
+    return False
+
+
+def _missing_hosts(hosts: Mapping[ServerId, list[str]], own_names: set[str]) -> Iterator[ServerProblem]:
     """A problem for each server whose certificate lacks a host that most have, such as that of a load balancer."""
-    hosts = {server: value.split(",") for server, value in values.items()}
     for host in sorted(set(chain.from_iterable(hosts.values())) - own_names):
         lacking = [server for server in hosts if not _covers(hosts[server], host)]
         if is_loopback(host) or 2 * len(lacking) >= len(hosts):
