@@ -104,7 +104,8 @@ def _find_logs(data_dir: Path) -> list[StoredLog]:
         return [StoredLog(known.server_id, StateKind.WAL, log, known.cluster_id, known.removed)]
     if (path := data_dir / CLUSTER_FILE).exists():
         cluster = decode_cluster(path.read_bytes(), str(path))
-        state, cluster_id = cluster.state, cluster.cluster_id
+        state = cluster.state
+        cluster_id = cluster.cluster_id
         started = [node.server_id for node in cluster.nodes if node.started]
         if started and state is StateKind.WAL:
             return [StoredLog(server, state, data_dir / server, cluster_id) for server in started]
@@ -164,7 +165,8 @@ def _finding_of_log(server_id: ServerId, report: LogReport) -> LogFinding:
 def _finding_of_json(log: StoredLog, saved: Saved) -> LogFinding:
     problems = []
     snapshot = None
-    files, directory = LogFiles(), log.path.parent
+    files = LogFiles()
+    directory = log.path.parent
     snapshot_paths = snapshots_in(files, directory, f"{log.server_id}.")
     try:
         if snapshot_paths:

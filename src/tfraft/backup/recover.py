@@ -149,7 +149,8 @@ class Recovery:
         """The last configuration and the last index, from the log and the snapshot.
 
         If the log does not reach up to the snapshot, which then came from a leader, the log is ignored (§5.3)."""
-        configuration, terms = report.base.configuration, {report.base.index: report.base.term}
+        configuration = report.base.configuration
+        terms = {report.base.index: report.base.term}
         base = report.base if report.snapshot is None else report.snapshot.base
         with suppress(CorruptLog):  # Raised after the entries before the damage.
             for entry in read_log(self._log):

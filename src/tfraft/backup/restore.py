@@ -117,7 +117,8 @@ def refuse_used(data_dir: Path) -> None:
 
 
 async def _write(restored: Restored, place: BackupPlace, directory: Path) -> None:
-    server_id, old = restored.server_id, restored.backup.snapshot
+    server_id = restored.server_id
+    old = restored.backup.snapshot
     alone = Configuration.of({server_id: restored.address})
     base = Base(old.base.index, old.base.term, alone, old.base.index)
     state, snapshots = create_storage(StateKind.WAL, server_id, directory, restored.cluster_id, MemoryDisk())

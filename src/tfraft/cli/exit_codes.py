@@ -37,7 +37,8 @@ class ExitCode(IntEnum):
 
     def __new__(cls, number: int, meaning: str = "") -> Self:
         code = int.__new__(cls, number)
-        code._value_, code.meaning = number, meaning
+        code._value_ = number
+        code.meaning = meaning
         return code
 
     OK = 0, "success"

@@ -50,7 +50,8 @@ class _Guard:
     """The process that runs the command, and stops it before `lease` ends (see `lock_guard.py`)."""
 
     def __init__(self, lease: AsyncLease, grace_s: float) -> None:
-        self._lease, self._grace_s = lease, grace_s
+        self._lease = lease
+        self._grace_s = grace_s
         self._channel, self._other_end = socket.socketpair()
         self.reports: dict[bytes, list[int]] = {}
         self.was_killed = False
@@ -68,7 +69,8 @@ class _Guard:
 
     def extend(self) -> bool:
         """Let the command run for the remaining time of the lease. Returns whether there is any."""
-        now, remaining_s = time.monotonic(), self._lease.remaining_s
+        now = time.monotonic()
+        remaining_s = self._lease.remaining_s
         if remaining_s:
             self.tell(b"until %f" % (now + remaining_s))
         return remaining_s > 0

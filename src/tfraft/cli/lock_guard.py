@@ -74,7 +74,8 @@ def _send(processes: list[int], number: int) -> None:
 def _running(session: int, known: list[int]) -> list[int]:
     """The processes of the command, parents first. Those that are `known` may have lost their parents since."""
     children: dict[int, list[int]] = {}
-    found, earlier = [os.getpid()], set(known)
+    found = [os.getpid()]
+    earlier = set(known)
     for process, parent in _processes():
         with suppress(OSError):
             if process in earlier or os.getsid(process) == session:
@@ -118,7 +119,9 @@ class Guard:
     """Runs `program` as the lines from `channel` allow."""
 
     def __init__(self, channel: socket.socket, grace_s: float, program: list[str]) -> None:
-        self._channel, self._grace_s, self._program = channel, grace_s, program
+        self._channel = channel
+        self._grace_s = grace_s
+        self._program = program
         self._command: subprocess.Popen[bytes] | None = None
         self._gone_by = 0.0
         self._rest = b""

@@ -120,7 +120,8 @@ def run_move(
     move: Callable[[MoveObserver], Moved], *, is_import: bool, as_json: bool, to_stderr: bool = False
 ) -> ExitCode:
     """Run an import or an export, and print its result."""
-    display, began_at = MoveDisplay(), time.monotonic()
+    display = MoveDisplay()
+    began_at = time.monotonic()
     try:
         try:
             with handling_signals(_raise_signalled):

@@ -47,7 +47,8 @@ def _first_line(file: str, data: bytes) -> bytes:
 
 def _first_line_of_input() -> bytes:
     """Reads only one line, since the writer may keep the pipe open."""
-    text, line = Utf8Stream(), b""
+    text = Utf8Stream()
+    line = b""
     while b"\n" not in line:
         data = sys.stdin.buffer.readline()
         line += text.feed(data)

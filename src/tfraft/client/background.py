@@ -75,7 +75,8 @@ class _Tasks:
         if self._idle is None:
             handover.task = self.loop.create_task(self._serve(handover))
         else:
-            (handover.task, wakeup), self._idle = self._idle, None
+            handover.task, wakeup = self._idle
+            self._idle = None
             wakeup.set_result(handover)
 
     def close(self) -> None:
@@ -132,7 +133,8 @@ class BackgroundLoop:
     def close(self, last: Callable[[], Coroutine[Any, Any, None]] | None = None) -> None:
         """Run `last`, wait for active tasks, then end the loop and its thread. Can be called twice."""
         with self._lock:
-            was_closed, self._closed = self._closed, True
+            was_closed = self._closed
+            self._closed = True
         atexit.unregister(self._pause)
         if self._resume is not None:
             self._resume.set()
@@ -163,7 +165,8 @@ class BackgroundLoop:
         The loop is not closed, since a later exit handler may still use it."""
         if self._process_id != os.getpid() or self._closed:
             return
-        paused, resume = threading.Event(), threading.Event()
+        paused = threading.Event()
+        resume = threading.Event()
 
         def hold() -> None:
             paused.set()

@@ -35,7 +35,8 @@ class Client(BlockingScans):
     Its calls raise the same errors as those of an `AsyncClient`."""
 
     def __init__(self, connection: ForkSafeConnection, settings: CallSettings, *, is_borrowed: bool = False) -> None:
-        self._connection, self._is_borrowed = connection, is_borrowed
+        self._connection = connection
+        self._is_borrowed = is_borrowed
         self.settings = settings
         self._awaiting: AsyncClient | None = None
 

@@ -88,7 +88,8 @@ class CommandQueue(Commands, Queueing):
         return await self._send(self._take(), raise_on_error=raise_on_error)
 
     def _take(self) -> Queued:
-        queued, self._queued = self._queued, Queued()
+        queued = self._queued
+        self._queued = Queued()
         return queued
 
     def _drop(self) -> None:

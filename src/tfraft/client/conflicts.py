@@ -26,8 +26,10 @@ class _Conflicts:
     """The attempts of one call, which begins now and may take `timeout_s`. Its turn ends with the `with` block."""
 
     def __init__(self, cluster: ClusterClient, watch: Sequence[Text], timeout_s: float, lock: Any) -> None:
-        self._clock, self._random = cluster.clock, cluster.random
-        self._turns, self._turn = cluster.conflict_turns, lock
+        self._clock = cluster.clock
+        self._random = cluster.random
+        self._turns = cluster.conflict_turns
+        self._turn = lock
         self._keys = type(lock), *words_of(each_of(watch))
         self._has_turn = self._has_tried = False
         self._attempted_at = self._clock()

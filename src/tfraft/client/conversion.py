@@ -122,7 +122,8 @@ def value_of_reply(reply: bytes) -> Any:
 def _value_at(reply: bytes, start: int) -> tuple[Any, int]:
     """The value that begins at `start`, and where it ends."""
     line_end = reply.index(b"\r\n", start)
-    line, end = reply[start + 1 : line_end], line_end + 2
+    line = reply[start + 1 : line_end]
+    end = line_end + 2
     match chr(reply[start]):
         case "$" | "=" as kind:
             begin = end + (_FORMAT_BYTES if kind == "=" else 0)

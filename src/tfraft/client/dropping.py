@@ -25,7 +25,8 @@ class Usage:
     @classmethod
     def in_this_loop(cls, is_closed: Callable[[], bool], close: Callable[[], Coroutine[Any, Any, None]]) -> "Usage":
         """For a connection of the running event loop."""
-        loop, process_id = asyncio.get_running_loop(), os.getpid()
+        loop = asyncio.get_running_loop()
+        process_id = os.getpid()
 
         def start() -> None:
             _closing.add(task := loop.create_task(close()))

@@ -43,7 +43,8 @@ MAX_KEPT_BYTES: Final = 1024 * 1024
 """Maximum size of a response in a marker; larger ones are available only while the session exists."""
 
 _DIGEST_BYTES: Final = 16
-_OPEN, _DONE = b"?", b"="
+_OPEN = b"?"
+_DONE = b"="
 
 
 class _Replaced(Unavailable):
@@ -88,7 +89,8 @@ class Once:
         return await self._execute(self._cluster.new_retries(timeout_s), timeout_s)
 
     async def _execute(self, retries: Retries, timeout_s: float) -> list[Any]:
-        deadline, resume = Deadline(timeout_s), partial(self._execute, retries)
+        deadline = Deadline(timeout_s)
+        resume = partial(self._execute, retries)
         try:
             while True:
                 with suppress(_Replaced):
@@ -98,7 +100,8 @@ class Once:
             raise
         except OutcomeUnknown as error:
             if self._write is None or self._write.is_settled:
-                self._write, self._is_in_doubt = None, True
+                self._write = None
+                self._is_in_doubt = True
             retries.offer(error, resume)
             raise
         except (Unavailable, Refused) as refusal:
@@ -177,7 +180,9 @@ class Once:
 
     async def _earlier_result(self, marker: bytes, deadline: Deadline) -> list[Any] | None:
         """The response of the first execution; None if the marker has changed since it was read."""
-        digest, state, rest = marker[:_DIGEST_BYTES], marker[_DIGEST_BYTES:][:1], marker[_DIGEST_BYTES + 1 :]
+        digest = marker[:_DIGEST_BYTES]
+        state = marker[_DIGEST_BYTES:][:1]
+        rest = marker[_DIGEST_BYTES + 1 :]
         if digest != self._digest and self._watched:  # The first execution has changed what its commands depend on.
             raise LostReply(f"{self._name} was executed before, with other commands: do not repeat it with a new key")
         if digest != self._digest:

@@ -64,8 +64,10 @@ class _PipelineRun:
     def __init__(
         self, cluster: ClusterClient, call: CallSettings, queued: Queued, adapt_retry: Callable[[TfRaftError], None]
     ) -> None:
-        self._cluster, self._call = cluster, call
-        self._queued, self._adapt_retry = queued, adapt_retry
+        self._cluster = cluster
+        self._call = call
+        self._queued = queued
+        self._adapt_retry = adapt_retry
         self._commands = with_logged_reads(queued.commands)
         self._values: list[Any] = [_NOT_SENT] * len(self._commands)
         self._consistency = call.consistency
@@ -181,7 +183,8 @@ class _PipelineRun:
 
     def _error_of_the_whole(self, failures: Sequence[TfRaftError]) -> TfRaftError:
         """The first failure would say that nothing was executed, so it will only do if no write may have been."""
-        first, pairs = failures[0], zip(self._queued.commands, self._values, strict=True)
+        first = failures[0]
+        pairs = zip(self._queued.commands, self._values, strict=True)
         is_harmless = all(not command.writes or has_changed_nothing(command.encoded, value) for command, value in pairs)
         if is_harmless or (len(failures) == 1 and isinstance(first, OutcomeUnknown)):
             return copy(first)
@@ -209,7 +212,8 @@ def split_requests(commands: list[EncodedCommand]) -> Iterator[list[EncodedComma
         for command in run:
             if part and (len(part) == MAX_REQUEST_COMMANDS or size + len(command.encoded) > MAX_REQUEST_BYTES):
                 yield part
-                part, size = [], 0
+                part = []
+                size = 0
             part.append(command)
             size += len(command.encoded)
         yield part

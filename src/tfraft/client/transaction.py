@@ -130,7 +130,8 @@ class Transaction(CommandQueue):
     async def _values(self, commands: list[EncodedCommand], fence: Sequence[bytes]) -> list[Any] | None:
         """The values of the answers; None if a watched key has changed."""
         encoded = [command.encoded for command in commands]
-        versions, guard = self._watched.versions, partial(self._guard, self._watched)
+        versions = self._watched.versions
+        guard = partial(self._guard, self._watched)
         if self._once is not None:
             once = Once(self._cluster, self._once, encoded, versions, fence, self._call.once_ttl_s, guard)
             return await once.execute(self._call.left_s)

@@ -148,7 +148,8 @@ class WaitingCall:
         """The reply to a write. Its error has no `retry`, which could return an item that has been given back."""
         # Giving back ends the wait, too. The guard keeps the command from joining the waiters again.
         write = Write(encode(words), guard=self._check_not_closed)
-        earlier, self._last_write = self._last_write, write
+        earlier = self._last_write
+        self._last_write = write
         await self._cluster.send_writes([write], Deadline(timeout_s))
         if isinstance(write.result, Refused | Unavailable):
             self._last_write = earlier

@@ -33,7 +33,8 @@ class WatchPosition:
     def __init__(self, pattern: bytes, since: Text | int | None, *, initial: bool, decodes: bool = False) -> None:
         self._pattern = pattern
         self._decodes = decodes
-        self._cluster_id, self._revision = "", _NOW
+        self._cluster_id = ""
+        self._revision = _NOW
         self._page = 0 if initial and since is None else _NO_PAGE
         self._contents: dict[Any, Any] = {}
         if since is not None:
@@ -41,7 +42,8 @@ class WatchPosition:
             found = _CURSOR.fullmatch(text.strip())  # It may have been saved as a line of a file.
             if found is None:
                 raise SettingError(f"since must be the cursor or the revision of a change, not {since!r}")
-            self._cluster_id, self._revision = found[1] or "", int(found[2])
+            self._cluster_id = found[1] or ""
+            self._revision = int(found[2])
 
     @property
     def has_begun(self) -> bool:
@@ -76,10 +78,12 @@ class WatchPosition:
         cluster_id, revision, groups, page = value
         self._cluster_id = cluster_id.decode()
         changes = [self._change(row, row is group[-1]) for group in groups or () for row in group]
-        self._revision, was_reset = revision, self._page != _NO_PAGE
+        self._revision = revision
+        was_reset = self._page != _NO_PAGE
         self._page = page
         if groups is None:
-            self._page, self._contents = 0, {}
+            self._page = 0
+            self._contents = {}
         elif was_reset:
             return self._continue_reset(changes)
         return changes
@@ -89,7 +93,8 @@ class WatchPosition:
             change.apply_to(self._contents)
         if self.cursor is None:
             return []
-        contents, self._contents = self._contents, {}
+        contents = self._contents
+        self._contents = {}
         return [KeyChange(self._revision, ChangeKind.RESET, self._text(b""), "none", None, self.cursor, True, contents)]
 
     def _change(self, row: list[Any], is_last: bool) -> KeyChange:

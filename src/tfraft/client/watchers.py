@@ -30,7 +30,9 @@ class AsyncWatcher:
     deadline of `with_deadline`. Raises `Refused` if the user may not read, or a server is too old."""
 
     def __init__(self, cluster: ClusterClient, settings: CallSettings, position: WatchPosition) -> None:
-        self._cluster, self._settings, self._position = cluster, settings, position
+        self._cluster = cluster
+        self._settings = settings
+        self._position = position
         self._changes: deque[KeyChange] = deque()
         self._poll: asyncio.Task[TfRaftError | None] | None = None
         self._is_closed = False
@@ -135,7 +137,8 @@ class Watcher:
     """The changes of some keys, for `for`. Like an `AsyncWatcher`, but the watch has started when this is created."""
 
     def __init__(self, watcher: AsyncWatcher, background: BackgroundLoop) -> None:
-        self._watcher, self._background = watcher, background
+        self._watcher = watcher
+        self._background = background
         background.run(watcher.start)
 
     @property

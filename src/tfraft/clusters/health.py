@@ -121,7 +121,8 @@ async def query_while(
 
 
 async def _query(cluster: Cluster) -> ClusterHealth:
-    members, is_local = tuple(cluster.members), cluster.info.is_ours
+    members = tuple(cluster.members)
+    is_local = cluster.info.is_ours
     statuses = await asyncio.gather(*(cluster.status(member.server_id) for member in members))
     by_id = dict(zip((member.server_id for member in members), statuses, strict=True))
     if not is_local:  # The state of a remote member is from the last survey, when it may still have been down.

@@ -54,7 +54,8 @@ def on_pre_vote(raft: RaftState, request: PreVote) -> None:
     if better_rival(raft, request) is not None:
         granted = False
     take_side(raft, request, granted)
-    term, name = raft.current_term, raft.server_id
+    term = raft.current_term
+    name = raft.server_id
     reply = PreVoteReply(term, name, granted, pre_vote_term=request.term, incarnation=raft.incarnation)
     raft.messages.append((request.candidate_id, reply))
 

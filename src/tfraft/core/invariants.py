@@ -15,7 +15,8 @@ from tfraft.record import record
 
 def check_instant(raft: RaftState) -> None:
     """Check the invariants that hold for one server between any two turns."""
-    base, last = raft.log.base_index, raft.log.last_index
+    base = raft.log.base_index
+    last = raft.log.last_index
     assert base <= raft.last_applied <= raft.commit_index <= last, (
         f"{raft.server_id}: base {base} <= applied {raft.last_applied} <= committed {raft.commit_index} <= last {last} "
         "does not hold"

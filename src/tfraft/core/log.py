@@ -78,7 +78,8 @@ class Log:
 
     def reset(self, base_index: int, base_term: int) -> None:
         """Remove all entries and set a new base."""
-        self.base_index, self.base_term = base_index, base_term
+        self.base_index = base_index
+        self.base_term = base_term
         del self._terms[:], self._kinds[:], self._data[:]
         self.last_index = base_index
 

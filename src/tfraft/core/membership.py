@@ -135,7 +135,8 @@ def no_quorum(raft: RaftState, request: AddServer | RemoveServer | ChangeServers
     New servers count as available: they must respond and catch up before they may vote."""
     if request.force:
         return ""
-    goal, old = goal_of(raft, request), set(raft.configuration.ids)
+    goal = goal_of(raft, request)
+    old = set(raft.configuration.ids)
     limit = raft.now - raft.config.election_timeout_s
     live = {server for server, progress in raft.speaking() if progress.heard_at >= limit}
     newcomers = set(goal.ids) - old
@@ -195,7 +196,8 @@ def subject_of(request: MembershipChange) -> str:
 def advance_membership(raft: RaftState) -> None:
     """Advance catching up, append a configuration if possible, and stop contacting servers that have left."""
     if raft.delayed_changes and not is_removed(raft):
-        delayed, raft.delayed_changes = raft.delayed_changes, []
+        delayed = raft.delayed_changes
+        raft.delayed_changes = []
         for request, token in delayed:
             change_membership(raft, request, token)
     if raft.change is not None:
@@ -205,7 +207,8 @@ def advance_membership(raft: RaftState) -> None:
         raft.change = None
         append_configuration(raft, change.goal, change.token)
     elif raft.configuration.is_joint and may_append(raft):
-        token, raft.joint_token = raft.joint_token, None
+        token = raft.joint_token
+        raft.joint_token = None
         append_configuration(raft, raft.configuration.without_old_voters(), token)
     let_go(raft)
 
@@ -285,7 +288,9 @@ def begin_next_round(raft: RaftState, catch_up: CatchUp) -> None:
 
 def too_slow(raft: RaftState, catch_up: CatchUp) -> str:
     """Why a server cannot catch up; an empty string if it still may."""
-    server, rounds, patience_s = catch_up.server_id, raft.config.catch_up_rounds, raft.config.catch_up_timeout_s
+    server = catch_up.server_id
+    rounds = raft.config.catch_up_rounds
+    patience_s = raft.config.catch_up_timeout_s
     if catch_up.round > rounds:
         return f"{server} is too slow: it did not catch up in {rounds} rounds"
     if raft.now - catch_up.progressed_at > patience_s:

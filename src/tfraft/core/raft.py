@@ -358,7 +358,8 @@ class Raft:
 
         Only a leader may leave entries for the next save: the replies of a follower promise all of them."""
         raft = self.state
-        first, entries = raft.dirty_from, NO_ENTRIES
+        first = raft.dirty_from
+        entries = NO_ENTRIES
         raft.saving_through = raft.durable_index
         raft.dirty_from = 0
         if first:
@@ -381,7 +382,8 @@ class Raft:
         raft = self.state
         if raft.installing is not None:
             return None
-        first, count = raft.last_applied + 1, raft.commit_index - raft.last_applied
+        first = raft.last_applied + 1
+        count = raft.commit_index - raft.last_applied
         entries = raft.log.batch(first, count, APPLIED_BYTES) if count > 1 else raft.log.read(first, first)
         committed = Committed(first, entries, [])
         raft.last_applied += len(entries.data)

@@ -58,7 +58,8 @@ def end_repair(raft: RaftState) -> bool:
         return False
     if min(raft.durable_index, raft.commit_index) < max(raft.repair_index or 0, raft.configuration_index):
         return False
-    name, configuration = raft.server_id, raft.configuration
+    name = raft.server_id
+    configuration = raft.configuration
     never_voted = configuration.is_learner(name) and not configuration.awaits_vote(name)
     raft.repairing = not (never_voted or configuration.speaks(name, raft.incarnation))
     return not raft.repairing

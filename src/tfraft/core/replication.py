@@ -50,10 +50,12 @@ def store_entries(raft: RaftState, request: AppendEntries) -> None:
     Entries after those of the request are kept, because the request may be an old one. The commit index does not
     advance beyond the entries that this request has verified."""
     if request.prev_log_index == raft.log.last_index:  # As nearly always: there is nothing to compare.
-        fresh, first = request.entries, request.prev_log_index + 1
+        fresh = request.entries
+        first = request.prev_log_index + 1
     else:
         known = raft.log.matching(request.prev_log_index, request.entries)
-        fresh, first = request.entries.skip(known), request.prev_log_index + known + 1
+        fresh = request.entries.skip(known)
+        first = request.prev_log_index + known + 1
     if fresh.data:
         if first <= raft.log.last_index:
             raft.truncate_log(first)

@@ -21,7 +21,8 @@ def become_follower(raft: RaftState, term: int, leader_id: ServerId | None = Non
     Waiting reads, and changes that are not in the log, get NOT_LEADER. Proposals keep waiting: only a committed entry
     at their index decides whether they were executed."""
     assert term >= raft.current_term, f"term would go back from {raft.current_term} to {term}"
-    left, raft.role = raft.role, Role.FOLLOWER
+    left = raft.role
+    raft.role = Role.FOLLOWER
     fresh_at = raft.heard_majority_at() if left is Role.LEADER and raft.has_committed_in_term else float("-inf")
     if term > raft.current_term or left is Role.CANDIDATE:
         # Nobody needs the replies and vote requests of the old term any more, and entries that they acknowledge may
@@ -38,7 +39,8 @@ def become_follower(raft: RaftState, term: int, leader_id: ServerId | None = Non
         leave_leadership(raft)
         if leader_id is None:
             # The applied state is as fresh as it was just now, measured with our own clock until there is a new leader.
-            raft.clock_offset_s, raft.fresh_at = 0.0, fresh_at
+            raft.clock_offset_s = 0.0
+            raft.fresh_at = fresh_at
 
 
 def follow(raft: RaftState, leader_id: ServerId | None) -> None:
@@ -53,7 +55,8 @@ def follow(raft: RaftState, leader_id: ServerId | None) -> None:
 
 def settle_transfer(raft: RaftState) -> None:
     """Return the result of a transfer that we started as leader, now that the new leader is known (§3.10)."""
-    transfer, raft.transfer = raft.transfer, None
+    transfer = raft.transfer
+    raft.transfer = None
     if transfer is not None and raft.leader_id == transfer.target:
         raft.settle(transfer.token, AnswerStatus.OK)
     elif transfer is not None:
@@ -76,7 +79,8 @@ def leave_leadership(raft: RaftState) -> None:
     raft.delayed_changes = []
     raft.leaving.clear()
     waiting.extend(token for _, _, token in raft.delayed_proposals)
-    raft.delayed_proposals, raft.delayed_bytes = [], 0
+    raft.delayed_proposals = []
+    raft.delayed_bytes = 0
     for token in waiting:
         # Other servers repeat their requests to the next leader.
         if not isinstance(token, RemoteRead):
@@ -125,7 +129,8 @@ def become_candidate(raft: RaftState, leadership_transfer: bool = False) -> None
     raft.votes_granted.clear()
     raft.replies.clear()
     raft.reset_election_timer()
-    log, address = raft.log, raft.address_of(raft.server_id)
+    log = raft.log
+    address = raft.address_of(raft.server_id)
     request = RequestVote(
         raft.current_term, raft.server_id, log.last_index, log.last_term, address, leadership_transfer
     )
@@ -140,7 +145,8 @@ def become_leader(raft: RaftState) -> None:
     raft.vacancy = None
     settle_transfer(raft)
     # These reads arrived during the election, to be sent to the new leader.
-    raft.reads_waiting, raft.reads_to_ask = raft.reads_to_ask, []
+    raft.reads_waiting = raft.reads_to_ask
+    raft.reads_to_ask = []
     raft.progress = {server: new_progress(raft, server) for server in raft.peers}
     if len(raft.configurations) > 1:
         # The previous leader may have removed itself or crashed before it notified them.

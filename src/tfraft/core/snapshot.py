@@ -38,7 +38,9 @@ def entries_kept_after(raft: RaftState, snapshot: Snapshot) -> int:
 
     Under high load, a responding follower may lack more than that. It still gets the entries from the log if they are
     smaller than the snapshot that it would have to load instead."""
-    config, log, last = raft.config, raft.log, snapshot.base.index
+    config = raft.config
+    log = raft.log
+    last = snapshot.base.index
     index = log.start_of_tail(last, config.keep_entries, config.keep_bytes)
     earliest = log.start_of_tail(last, config.keep_entries, snapshot.size_bytes)
     limit = raft.now - PATIENCE_TIMEOUTS * config.election_timeout_s
@@ -70,7 +72,8 @@ def send_pieces(raft: RaftState, server: ServerId, progress: Progress) -> None:
     if sending is None or sending.snapshot != raft.snapshot:
         overtaken = sending.overtaken + (sending.acked > 0) if sending is not None else 0
         sending = progress.sending = Sending(raft.snapshot, raft.now, raft.now, overtaken=overtaken)
-    piece_bytes, total_bytes = raft.config.snapshot_piece_bytes, sending.snapshot.size_bytes
+    piece_bytes = raft.config.snapshot_piece_bytes
+    total_bytes = sending.snapshot.size_bytes
     while sending.offset < min(total_bytes, sending.acked + raft.config.snapshot_window * piece_bytes):
         size_bytes = min(piece_bytes, total_bytes - sending.offset)
         address = raft.address_of(raft.server_id)

@@ -88,12 +88,15 @@ def give_up_transfer(raft: RaftState) -> None:
     """Abandon the transfer after an election timeout. If we are still the leader, append the delayed proposals (§3.10).
 
     If we are being removed from the cluster, they remain delayed (see `Raft.propose`)."""
-    transfer, raft.transfer = raft.transfer, None
+    transfer = raft.transfer
+    raft.transfer = None
     if transfer is None:
         return
     raft.settle(transfer.token, AnswerStatus.REFUSED, f"{transfer.target} did not take over in time")
     if not raft.has_vote:
         return
-    delayed, raft.delayed_proposals, raft.delayed_bytes = raft.delayed_proposals, [], 0
+    delayed = raft.delayed_proposals
+    raft.delayed_proposals = []
+    raft.delayed_bytes = 0
     for kind, data, token in delayed:
         raft.proposals[raft.append_entry(kind, data)] = token

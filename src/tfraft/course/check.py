@@ -118,7 +118,8 @@ def _check(step: CourseStep, student: Student, seeds: int, on_result: OnResult, 
         else:
             passed.append(scene.title)
         on_result(scene.title, not runs)
-    titles, passed_seeds = list(failed), 0
+    titles = list(failed)
+    passed_seeds = 0
     while not failed and passed_seeds < seeds:
         title = f"random cluster {passed_seeds + 1}"
         run = run_actions(step.world, student, *random_run(step.world, first_seed + passed_seeds))
@@ -136,10 +137,12 @@ def _check(step: CourseStep, student: Student, seeds: int, on_result: OnResult, 
 
 def _explained(step: CourseStep, student: Student, failed: dict[str, list[Run]]) -> tuple[FailedRun, Sequence[Rule]]:
     """Play the first mistake on to its harm, shorten the run, and record it. Also returns the rules that it breaks."""
-    world, first = step.world, next(iter(failed.values()))[0]
+    world = step.world
+    first = next(iter(failed.values()))[0]
     alike = [(title, run) for title, runs in failed.items() for run in runs if run.rules[0] == first.rules[0]]
     place, run = with_harm(world, student, [run for _, run in alike])
-    title, run = alike[place][0], shrink(world, student, run)
+    title = alike[place][0]
+    run = shrink(world, student, run)
     story = CourseStory()
     with capturing() as output:
         again = replayed(world, student, run.logs, run.actions, story)

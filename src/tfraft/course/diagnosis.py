@@ -41,7 +41,8 @@ def with_harm(world: type[CourseWorld], student: Student, failed: Sequence[Run])
     for place, run in harmed:
         if not is_unsafe or (run.harmed is not None and run.harmed.is_safety):
             return place, run
-    rng, actions = random.Random(0), 0
+    rng = random.Random(0)
+    actions = 0
     while actions < (_MAX_ACTIONS if is_unsafe else _MAX_ACTIONS / 5):
         place = rng.randrange(len(failed))
         run = _continued(world, student, failed[place], rng)
@@ -80,7 +81,8 @@ def with_cause(world: type[CourseWorld], scenes: Sequence[CourseScene], student:
     ran = set(run.evidence.call.ran)
     edits = list(edits_of(student.outline.tree, {*world.api._writable, *world.api._readable}))
     edits.sort(key=lambda edit: (edit.rank + 2 * (edit.line not in ran), edit.line != mistake.line))
-    scenes, runs_left = list(scenes), _MAX_SCENE_RUNS
+    scenes = list(scenes)
+    runs_left = _MAX_SCENE_RUNS
     for edit in edits[:_MAX_EDITS]:
         try:
             with edit.applied():

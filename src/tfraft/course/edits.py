@@ -82,7 +82,8 @@ def _edits_below(node: ast.AST, fields: list[list[ast.expr]]) -> Iterator[CodeEd
             yield from _edits_of_block(node, name)
         elif isinstance(value, list):
             for place, old in enumerate(value):
-                before, after = value[:place], value[place + 1 :]
+                before = value[:place]
+                after = value[place + 1 :]
                 for rank, new in _replacements(old, fields, is_test=False, is_number=_holds_number(node, name)):
                     yield CodeEdit(old.lineno, rank, node, name, [*before, _placed(new, old), *after])
     if isinstance(node, ast.AugAssign):
@@ -93,7 +94,9 @@ def _edits_below(node: ast.AST, fields: list[list[ast.expr]]) -> Iterator[CodeEd
 def _edits_of_block(node: ast.AST, name: str) -> Iterator[CodeEdit]:
     block: list[ast.stmt] = getattr(node, name)
     for place, statement in enumerate(block):
-        line, before, after = statement.lineno, block[:place], block[place + 1 :]
+        line = statement.lineno
+        before = block[:place]
+        after = block[place + 1 :]
         match statement:
             case ast.Pass() | ast.Expr(value=ast.Constant()):
                 continue

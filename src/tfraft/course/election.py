@@ -61,7 +61,9 @@ class Election(CheckedWorld):
     def on_election_timeout(self, server: Server) -> None:
         """Call the student's function, and send its request."""
         with self.calling("on_election_timeout", server) as (call, before):
-            name, term, requests = server.server_id, server.current_term, self.me(server)._requests
+            name = server.server_id
+            term = server.current_term
+            requests = self.me(server)._requests
             self.report_action("Timeout", server, f"{name} times out: it is a {server.role} in term {term}", "§3.4")
             if term == before.term and requests:
                 self.violates(
@@ -99,7 +101,9 @@ class Election(CheckedWorld):
     def on_request_vote_reply(self, server: Server, reply: RequestVoteReply, sent: Sent) -> None:
         """Call the student's function, which may make the server the leader."""
         with self.calling("on_request_vote_reply", server, Received(reply), message=reply) as (call, before):
-            name, term, answer = server.server_id, server.current_term, "vote" if reply.vote_granted else "refusal"
+            name = server.server_id
+            term = server.current_term
+            answer = "vote" if reply.vote_granted else "refusal"
             text = f"{name} receives the {answer} of {reply.server_id} from term {reply.term}"
             self.report_action("HandleRequestVoteResponse", server, text, "§3.4", sent)
             if before.role == CANDIDATE or term != before.term:  # Others have no use for the reply.
@@ -137,7 +141,8 @@ class Election(CheckedWorld):
         self, server: Server, before: StateBefore, message: RequestVote | RequestVoteReply, call: Call
     ) -> None:
         """§3.3: a higher term is adopted, by a follower."""
-        name, term = server.server_id, server.current_term
+        name = server.server_id
+        term = server.current_term
         if before.term <= term < message.term:
             facts = f"{name} has received a message of term {message.term}, and is still in term {term}"
             self.violates(call, ADOPTS_TERM, facts, call.wrote("current_term"))
@@ -146,7 +151,9 @@ class Election(CheckedWorld):
             self.violates(call, FOLLOWS, facts, call.wrote("role"), call.wrote("current_term"))
 
     def _check_vote(self, server: Server, request: RequestVote, call: Call) -> None:
-        name, candidate, term = server.server_id, request.candidate_id, request.term
+        name = server.server_id
+        candidate = request.candidate_id
+        term = request.term
         if term < server.current_term:
             facts = f"{name} is in term {server.current_term}, and votes for {candidate} in term {term}"
             self.violates(call, REFUSES_OLD_TERMS, facts, call.outline.guard_of(call.wrote("voted_for")))
@@ -168,7 +175,9 @@ class Election(CheckedWorld):
             self.violates(call, VOTES_ONCE, facts, call.tested("voted_for"))
 
     def _check_refusal(self, server: Server, before: StateBefore, request: RequestVote, call: Call) -> None:
-        name, candidate, term = server.server_id, request.candidate_id, request.term
+        name = server.server_id
+        candidate = request.candidate_id
+        term = request.term
         theirs = (request.last_log_term, request.last_log_index)
         if before.voted_for != server.voted_for == candidate:
             facts = f"{name} refuses {candidate}, and sets its voted_for to {candidate} all the same"

@@ -92,7 +92,8 @@ class CommitHistory:
 
     def observe(self, server: Server) -> None:
         """Add the state of a server. Raises Broken if a guarantee no longer holds."""
-        name, term = server.server_id, server.current_term
+        name = server.server_id
+        term = server.current_term
         if server.role == LEADER and (other := self.leaders.setdefault(term, name)) != name:
             raise harm(ONE_LEADER, f"there are two leaders in term {term}: {other} and {name}")
         if server.commit_index > server.last_index:
@@ -101,7 +102,8 @@ class CommitHistory:
             if index > server.commit_index:
                 break
             if (first := self.committed.get(index)) is None:
-                self.committed[index], self._committed_by[index] = entry, (name, term)
+                self.committed[index] = entry
+                self._committed_by[index] = (name, term)
             elif first is not entry and first != entry:
                 other = f"{name} has {entry.command} of term {entry.term} in its place"
                 raise harm(SAME_ENTRIES, f"a write is lost: {self._described(index)}, and {other}")
@@ -244,7 +246,8 @@ class CheckedWorld(CourseWorld):
             self._check_indexes(server, call)
 
     def _check_term_and_role(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
-        name, term = server.server_id, server.current_term
+        name = server.server_id
+        term = server.current_term
         if term < before.term:
             facts = f"{name} goes back from term {before.term} to term {term}"
             self.violates(call, TERM_GROWS, facts, call.wrote("current_term"))
@@ -266,7 +269,8 @@ class CheckedWorld(CourseWorld):
 
     def _check_log(self, server: Server, before: StateBefore, call: Call) -> None:
         facts = f"{server.server_id}'s log {changed(before.log, server.log)}"
-        kept, added = server.log[: len(before.log)], server.log[len(before.log) :]
+        kept = server.log[: len(before.log)]
+        added = server.log[len(before.log) :]
         if server.role != LEADER:
             self.violates(call, KEEPS_LOG, facts, call.wrote("log"))
         elif kept != before.log or any(entry.term != server.current_term for entry in added):
@@ -278,13 +282,17 @@ class CheckedWorld(CourseWorld):
         if is_news and isinstance(message, AppendEntries):
             is_news = server.commit_index == message.prev_log_index + len(message.entries)
         if not is_news:
-            name, old, new = server.server_id, before.commit_index, server.commit_index
+            name = server.server_id
+            old = before.commit_index
+            new = server.commit_index
             facts = f"{name}'s commit_index goes from {old} to {new}"
             self.violates(call, COMMIT_GROWS, facts, call.computed("commit_index"))
             raise harm(COMMIT_GROWS, f"{name} has applied entry {old}, and clients that have read it there lose it")
 
     def _check_commit(self, server: Server, before: StateBefore, call: Call) -> None:
-        name, index, term = server.server_id, server.commit_index, server.current_term
+        name = server.server_id
+        index = server.commit_index
+        term = server.current_term
         first = self.history.committed.get(index)
         if first is not None and first.term == server.term_at(index):
             return
@@ -307,9 +315,11 @@ class CheckedWorld(CourseWorld):
                 self.violates(call, OWN_TERM_ONLY, facts, line)
 
     def _check_indexes(self, server: Server, call: Call) -> None:
-        name, acknowledged = server.server_id, self.acknowledged(server)
+        name = server.server_id
+        acknowledged = self.acknowledged(server)
         for follower in server.others:
-            following, match = server.next_index.get(follower), server.match_index.get(follower)
+            following = server.next_index.get(follower)
+            match = server.match_index.get(follower)
             if type(match) is not int or match > acknowledged.get(follower, 0):
                 facts = f"{name} has match_index[{follower!r}] = {match!r:.60}, and {follower} has acknowledged "
                 facts += f"entry {acknowledged[follower]}" if acknowledged.get(follower) else "nothing"

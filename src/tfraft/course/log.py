@@ -64,8 +64,10 @@ class Replication(CheckedWorld):
 
     def process_reply(self, server: Server, reply: AppendEntriesReply, sent: Sent) -> None:
         """Call the student's functions for a reply, and for the commit index."""
-        name, follower = server.server_id, reply.server_id
-        following, match = server.next_index[follower], server.match_index[follower]
+        name = server.server_id
+        follower = reply.server_id
+        following = server.next_index[follower]
+        match = server.match_index[follower]
         with self.calling("on_append_entries_reply", server, Received(reply), message=reply) as (call, earlier):
             answer = f"has its log up to entry {reply.match_index}" if reply.success else "has refused its entries"
             self.report_action(
@@ -77,7 +79,8 @@ class Replication(CheckedWorld):
         with self.calling("advance_commit_index", server) as (call, _):
             if server.commit_index != earlier.commit_index:
                 self.report_commit(server)
-            index, term = server.last_index, server.current_term
+            index = server.last_index
+            term = server.current_term
             if (
                 server.commit_index < index
                 and server.term_at(index) == term
@@ -90,13 +93,15 @@ class Replication(CheckedWorld):
     # --- Rules ---
 
     def _check_accepted(self, server: Server, before: StateBefore, request: AppendEntries, call: Call) -> None:
-        name, index = server.server_id, request.prev_log_index
+        name = server.server_id
+        index = request.prev_log_index
         if not _fits(before.log, request):
             facts = f"{_has(name, before.log, index)}, and it accepts what follows entry {index} of term "
             line = call.tested("prev_log_term") or call.compared("prev_log_index")
             self.violates(call, NEEDS_ENTRY_BEFORE, f"{facts}{request.prev_log_term}", line)
             return
-        expected, end = log_after(before.log, request), index + len(request.entries)
+        expected = log_after(before.log, request)
+        end = index + len(request.entries)
         if server.log != expected:
             facts = f"{name}'s log {changed(before.log, server.log)}, and {request.leader_id} has sent {_sent(request)}"
             rule, line = _wrong_log(server.log, expected, end, call)
@@ -107,7 +112,9 @@ class Replication(CheckedWorld):
             self.suspects(call, LEARNS_COMMIT, facts, call.computed("commit_index") or call.skipped("commit_index"))
 
     def _check_refused(self, server: Server, before: StateBefore, request: AppendEntries, call: Call) -> None:
-        name, index, log = server.server_id, request.prev_log_index, before.log
+        name = server.server_id
+        index = request.prev_log_index
+        log = before.log
         # It may delete from a conflict on, though it need not.
         kept = min(len(log), index - 1)
         if _fits(log, request):
@@ -123,8 +130,10 @@ class Replication(CheckedWorld):
             )
 
     def _check_reply(self, server: Server, following: int, match: int, reply: AppendEntriesReply, call: Call) -> None:
-        name, follower = server.server_id, reply.server_id
-        next_now, match_now = server.next_index[follower], server.match_index[follower]
+        name = server.server_id
+        follower = reply.server_id
+        next_now = server.next_index[follower]
+        match_now = server.match_index[follower]
         sends = f"{name} would send entry {next_now} next"
         if reply.success and match_now < reply.match_index:
             facts = f"{follower} has acknowledged entry {reply.match_index}, and {name} has match_index {match_now}"
@@ -141,7 +150,8 @@ class Replication(CheckedWorld):
 
 def _wrong_log(log: list[Entry], expected: list[Entry], end: int, call: Call) -> tuple[Rule, int | None]:
     """The rule that a follower's log breaks after a request that ends at `end`, and the line."""
-    deleted, appended = call.tested("delete_from"), call.tested("append")
+    deleted = call.tested("delete_from")
+    appended = call.tested("append")
     if log[:end] == expected[:end] and len(log) <= len(expected):
         return KEEPS_THE_REST, call.outline.condition_of(deleted) or deleted or call.wrote("log")
     if log[:end] == expected[:end]:
@@ -167,7 +177,8 @@ def _has(name: str, log: list[Entry], index: int) -> str:
 def _sent(request: AppendEntries) -> str:
     if not request.entries:
         return "no entries"
-    first, terms = request.prev_log_index + 1, " ".join(str(entry.term) for entry in request.entries)
+    first = request.prev_log_index + 1
+    terms = " ".join(str(entry.term) for entry in request.entries)
     return f"entry {first} of term {terms}" if len(request.entries) == 1 else f"the terms {terms} from entry {first} on"
 
 

@@ -90,7 +90,8 @@ class Membership(CheckedWorld):
         leaders = [server for server in self.servers.values() if server.role == LEADER]
         if not leaders:
             return ()
-        leader, changes = rng.choice(leaders), rng.sample(list(self.servers), rng.choice((1, 1, 1, 2)))
+        leader = rng.choice(leaders)
+        changes = rng.sample(list(self.servers), rng.choice((1, 1, 1, 2)))
         return "change", leader.server_id, "".join(f"{'-' if one in leader.servers else '+'}{one}" for one in changes)
 
     def may_campaign(self, server: Server) -> bool:
@@ -126,7 +127,9 @@ class Membership(CheckedWorld):
 
     def _use_latest(self, server: Server) -> None:
         """Update the configuration of a server after a change of its log."""
-        name, latest, call = server.server_id, _latest(server), self._ask(server, "configuration")
+        name = server.server_id
+        latest = _latest(server)
+        call = self._ask(server, "configuration")
         right = server.log[latest - 1].servers if latest else server.first_servers
         assert right is not None
         result = call.result
@@ -140,15 +143,21 @@ class Membership(CheckedWorld):
             self.violates(call, USES_LATEST, facts, call.tested("commit_index") or call.decided())
 
     def _may_change(self, leader: Server, servers: set[str]) -> bool:
-        name, latest, call = leader.server_id, _latest(leader), self._ask(leader, "may_change", set(servers))
+        name = leader.server_id
+        latest = _latest(leader)
+        call = self._ask(leader, "may_change", set(servers))
         change = f"a change from {_names(leader.servers)} to {_names(servers)}"
         if len(servers ^ set(leader.servers)) > 1:
-            rule, reason, line = ONE_AT_A_TIME, "", call.used_argument(1)
+            rule = ONE_AT_A_TIME
+            reason = ""
+            line = call.used_argument(1)
         elif latest > leader.commit_index:
-            rule, reason = WAITS_FOR_LAST_CHANGE, f", while entry {latest} with the last change is not committed"
+            rule = WAITS_FOR_LAST_CHANGE
+            reason = f", while entry {latest} with the last change is not committed"
             line = None
         elif leader.term_at(leader.commit_index) != leader.current_term:
-            rule, reason = WAITS_FOR_OWN_ENTRY, f", and has committed nothing in its term {leader.current_term}"
+            rule = WAITS_FOR_OWN_ENTRY
+            reason = f", and has committed nothing in its term {leader.current_term}"
             line = call.tested("current_term", "term_at")
         else:
             # A careful leader may wait until all is committed and a new server has caught up, and may keep three.
@@ -209,7 +218,8 @@ class Membership(CheckedWorld):
     def process_reply(self, server: Server, reply: AppendEntriesReply, sent: Sent) -> None:
         """After each reply, ask whether a removed leader steps down."""
         super().process_reply(server, reply, sent)
-        name, call = server.server_id, self._ask(server, "steps_down")
+        name = server.server_id
+        call = self._ask(server, "steps_down")
         is_committed = _latest(server) <= server.commit_index
         is_removed = is_committed and name not in server.servers
         # It may first commit the entries that it has accepted meanwhile.

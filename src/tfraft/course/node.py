@@ -132,7 +132,8 @@ class StudentNode:
     @property
     def view(self) -> Server:
         """The server with a log that begins after the snapshot."""
-        server, base = self.server, self.base_index
+        server = self.server
+        base = self.base_index
         return replace(server, log=server.log[base:], base_index=base, base_term=server.term_at(base) or 0)
 
     def restart(self) -> None:
@@ -140,11 +141,14 @@ class StudentNode:
         old = self.server
         servers = tuple({*old.first_servers, *old.servers, old.voted_for or old.server_id})
         self.server = server = Server(old.server_id, servers, [], 0, first_servers=old.first_servers)
-        server.disk, server.snapshot = old.disk, old.snapshot
+        server.disk = old.disk
+        server.snapshot = old.snapshot
         self.base_index = self._applied = 0
         self.leader_id, self.store = None, Store(script_clock=process_time)
         if "on_restart" not in self._functions:  # Before step 3, nothing is lost.
-            server.current_term, server.voted_for, server.log = old.current_term, old.voted_for, old.log
+            server.current_term = old.current_term
+            server.voted_for = old.voted_for
+            server.log = old.log
         elif server.disk is not None:
             self._functions.restart(Durable(server), server.disk)
         server.log = list(map(_with_servers, server.log))
@@ -182,7 +186,8 @@ class StudentNode:
 
     def write(self, command: str) -> int:
         """Append a command to the log of this leader, and return its index."""
-        server, expected = self.server, self.server.last_index + 1
+        server = self.server
+        expected = self.server.last_index + 1
         if "on_client_request" in self._functions:
             call = self._functions.call("on_client_request", Durable(server), command)
             if server.last_index != expected or server.log[-1].command != command:
@@ -225,7 +230,9 @@ class StudentNode:
                 if request.term < server.current_term:
                     answer = AppendEntriesReply(server.current_term, server.server_id, success=False, match_index=0)
                 else:
-                    server.role, self.leader_id, self.has_contact = FOLLOWER, request.leader_id, True
+                    server.role = FOLLOWER
+                    self.leader_id = request.leader_id
+                    self.has_contact = True
                     if isinstance(request, AppendEntries):
                         answer = self._on_entries(request, sent)
                     else:
@@ -237,7 +244,8 @@ class StudentNode:
                     self._on_entries_reply(reply, sent)
 
     def _on_vote(self, reply: RequestVoteReply, sent: Sent) -> None:
-        server, role = self.server, self.server.role
+        server = self.server
+        role = self.server.role
         self._functions.call("on_request_vote_reply", Durable(server), Received(reply))
         answer = "vote" if reply.vote_granted else "refusal"
         text = f"{server.server_id} receives the {answer} of {reply.server_id} from term {reply.term}"
@@ -249,7 +257,8 @@ class StudentNode:
             voters.add(reply.server_id)
         begins = server.role == LEADER and role != LEADER
         if begins and not self._functions.call("has_won", MembershipMe(replace(server, votes_granted=voters))).result:
-            server.role, begins = CANDIDATE, False
+            server.role = CANDIDATE
+            begins = False
         self.report_action("HandleRequestVoteResponse", text, "§3.4", sent)
         if begins:
             self.leader_id = server.server_id
@@ -262,7 +271,8 @@ class StudentNode:
             self.write("")
 
     def _on_entries(self, request: AppendEntries, sent: Sent) -> AppendEntriesReply:
-        server, base = self.server, self.base_index
+        server = self.server
+        base = self.base_index
         if (covered := base - request.prev_log_index) > 0:  # The snapshot has them.
             request = replace(
                 request,
@@ -283,7 +293,8 @@ class StudentNode:
         return AppendEntriesReply(server.current_term, server.server_id, success, last if success else 0)
 
     def _on_entries_reply(self, reply: AppendEntriesReply, sent: Sent) -> None:
-        server, before = self.server, self.server.commit_index
+        server = self.server
+        before = self.server.commit_index
         self._functions.call("on_append_entries_reply", Durable(server), Received(reply))
         self._functions.call("advance_commit_index", Durable(server))
         # The functions of step 3 count all servers alike; those of step 5 know which of them count.
@@ -302,7 +313,8 @@ class StudentNode:
             self._send(sent.source)
 
     def _on_snapshot(self, request: InstallSnapshot, sent: Sent) -> AppendEntriesReply:
-        server, view = self.server, self.view
+        server = self.server
+        view = self.view
         self._functions.call("on_install_snapshot", Compactor(view), Received(request))
         if view.commit_index > server.commit_index:
             self._restore(view.state)
@@ -313,14 +325,16 @@ class StudentNode:
         return AppendEntriesReply(server.current_term, server.server_id, success=True, match_index=request.last_index)
 
     def _send(self, target: str) -> None:
-        server, base = self.server, self.base_index
+        server = self.server
+        base = self.base_index
         following = server.next_index[target]
         call = self._functions.call("needs_snapshot", Compactor(self.view), target)
         if following <= base and not call.answer:
             facts = f"{target} needs entry {following}, {server.server_id} has discarded those up to {base}"
             raise call.breaks(SENDS_IF_NEEDED, f"{facts}, and needs_snapshot() has returned {call.result!r:.60}")
         if call.result and (last := server.snapshot) is not None:
-            term, name = server.current_term, server.server_id
+            term = server.current_term
+            name = server.server_id
             self._post(server, target, InstallSnapshot(term, name, last.last_index, last.last_term, last.state))
             return
         entries = tuple(server.log[following - 1 : following - 1 + _MAX_ENTRIES])
@@ -331,7 +345,9 @@ class StudentNode:
     def _adopt_term(self, term: int) -> None:
         server = self.server
         if term > server.current_term:
-            server.current_term, server.role, server.voted_for = term, FOLLOWER, None
+            server.current_term = term
+            server.role = FOLLOWER
+            server.voted_for = None
             self.leader_id = None
             self.report_action("UpdateTerm", f"{server.server_id} has seen term {term}", "§3.3")
 
@@ -370,7 +386,8 @@ class StudentNode:
             self._compact()
 
     def _compact(self) -> None:
-        view, before = self.view, self.view.last_index
+        view = self.view
+        before = self.view.last_index
         log = self.server.log[: self._applied]
         servers = next((entry.servers for entry in reversed(log) if entry.servers), self.server.first_servers)
         view.state = {"store": b"".join(self.store.snapshot()), "servers": servers}  # type: ignore[dict-item]
@@ -383,7 +400,8 @@ class StudentNode:
     def _use_snapshot_of(self, view: Server, servers: tuple[str, ...]) -> None:
         """Use the log and the snapshot of `view`, which the student's code has changed."""
         server = self.server
-        server.snapshot, server.commit_index = view.snapshot, view.commit_index
+        server.snapshot = view.snapshot
+        server.commit_index = view.commit_index
         server.log = [
             *server.log[: self.base_index],
             *([Entry(0, "")] * (view.base_index - self.base_index)),

@@ -52,12 +52,14 @@ class StepMaker:
 
     def step(self, t: float, action: str, server: Server, text: str, section: str, message: Sent | None) -> Step:
         """The step that has led to the present state of this server."""
-        name, state = server.server_id, _state_of(server)
+        name = server.server_id
+        state = _state_of(server)
         before = self._states.get(name, {})
         changes = {field: value for field, value in state.items() if field not in before or before[field] != value}
         entries = dict(enumerate(server.log, server.base_index + 1))
         log = self._change(self._logs.get(name, {}), entries, server)
-        self._states[name], self._logs[name] = state, entries
+        self._states[name] = state
+        self._logs[name] = entries
         sight = None if message is None else _message_view(message)
         return Step(t, action, name, state=changes, log=log, message=sight, text=text, section=section)
 

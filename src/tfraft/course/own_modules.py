@@ -61,7 +61,8 @@ def _helpers_of(outline: Outline, folder: Path) -> dict[str, Outline]:
 
 
 def _files_of(name: str, folder: Path) -> list[Path]:
-    file, package = folder / f"{name}.py", folder / name
+    file = folder / f"{name}.py"
+    package = folder / name
     spec = find_spec(name) if name != "tfraft" and (file.is_file() or package.is_dir()) else None
     if spec is not None and str(package) in (spec.submodule_search_locations or ()):
         return sorted(package.rglob("*.py"))
@@ -119,7 +120,8 @@ class SaveCopier(dict[int, tuple[Any, Any]]):
 
     def of_log(self, log: list[Any]) -> list[Any]:
         """A copy of a long list in the value."""
-        before, start = self._log, log[: len(self._log)]
+        before = self._log
+        start = log[: len(self._log)]
         kept = before if start == before or _attributes(start) == _attributes(before) else ()
         self._log = copy = [*kept, *(_copied(entry, self) for entry in log[len(kept) :])]
         return copy

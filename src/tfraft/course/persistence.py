@@ -108,7 +108,9 @@ class Persistence(Election, Replication):
         super().check_call(server, before, call, message)
         if any(self.logs):
             return
-        name, term, promises = server.server_id, server.current_term, self._promises[server.server_id]
+        name = server.server_id
+        term = server.current_term
+        promises = self._promises[server.server_id]
         if server.log[: len(promises.entries)] != promises.entries:  # A leader has replaced some.
             promises.entries = [old for old, new in zip(promises.entries, server.log, strict=False) if old == new]
         if server.log != before.log:
@@ -116,16 +118,20 @@ class Persistence(Election, Replication):
             promises.appended_by = call
         if server.disk is not before.disk:
             promises.saved_by = call
-        what, count, disk = "", 0, server.disk
+        what = ""
+        count = 0
+        disk = server.disk
         if call.function == "on_election_timeout" and self.me(server)._requests:
-            what, disk = f"{name} asks for votes in term {term}", server.disk_at_request
+            what = f"{name} asks for votes in term {term}"
+            disk = server.disk_at_request
         elif call.function == "on_request_vote" and call.answer:
             what = f"{name} votes for {server.voted_for} in term {term}"
         elif isinstance(message, AppendEntries) and call.answer:
             count = message.prev_log_index + len(message.entries)
             what = f"{name} acknowledges {f'entry {count}' if count else 'a heartbeat'} in term {term}"
         elif server.commit_index > before.commit_index and self._counts_itself(server):
-            what, count = f"{name} counts its own copy to commit entry {server.commit_index}", server.commit_index
+            what = f"{name} counts its own copy to commit entry {server.commit_index}"
+            count = server.commit_index
         is_new = what and (term > promises.term or count > len(promises.entries) or not count)
         if what:
             promises.term, promises.entries = term, max(promises.entries, server.log[:count], key=len)
@@ -151,16 +157,20 @@ class Persistence(Election, Replication):
 
     def _check_disk(self, server: Server, disk: Any, what: str, call: Call) -> None:
         """Check that the server would keep its promises after a restart from this disk."""
-        name, promises = server.server_id, self._promises[server.server_id]
+        name = server.server_id
+        promises = self._promises[server.server_id]
         again, restart = self._restarted_copy(server, disk)
         vote = self.votes.get((name, again.current_term))
         if again.current_term < promises.term:
-            lost, state = "current_term", f"in term {again.current_term}"
+            lost = "current_term"
+            state = f"in term {again.current_term}"
         elif vote and again.voted_for not in (vote, name, self.history.leaders.get(again.current_term, vote)):
-            lost, state = "voted_for", f"with voted_for {again.voted_for}, not {vote}"
+            lost = "voted_for"
+            state = f"with voted_for {again.voted_for}, not {vote}"
         elif again.log[: len(promises.entries)] != promises.entries:
             kept = sum(old == new for old, new in zip(promises.entries, again.log, strict=False))
-            lost, state = "log", f"with {kept} of the {len(promises.entries)} entries that others rely on"
+            lost = "log"
+            state = f"with {kept} of the {len(promises.entries)} entries that others rely on"
         else:
             return
         gets = "nothing was saved" if disk is None else f"on_restart() would get {_shown(disk)}"

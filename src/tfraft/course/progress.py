@@ -35,7 +35,8 @@ class ProgressCheck:
         """Raises Broken if the servers get stuck."""
         if not self._servers:
             return
-        world, leader = self._world, self._servers[0]
+        world = self._world
+        leader = self._servers[0]
         world.in_flight.clear()
         world.suspicions.clear()
         down = [name for name in world.servers if name not in self._names]
@@ -62,7 +63,8 @@ class ProgressCheck:
 
     def _commit(self, leader: Server) -> str:
         self._world.do("write", leader.server_id)
-        index, rounds = leader.last_index, 3 * leader.last_index + 5
+        index = leader.last_index
+        rounds = 3 * leader.last_index + 5
         behind = self._names
         for _ in range(rounds):
             if not behind or not self._world.may_campaign(leader):  # A leader that was removed steps down.

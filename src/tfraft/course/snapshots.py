@@ -123,7 +123,8 @@ class Snapshots(CheckedWorld):
         if leader.role != LEADER or target == leader_id:
             return
         with self.calling("needs_snapshot", leader, target) as (call, _):
-            following, last = leader.next_index[target], leader.snapshot
+            following = leader.next_index[target]
+            last = leader.snapshot
         is_needed = following <= leader.base_index
         if call.answer != is_needed:
             facts = f"{target} needs entry {following}, {leader_id} has discarded those up to {leader.base_index}, and "
@@ -140,13 +141,15 @@ class Snapshots(CheckedWorld):
 
     def _send_snapshot(self, leader_id: str, target: str, last_index: str) -> None:
         """A leader sends a snapshot as it could have taken it, whether or not the student's code has."""
-        leader, index = self.servers[leader_id], int(last_index)
+        leader = self.servers[leader_id]
+        index = int(last_index)
         if leader.role == LEADER and index <= leader.commit_index:
             term = self.history.committed[index].term
             self.post(leader, target, InstallSnapshot(leader.current_term, leader_id, index, term, _state_at(index)))
 
     def _receive(self, sent: Sent) -> None:
-        server, request = self.servers[sent.target], sent.message
+        server = self.servers[sent.target]
+        request = sent.message
         if not isinstance(request, InstallSnapshot):
             before = server.commit_index
             super()._receive(sent)
@@ -165,7 +168,9 @@ class Snapshots(CheckedWorld):
 
     def on_install_snapshot(self, server: Server, request: InstallSnapshot, sent: Sent) -> None:
         """Call the student's function, and check that the server has what it acknowledges."""
-        name, index, received = server.server_id, request.last_index, replace(request, state=dict(request.state))
+        name = server.server_id
+        index = request.last_index
+        received = replace(request, state=dict(request.state))
         with self.calling("on_install_snapshot", server, Received(received), message=request) as (call, before):
             text = f"{name}, which has committed {before.commit_index} entries, gets a snapshot up to entry {index}"
             self.report_action("HandleInstallSnapshotRequest", server, text, "§5.1", sent)
@@ -193,7 +198,8 @@ class Snapshots(CheckedWorld):
 
     def observe(self, server: Server) -> None:
         """Also raises Broken if the state is not the result of the committed entries."""
-        name, index = server.server_id, server.commit_index
+        name = server.server_id
+        index = server.commit_index
         if server.state != _state_at(index):
             has = f"{name} has the state {server.state!r:.60}, where {index} entries give {_state_at(index)}"
             raise harm(REPLACES_STATE, f"clients read wrong data: {has}")
@@ -209,7 +215,8 @@ class Snapshots(CheckedWorld):
 
     def check_call(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
         """Check the snapshot, the state and the log, whichever function has changed them."""
-        name, snapshot = server.server_id, server.snapshot
+        name = server.server_id
+        snapshot = server.snapshot
         if snapshot is not None and snapshot is not before.snapshot:
             self._check_snapshot(server, snapshot, call)
         saved = 0 if snapshot is None else snapshot.last_index
@@ -228,7 +235,8 @@ class Snapshots(CheckedWorld):
         super().check_call(server, before, call, message)
 
     def _check_snapshot(self, server: Server, snapshot: Snapshot, call: Call) -> None:
-        index, line = snapshot.last_index, call.wrote("save_snapshot")
+        index = snapshot.last_index
+        line = call.wrote("save_snapshot")
         ends = f"{server.server_id}'s snapshot ends with entry {index}"
         entry = self.history.committed.get(index)
         if entry is None and index:
@@ -244,7 +252,8 @@ class Snapshots(CheckedWorld):
 
     def _check_rest(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
         """The entries after the snapshot stay, unless the snapshot shows that they are of an old leader."""
-        name, old = server.server_id, replace(server, log=before.log, base_index=before.base_index)
+        name = server.server_id
+        old = replace(server, log=before.log, base_index=before.base_index)
         if isinstance(message, InstallSnapshot) and message.last_index > before.base_index:
             entry = old.entry_at(message.last_index)
             if entry is None or entry.term != message.last_term:

@@ -128,7 +128,8 @@ class Call(Trail):
         for name, place in self.assigned.items():
             meant = difflib.get_close_matches(name, self._me._writable if self._me else (), 1, 0.8)
             if meant and name in vars(self._me) and not reads(self.outline.tree, name):
-                facts, line = f"{facts}. The code sets me.{name}; did you mean {meant[0]}?", place
+                facts = f"{facts}. The code sets me.{name}; did you mean {meant[0]}?"
+                line = place
         function = self.outline.function_at(line or near or 0)
         helper = function.name if function and function.name != self.function else ""
         return Mistake(rule, facts, line, self.function, helper)
@@ -163,7 +164,8 @@ class Student:
     def edited(self) -> "Student":
         """The same student with the code that the syntax tree in `outline` has now. Raises SyntaxError."""
         student = copy(self)
-        student._code, student._first = self._compiled(self.outline.tree), None
+        student._code = self._compiled(self.outline.tree)
+        student._first = None
         return student
 
     def begin(self) -> None:

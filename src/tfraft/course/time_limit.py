@@ -74,19 +74,25 @@ class TimeLimit:
             self._stacks.truncate()
 
     def _watch(self, main_thread: int) -> None:
-        last_place, last_cpu_s = None, 0.0
-        last_call, call_began_s, call_s = None, 0.0, 0.0
+        last_place = None
+        last_cpu_s = 0.0
+        last_call = None
+        call_began_s = 0.0
+        call_s = 0.0
         while self._used_s() <= min(self._run_ends_s, self._ends_s) and call_s < _CALL_S:
             time.sleep(_LOOK_S)
             self._postpone_stacks()
-            frame, cpu_s = sys._current_frames()[main_thread], time.process_time()
+            frame = sys._current_frames()[main_thread]
+            cpu_s = time.process_time()
             place = frame.f_code, frame.f_lasti
             if place == last_place:
                 self._waited_s += max(_LOOK_S - (cpu_s - last_cpu_s), 0.0)
-            last_place, last_cpu_s = place, cpu_s
+            last_place = place
+            last_cpu_s = cpu_s
             call = _call_of_student(frame)
             if call is None or call is not last_call:
-                last_call, call_began_s = call, self._used_s()
+                last_call = call
+                call_began_s = self._used_s()
             call_s = self._used_s() - call_began_s
         if self._stacks is not None:
             faulthandler.dump_traceback(self._stacks)
@@ -95,7 +101,8 @@ class TimeLimit:
 
 def _call_of_student(innermost: FrameType) -> FrameType | None:
     """The outermost frame that tf-raft has called, and that is not its own."""
-    call, frame = None, innermost
+    call = None
+    frame = innermost
     while frame.f_back is not None:
         if _is_own(frame.f_back) and not _is_own(frame):
             call = frame

@@ -267,7 +267,8 @@ class CourseWorld:
             self._send_from(leader_id, target, most, str(leader.next_index[target]))
 
     def _send_from(self, leader_id: str, target: str, most: str, first: str) -> None:
-        leader, following = self.servers[leader_id], int(first)
+        leader = self.servers[leader_id]
+        following = int(first)
         if leader.role != LEADER or following > leader.last_index + 1:
             return
         request = AppendEntries(
@@ -301,7 +302,9 @@ class CourseWorld:
     def on_election_timeout(self, server: Server) -> None:
         """§3.4: a new term, a vote for itself, and a request to all others."""
         server.current_term += 1
-        server.role, server.voted_for, server.votes_granted = CANDIDATE, server.server_id, {server.server_id}
+        server.role = CANDIDATE
+        server.voted_for = server.server_id
+        server.votes_granted = {server.server_id}
         self.report_action(
             "Timeout", server, f"{server.server_id} starts an election in term {server.current_term}", "§3.4"
         )
@@ -379,7 +382,9 @@ class CourseWorld:
     def adopt_term(self, server: Server, term: int) -> None:
         """§3.3: a higher term is adopted, and the server is a follower in it."""
         if term > server.current_term:
-            server.current_term, server.role, server.voted_for = term, FOLLOWER, None
+            server.current_term = term
+            server.role = FOLLOWER
+            server.voted_for = None
             self.report_action("UpdateTerm", server, f"{server.server_id} has seen term {term}", "§3.3")
 
     def become_leader(self, server: Server, sent: Sent | None) -> None:
@@ -425,7 +430,8 @@ class CourseWorld:
 
     def report_entries(self, server: Server, request: AppendEntries, success: bool, sent: Sent) -> None:
         """Report to the observer whether a follower has accepted a request."""
-        first, last = request.prev_log_index + 1, request.prev_log_index + len(request.entries)
+        first = request.prev_log_index + 1
+        last = request.prev_log_index + len(request.entries)
         what = "a heartbeat" if last < first else f"entry {first}" if last == first else f"entries {first} to {last}"
         verb = "accepts" if success else "refuses"
         after = f", after entry {first - 1} of term {request.prev_log_term}" if first > 1 else ""

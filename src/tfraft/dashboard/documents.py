@@ -185,7 +185,8 @@ def request_type(fault: LastingFault) -> type:
     fields: list[tuple[str, Any]] = [(name, NodeName) for name in node_fields(fault)]
     if unit := fault.unit:
         fields.append((unit.field, Annotated[float, msgspec.Meta(ge=0, le=unit.maximum * unit.field_scale)]))
-    name, about = fault.name.title().replace("-", ""), f"{fault.summary}{'; 0 ends it' if unit else ''}."
+    name = fault.name.title().replace("-", "")
+    about = f"{fault.summary}{'; 0 ends it' if unit else ''}."
     return inspected(msgspec.defstruct(name, fields, namespace={"__doc__": about}, forbid_unknown_fields=True))
 
 

@@ -99,7 +99,8 @@ async def _command(call: OperationCall) -> doc.ReplyDocument:
     began = time.perf_counter()
     words = [word.encode("utf-8", "surrogatepass") for word in call.body.command]
     # BLPOP returns at once: if the HTTP client left while it waited, the next item would be lost.
-    cluster, would_wait = call.cluster, timeout_of(words) is not None
+    cluster = call.cluster
+    would_wait = timeout_of(words) is not None
     execute = cluster.client.execute if would_wait and isinstance(cluster, StoreCommands) else cluster.execute
     reply = parse(await execute(words, consistency=consistency, max_staleness_s=max_staleness_s or 0.0))
     if isinstance(reply, ErrorReply):
@@ -192,7 +193,8 @@ async def _cluster_fault(fault: ClusterFault, call: OperationCall) -> doc.Done:
 
 async def _lasting_fault(fault: LastingFault, call: OperationCall) -> doc.Done:
     values = astuple(call.body)
-    nodes, amount = values[: fault.node_count], values[-1] / fault.unit.field_scale if fault.unit else 1.0
+    nodes = values[: fault.node_count]
+    amount = values[-1] / fault.unit.field_scale if fault.unit else 1.0
     await call.cluster.inject(fault.name, *nodes, amount=amount)
     return doc.Done(fault.describe(nodes, amount))
 

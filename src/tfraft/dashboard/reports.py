@@ -56,7 +56,9 @@ def find_member(cluster: Cluster, server_id: ServerId) -> Member:
 
 
 def _cluster(cluster: Cluster, name: str, now: ClusterHealth, can_fork: bool) -> ClusterDocument:
-    quorum, leader, latest = health.quorum_in(now), now.leader, now.latest
+    quorum = health.quorum_in(now)
+    leader = now.leader
+    latest = now.latest
     return ClusterDocument(
         name=name,
         kind=cluster.info.kind,

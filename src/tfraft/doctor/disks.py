@@ -33,7 +33,8 @@ def hanging_disk(facts: Facts) -> Iterator[Diagnosis]:
 def slow_disk(facts: Facts) -> Iterator[Diagnosis]:
     """One of a hundred syncs takes longer than the heartbeat interval."""
     for server, status in facts.cluster.statuses.items():
-        heartbeat_s, timeout_s = status.heartbeat_interval_s, status.election_timeout_s
+        heartbeat_s = status.heartbeat_interval_s
+        timeout_s = status.election_timeout_s
         at_least_s, at_most_s = slowest_syncs_s(status)
         if not heartbeat_s or at_least_s < heartbeat_s:
             continue

@@ -81,9 +81,11 @@ def cluster_status_of(replies: Mapping[str, StatusReply]) -> ClusterStatus:
 
 def facts_of_replies(replies: Mapping[str, StatusReply]) -> Facts:
     """The facts from the answers."""
-    cluster, ours = cluster_status_of(replies), ("", cluster_id_of(replies))
+    cluster = cluster_status_of(replies)
+    ours = ("", cluster_id_of(replies))
     silent = {server: address for server, address in cluster.addresses.items() if server not in cluster.statuses}
-    foreign_servers, clocks = [], {}
+    foreign_servers = []
+    clocks = {}
     for address, reply in replies.items():
         if reply.status is None:
             continue

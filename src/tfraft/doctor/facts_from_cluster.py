@@ -75,7 +75,8 @@ async def collect_settled(collect: Callable[[], Awaitable[Facts]]) -> Facts:
 def may_change(facts: Facts) -> bool:
     """Whether there is no leader despite enough voters, or a leader that may just have lost its followers, or has
     not yet connected to a restarted one."""
-    latest, leader = facts.cluster.latest, facts.cluster.leader
+    latest = facts.cluster.latest
+    leader = facts.cluster.leader
     if latest is None or tolerated_failures(latest, facts.available_voters) < 0:
         return False
     if leader is None or any(awaits_first_contact(status, leader) for status in facts.cluster.statuses.values()):

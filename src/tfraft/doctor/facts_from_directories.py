@@ -22,7 +22,8 @@ def _stored(data_dir: Path, log: StoredLog) -> StoredServer:
     if not log.removed:
         try:
             finding = verify(log)
-            problems, remarks = finding.problems, finding.remarks
+            problems = finding.problems
+            remarks = finding.remarks
         except DataLocked:
             in_use = True
         except DataError as error:

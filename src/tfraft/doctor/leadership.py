@@ -12,7 +12,8 @@ from tfraft.doctor.formatting import join_names, with_verb
 
 def no_leader(facts: Facts) -> Iterator[Diagnosis]:
     """There are enough voters, but no leader. If there are too few voters, `quorum` reports that instead."""
-    latest, available_voters = facts.cluster.latest, facts.available_voters
+    latest = facts.cluster.latest
+    available_voters = facts.available_voters
     if latest is None or facts.cluster.leader is not None or tolerated_failures(latest, available_voters) < 0:
         return
     electable = [server for server in available_voters if tolerated_failures(latest, votes_for(facts, server)) >= 0]

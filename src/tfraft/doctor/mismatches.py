@@ -116,7 +116,8 @@ def clocks_apart(facts: Facts) -> Iterator[Diagnosis]:
         return
     first = max(facts.clocks, key=lambda server: facts.clocks[server].ahead_s - facts.clocks[server].uncertainty_s)
     last = min(facts.clocks, key=lambda server: facts.clocks[server].ahead_s + facts.clocks[server].uncertainty_s)
-    ahead, behind = facts.clocks[first], facts.clocks[last]
+    ahead = facts.clocks[first]
+    behind = facts.clocks[last]
     if (ahead.ahead_s - ahead.uncertainty_s) - (behind.ahead_s + behind.uncertainty_s) > CLOCKS_APART_S:
         yield Diagnosis(
             "clocks-apart",
@@ -158,7 +159,8 @@ def timeouts_apart(facts: Facts) -> Iterator[Diagnosis]:
         return
     longest = max(statuses, key=lambda server: statuses[server].heartbeat_interval_s)
     shortest = min(statuses, key=lambda server: statuses[server].election_timeout_s)
-    heartbeat_s, timeout_s = statuses[longest].heartbeat_interval_s, statuses[shortest].election_timeout_s
+    heartbeat_s = statuses[longest].heartbeat_interval_s
+    timeout_s = statuses[shortest].election_timeout_s
     if heartbeat_s > timeout_s / 2:
         yield Diagnosis(
             "timeouts-apart",

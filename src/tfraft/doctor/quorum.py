@@ -86,7 +86,8 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
     latest = facts.cluster.latest
     if latest is None or not latest.voters:
         return
-    voters, working = {**latest.old_voters, **latest.voters}, working_voters(facts)
+    voters = {**latest.old_voters, **latest.voters}
+    working = working_voters(facts)
     if tolerated_failures(latest, working) < 0 <= tolerated_failures(latest, facts.available_voters):
         return  # Enough servers are running, so the broken connections are more informative (see `leadership`).
     missing = [server for server in voters if server not in working]
@@ -127,7 +128,8 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
 
 def working_voters(facts: Facts) -> tuple[ServerId, ...]:
     """The voters connected to the leader. Without a leader, the largest group that a possible leader could reach."""
-    leader, available_voters = facts.cluster.leader, facts.available_voters
+    leader = facts.cluster.leader
+    available_voters = facts.available_voters
     if leader is not None:
         connected = [server for server in available_voters if facts.connected(server, leader.server_id)]
         # A server whose certificate or login fails only for us still works for the cluster.

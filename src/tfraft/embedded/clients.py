@@ -31,9 +31,11 @@ class LazyClients:
     def __init__(self, addresses: str, options: Mapping[str, Any]) -> None:
         addresses_in(addresses)
         signature(connect).bind(addresses, **options)
-        self._addresses, self._options = addresses, options
+        self._addresses = addresses
+        self._options = options
         settings = CallSettings(**{name: options[name] for name in ("timeout_s", "once_ttl_s") if name in options})
-        self.timeout_s, self.once_ttl_s = settings.timeout_s, settings.once_ttl_s
+        self.timeout_s = settings.timeout_s
+        self.once_ttl_s = settings.once_ttl_s
         self._blocking: list[Client] = []
         self._by_loop: dict[tuple[int, asyncio.AbstractEventLoop], _Held] = {}
         """Also by process id: after a fork, the loops of the parent must be left alone."""
@@ -104,7 +106,8 @@ class GivenClient:
 
     def __init__(self, client: Client | AsyncClient) -> None:
         self._client = client
-        self.timeout_s, self.once_ttl_s = client.settings.timeout_s, client.settings.once_ttl_s
+        self.timeout_s = client.settings.timeout_s
+        self.once_ttl_s = client.settings.once_ttl_s
 
     def execute(self, words: list[bytes], lease: BaseLease | None = None) -> Any:
         if isinstance(self._client, AsyncClient):
@@ -121,8 +124,10 @@ class FencedClient:
     """Sends each command through `channel` in a transaction that is fenced by `lease`."""
 
     def __init__(self, channel: CommandChannel, lease: BaseLease) -> None:
-        self._channel, self._lease = channel, lease
-        self.timeout_s, self.once_ttl_s = channel.timeout_s, channel.once_ttl_s
+        self._channel = channel
+        self._lease = lease
+        self.timeout_s = channel.timeout_s
+        self.once_ttl_s = channel.once_ttl_s
 
     def execute(self, words: list[bytes]) -> Any:
         if isinstance(self._channel, LazyClients | GivenClient):

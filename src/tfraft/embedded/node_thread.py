@@ -74,7 +74,8 @@ def settings_of(
         raise SettingError(f"members must have all servers, including {server_id!r}: got {', '.join(members):.200}")
     for name in filter(given.__contains__, _NOT_EMBEDDED):
         raise SettingError(f"{name} is only for tf-raft serve: an embedded node has its arguments, and your logging")
-    address, given = members[server_id], {name: value for name, value in given.items() if value is not None}
+    address = members[server_id]
+    given = {name: value for name, value in given.items() if value is not None}
     # The application may change its working directory.
     directory = os.fspath(data) and Path(with_home(os.fspath(data))).absolute()
     for name in given.keys() & _FILE_SETTINGS:
@@ -88,7 +89,8 @@ class NodeThread:
     """The thread of a server with the replicated objects of `classes`. It can be started once."""
 
     def __init__(self, settings: ServeSettings, classes: Sequence[type[ReplicatedBase]]) -> None:
-        self._settings, self._classes = settings, [*map(checked_class, classes)]
+        self._settings = settings
+        self._classes = [*map(checked_class, classes)]
         self._guards = Guards.of(settings)
         self._thread = threading.Thread(target=self._main, name=f"tf-raft {settings.id}", daemon=True)
         self._process_id = 0
@@ -170,7 +172,8 @@ class NodeThread:
     @asynccontextmanager
     async def _beside(self, node: RaftNode, guards: Guards) -> AsyncIterator[None]:
         async with run_dashboard_and_trace(self._settings, node, guards):
-            self._node, self.error = node, None
+            self._node = node
+            self.error = None
             try:
                 yield
             finally:

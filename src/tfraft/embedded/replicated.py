@@ -105,7 +105,9 @@ class ObjectContext(Generic[R]):
     """Gives an object to a `with` or an `async with` block. Runs its `node`, if any, and closes its connections."""
 
     def __init__(self, cls: type[R], clients: LazyClients, node: EmbeddedNode | None = None) -> None:
-        self._cls, self._clients, self.node = cls, clients, node
+        self._cls = cls
+        self._clients = clients
+        self.node = node
 
     def start(self) -> R:
         """Like the beginning of a `with` block, which lasts until `stop` or the end of the process."""

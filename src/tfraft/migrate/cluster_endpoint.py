@@ -26,7 +26,9 @@ class ClusterEndpoint(Endpoint):
     name = "the cluster"
 
     def __init__(self, cluster: RemoteCluster, loop: BackgroundLoop, timeout_s: float) -> None:
-        self.cluster, self.loop, self.timeout_s = cluster, loop, timeout_s
+        self.cluster = cluster
+        self.loop = loop
+        self.timeout_s = timeout_s
 
     def has_server(self, about: Mapping[str, str]) -> bool:
         """Whether the server with these fields of INFO belongs to this cluster, whatever name it was reached by."""

@@ -43,7 +43,9 @@ class CommandFile:
     Errors never quote arguments, which may be passwords."""
 
     def __init__(self, source: InputFile) -> None:
-        self._source, self._file, self._version = source, source.file, source.version()
+        self._source = source
+        self._file = source.file
+        self._version = source.version()
         self._line = 0
         self.has_end_mark = False
         """After `check`, whether the file ends with the end of an export. Any other may be cut between two commands."""
@@ -102,7 +104,8 @@ class CommandFile:
 
     def _whole(self, commands: Iterable[tuple[int, Words]]) -> Iterator[tuple[int, Words]]:
         """Passes the commands on, and looks for all signs that some are missing."""
-        marks, multi_line = MarkChecker(), 0
+        marks = MarkChecker()
+        multi_line = 0
         for line, words in commands:
             try:
                 marks.add(words)
@@ -160,7 +163,8 @@ class CommandFile:
         commands = RequestReader(RespLimits()).feed(piece) if piece.startswith(b"*") else []
         texts = [*map(in_resp, commands)]
         if not piece.startswith(b"".join(texts)):
-            commands, texts = [], []
+            commands = []
+            texts = []
         self._file.seek(start + sum(map(len, texts)))
         for words, text in zip(commands, texts, strict=True):
             yield self._line + 1, words
@@ -189,7 +193,9 @@ class CommandFile:
 
     def _array(self, header: bytes) -> Words:
         """The words of a command in RESP. If its first line ends with LF instead of CR LF, all lines must."""
-        ending, file, words = b"\r\n" if header.endswith(b"\r\n") else b"\n", self._file, []
+        ending = b"\r\n" if header.endswith(b"\r\n") else b"\n"
+        file = self._file
+        words = []
         left_bytes = registry.MAX_COMMAND_BYTES
         if not header[1:20].rstrip().isdigit():
             self._refuse(self._line, "expected the number of arguments after *")
@@ -200,7 +206,8 @@ class CommandFile:
             size = int(text[1:])
             if (left_bytes := left_bytes - size) < 0:
                 self._refuse(self._line + 1, f"a command may have at most {registry.MAX_COMMAND_BYTES:,} bytes")
-            word, end = file.read(size), file.read(len(ending))
+            word = file.read(size)
+            end = file.read(len(ending))
             if len(word) < size:
                 self._refuse(self._line + 2, "the file ends within a command")
             if end and end != ending:
@@ -241,7 +248,9 @@ def _batches(commands: Iterable[_Located]) -> Iterator[Batch[list[int]]]:
     for line, database, words in commands:
         if some and (size_bytes >= BATCH_BYTES or len(some) >= BATCH_COMMANDS or database != selected):
             yield selected, some, lines
-            some, lines, size_bytes = [], [], 0
+            some = []
+            lines = []
+            size_bytes = 0
         selected = database
         some.append(words)
         lines.append(line)

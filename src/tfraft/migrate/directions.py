@@ -200,7 +200,8 @@ def _export_to_redis(
         if not total and (not data_in(cluster) or server.key_count().keys):
             _refuse_to_empty(server, cluster.name, settings)
         _prepare_target(server, settings, observer)
-        transfer, evicted = DataTransfer(total, server, observer), _evicted_keys(server)
+        transfer = DataTransfer(total, server, observer)
+        evicted = _evicted_keys(server)
         transfer.copy(parts_in_backup(backup))
         transfer.verify(parts_in_backup(backup), may_have_others=settings.existing is ExistingData.REPLACE)
     evicted = _evicted_keys(server) - evicted

@@ -62,7 +62,8 @@ class MarkChecker:
             hint = "if you have edited it, remove the ECHO commands at its start and end"
             raise DataError(f"the export does not match its checksum   ({hint})")
         else:
-            self._checksum, self.has_just_ended = None, True
+            self._checksum = None
+            self.has_just_ended = True
 
     def finish(self) -> None:
         """Check that no export is open."""

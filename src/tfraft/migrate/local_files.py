@@ -67,7 +67,8 @@ def opened(path: str) -> Iterator[InputFile]:
         if path == "-" or is_from_pipe:
             file = _copy(_pieces(file, name), stack)
         if _start(file, len(_GZIP)) == _GZIP:
-            file, is_from_pipe = _copy(_unpacked(file, name), stack), False
+            file = _copy(_unpacked(file, name), stack)
+            is_from_pipe = False
         start = _start(file, 512)
         if start.startswith(UTF16_MARKS) and _size_of(file) % 2:
             raise DataError(f"{name} is cut off: it ends within a character of UTF-16")

@@ -114,7 +114,10 @@ class KeyDivider:
     Each part verifies that the target has its members, and the last one that it has no others."""
 
     def __init__(self, database: int, key: bytes, type_name: bytes, deadline_ms: int) -> None:
-        self.database, self.key, self.type_name, self.deadline_ms = database, key, type_name, deadline_ms
+        self.database = database
+        self.key = key
+        self.type_name = type_name
+        self.deadline_ms = deadline_ms
         self._length = 0
         self._missing_fields = 0
         """The fields that the target lacks, minus those that may have expired."""
@@ -142,7 +145,8 @@ class KeyDivider:
 
     def end(self) -> KeyPart:
         """Sets the deadline. If the key could expire earlier, later parts would create it again without one."""
-        key, deadline_ms = self.key, self.deadline_ms
+        key = self.key
+        deadline_ms = self.deadline_ms
 
         def is_same(length: int, found_ms: int) -> bool:
             if self._missing_fields > 0 or length > self._length:
@@ -157,7 +161,8 @@ class KeyDivider:
     def items(self, items: Iterable[bytes]) -> Iterator[KeyPart]:
         """The next items of a list."""
         for some in divide(items, len):
-            start, self._length = self._length, self._length + len(some)
+            start = self._length
+            self._length = self._length + len(some)
             read = [b"LRANGE", self.key, b"%d" % start, b"%d" % (self._length - 1)]
             yield self._part([[b"RPUSH", self.key, *some]], [read], some.__eq__)
 

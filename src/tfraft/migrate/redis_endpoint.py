@@ -103,7 +103,8 @@ class RedisEndpoint(RedisSide):
     """A connection to a Redis. `options` are the arguments of a connection in redis-py."""
 
     def __init__(self, name: str, options: Mapping[str, Any], timeout_s: float) -> None:
-        self.name, self.servers = name, [self]
+        self.name = name
+        self.servers = [self]
         defaults: dict[str, Any] = {
             "socket_timeout": timeout_s,
             "socket_connect_timeout": min(timeout_s, _CONNECT_TIMEOUT_S),
@@ -175,9 +176,11 @@ class RedisEndpoint(RedisSide):
         while True:
             observer.progress("waiting for the replica to catch up with its master", 0, None)
             time.sleep(_POLL_S)
-            now, offsets = time.monotonic(), self._offsets()
+            now = time.monotonic()
+            offsets = self._offsets()
             if offsets != last:
-                last, changed_at = offsets, time.monotonic()
+                last = offsets
+                changed_at = time.monotonic()
             elif last != first and len(set(last)) <= 1 and now - changed_at >= _QUIET_S:
                 return
             if now - began_at > timeout_s:
@@ -233,7 +236,8 @@ class RedisEndpoint(RedisSide):
             self._connection.send_packed_command([b"".join(map(in_resp, commands))])
 
         def replies() -> list[Any]:
-            found, read = [], self._connection.read_response
+            found = []
+            read = self._connection.read_response
             with self._errors():
                 for _ in commands:
                     try:

@@ -153,7 +153,8 @@ def _start_of(path: Path) -> bytes:
 
 def in_file(source: InputFile) -> RedisFiles | None:
     """The RDB file or the append-only file. None for other commands."""
-    start, path = source.start(_HEADER_BYTES), source.path
+    start = source.start(_HEADER_BYTES)
+    path = source.path
     is_named_aof = path is not None and ".aof" in map(str.lower, path.suffixes)
     if path is not None:
         _refuse_part(path)
@@ -249,7 +250,8 @@ def _may_renew_deadlines(commands: Iterable[Words]) -> bool:
         has_deadlines |= name.endswith(b"PEXPIREAT") or any(word[:7].upper() in _ABSOLUTE for word in words[3:])
         key = words[2:3] if name == b"XGROUP" else words[1:2]
         if name == b"DEL" or (name == b"SET" and len(words) == 3):
-            current, expiring = key, set()
+            current = key
+            expiring = set()
         elif name in (b"SELECT", b"FUNCTION", b"MSET") or (name == b"SET" and words[3:-1] == [b"PXAT"]):
             current = None
         else:

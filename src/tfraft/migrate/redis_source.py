@@ -124,7 +124,8 @@ class RedisSource:
         count = self._server.key_counts().get(database)  # Before MGET, since the last expiring key may be among these.
         found = self._server.require(database, [b"MGET", *keys])
         values = {key: value for key, value in zip(keys, found, strict=True) if value is not None}
-        others, deadlines_ms = [key for key in keys if key not in values], {}
+        others = [key for key in keys if key not in values]
+        deadlines_ms = {}
         if count is None or count.expiring:
             for key, deadline_ms in zip([*values], self._ask(database, [b"PEXPIRETIME"], values), strict=True):
                 if isinstance(deadline_ms, CommandError):
@@ -150,7 +151,8 @@ class RedisSource:
         """The parts of all readers. Their commands are sent together, and an error is raised in its reader."""
         replies: list[Any] = [None] * len(readers)
         while readers:
-            waiting, commands = [], []
+            waiting = []
+            commands = []
             for reader, reply in zip(readers, replies, strict=True):
                 with suppress(StopIteration):
                     step = reader.throw(reply) if isinstance(reply, CommandError) else reader.send(reply)
@@ -159,7 +161,8 @@ class RedisSource:
                         step = next(reader)
                     waiting.append(reader)
                     commands.append(step)
-            readers, replies = waiting, self._server.read(database, commands)
+            readers = waiting
+            replies = self._server.read(database, commands)
 
     def _reader(self, database: int, key: bytes, type_name: bytes, size_bytes: int) -> _Reader:
         deadline_ms = NO_DEADLINE
@@ -197,7 +200,8 @@ def _in_groups(sizes: dict[T, int]) -> Iterator[list[T]]:
     for key, size_bytes in sizes.items():
         if group and group_bytes + size_bytes > _READ_BYTES:
             yield group
-            group, group_bytes = [], 0
+            group = []
+            group_bytes = 0
         group.append(key)
         group_bytes += size_bytes
     if group:
@@ -267,12 +271,15 @@ def _read_stream(key: KeyDivider, page: _PageSize) -> _Reader:
         yield key.consumers(name, [as_dict(consumer)[b"name"] for consumer in group[b"consumers"]])
         if group[b"pending"]:
             yield from _read_pending(key, name, tuple(group[b"pending"][0]))
-    start, last_id, length = b"-", about[b"last-generated-id"], 0
+    start = b"-"
+    last_id = about[b"last-generated-id"]
+    length = 0
     while length < about[b"length"] and (
         entries := (yield [b"XRANGE", key.key, start, last_id, b"COUNT", b"%d" % page.count])
     ):
         yield from key.entries(entries)
-        start, length = b"(" + entries[-1][0], length + len(entries)
+        start = b"(" + entries[-1][0]
+        length = length + len(entries)
         page.adapt(word for _, words in entries for word in words)
     yield key.counters(last_id, about.get(b"max-deleted-entry-id", b"0-0"), about.get(b"entries-added", length))
 
@@ -287,7 +294,8 @@ def _read_pending(key: KeyDivider, group: bytes, known: PendingEntry) -> _Reader
             yield key.pending(group, pending[new:])
         if len(rows) < _MEMBERS_AT_ONCE:
             return
-        known, new = pending[-1], 1
+        known = pending[-1]
+        new = 1
 
 
 _READERS: Final[dict[bytes, Callable[[KeyDivider, _PageSize], _Reader]]] = {

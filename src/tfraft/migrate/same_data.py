@@ -13,7 +13,8 @@ class _Comparison:
     """A `MoveObserver` that shows only the progress."""
 
     def __init__(self, observer: MoveObserver, total: int) -> None:
-        self._observer, self._total = observer, total
+        self._observer = observer
+        self._total = total
 
     def begin_writing(self) -> None:
         """A comparison writes nothing."""

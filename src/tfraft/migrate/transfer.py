@@ -53,7 +53,8 @@ def label(database: int | None, key: bytes) -> str:
 
 def data_in(target: Endpoint) -> str:
     """What the target has, as in "3 keys". Empty if it has neither keys nor function libraries."""
-    keys, [libraries] = target.key_count().keys, target.read(0, [[b"FUNCTION", b"LIST"]])
+    keys = target.key_count().keys
+    [libraries] = target.read(0, [[b"FUNCTION", b"LIST"]])
     if keys:
         return f"{keys:,} key" + "s" * (keys != 1)
     return "function libraries" if isinstance(libraries, list) and libraries else ""
@@ -97,7 +98,9 @@ def batches_of(
     for part in parts:
         if some and (size_bytes >= BATCH_BYTES or len(commands) >= BATCH_COMMANDS or part.database != some[0].database):
             yield some[0].database or 0, commands, some
-            some, commands, size_bytes = [], [], 0
+            some = []
+            commands = []
+            size_bytes = 0
         some.append(part)
         commands += commands_of(part)
         size_bytes += part.size_bytes
@@ -109,7 +112,9 @@ class DataTransfer:
     """Moves about `total` keys to the target."""
 
     def __init__(self, total: int, target: Endpoint, observer: MoveObserver) -> None:
-        self._total, self._target, self._observer = total, target, observer
+        self._total = total
+        self._target = target
+        self._observer = observer
         self._refused: set[tuple[int | None, bytes]] = set()
         self.keys = 0
         self.libraries = 0
@@ -133,7 +138,10 @@ class DataTransfer:
 
     def verify(self, source: Iterable[KeyPart | LeftOut], *, may_have_others: bool) -> None:
         """Report each key of the source that differs in the target."""
-        verified, expiring, has_differences, differing = 0, 0, False, set()
+        verified = 0
+        expiring = 0
+        has_differences = False
+        differing = set()
         parts = (part for part in source if isinstance(part, KeyPart))
         for part, replies in self._exchange(parts, writes=False):
             for key in self._accepted(part.database, part.differing(replies)):
@@ -144,7 +152,8 @@ class DataTransfer:
             if part.is_last:  # No more parts of these keys follow.
                 differing.difference_update([(part.database, key) for key in part.keys] if differing else ())
             if part.is_last and part.database is not None:
-                verified, expiring = verified + len(part.keys), expiring + part.expiring
+                verified = verified + len(part.keys)
+                expiring = expiring + part.expiring
                 self._observer.progress("keys verified", verified, self.keys)
         if not may_have_others and not has_differences:
             self._compare_counts(KeyCount(verified, expiring))

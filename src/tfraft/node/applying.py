@@ -87,7 +87,8 @@ class ReadBatch:
 
     def take(self) -> list[QueryWithCallback]:
         """Remove and return the reads, to answer them."""
-        reads, self.reads = self.reads, []
+        reads = self.reads
+        self.reads = []
         return reads
 
 
@@ -193,7 +194,8 @@ class Applier:
     def _log_error(self, index: int) -> None:
         """Log the exception that the state machine raised for the entry at `index`, once."""
         text = "exception in the state machine while executing entry %d, which all servers may have partly executed"
-        error, self._sessions.error = self._sessions.error, None
+        error = self._sessions.error
+        self._sessions.error = None
         logger.error(text, index, exc_info=error)
 
     def answer(self, reads: ConfirmedReads, index: int) -> None:
@@ -232,7 +234,8 @@ class Applier:
         """Answer these reads; if they `may_wait`, once log time is as good as `now_ms`. If the state machine raises an
         exception, its state is unchanged, and the node continues."""
         query_at = self._sessions.query_at if may_wait else self._sessions.query_locally
-        threshold_s, began = self._slow_log.threshold_s, perf_counter()
+        threshold_s = self._slow_log.threshold_s
+        began = perf_counter()
         early: list[QueryWithCallback] = []
         has_large = False
         holder = self._holder

@@ -57,7 +57,8 @@ class BatchChains:
         on_answer(answer)
 
     def _accept(self, batch: ClientBatch) -> bool:
-        term, previous = self._raft.current_term, self._accepted.pop(batch.chain, None)
+        term = self._raft.current_term
+        previous = self._accepted.pop(batch.chain, None)
         if self._raft.role is not Role.LEADER or (batch.position and previous != (term, batch.position - 1)):
             return False
         self._accepted[batch.chain] = term, batch.position

@@ -90,7 +90,8 @@ class BusyWatch:
 
     def stop(self) -> None:
         """Stop the beat and the notices."""
-        self.may_notify, self.is_stopped = False, True
+        self.may_notify = False
+        self.is_stopped = True
         if self._timer is not None:
             self._timer.cancel()
 
@@ -101,7 +102,9 @@ class BusyWatch:
             # Some time always counts, so that timeouts also expire during a series of long commands.
             self._raft.was_busy(max(now - self._beat_at - self._beat_s, 0.0), now)
             self.on_busy(self._beat_at, now)
-        self._beat_at, self._used_at_beat_s, self._notice_at = now, used_s, -inf
+        self._beat_at = now
+        self._used_at_beat_s = used_s
+        self._notice_at = -inf
 
     def catch_up_if_late(self, now: float) -> None:
         """Like `catch_up`, but cheap enough for every request."""
@@ -110,12 +113,14 @@ class BusyWatch:
 
     def notice(self) -> Busy | None:
         """The notice to send to all peers now, if any. Called in another thread, so it only reads single values."""
-        now, used_s = self._loop.time(), self._processor_time()
+        now = self._loop.time()
+        used_s = self._processor_time()
         is_busy = self._until_busy_s(used_s) <= 0 and used_s > self._used_at_notice_s
         # A leader that has stepped down is still in its term. Its followers would wait for it, and elect no other.
         if not (is_busy and self.may_notify) or self._raft.state.leader_id is None or now - self._notice_at < REPEAT_S:
             return None
-        self._notice_at, self._used_at_notice_s = now, used_s
+        self._notice_at = now
+        self._used_at_notice_s = used_s
         return Busy(self._raft.state.current_term, self._raft.state.server_id, now)
 
     def received(self, notice: Busy) -> Busy:

@@ -127,7 +127,8 @@ class Compaction:
         self.taker.note_installed()
         self._raft.snapshot_installed(snapshot)
         self._schedule_turn()
-        name, index = self._raft.state.server_id, snapshot.base.index
+        name = self._raft.state.server_id
+        index = snapshot.base.index
         text = f"{name} has installed the leader's snapshot up to index {index}"
         self._events.report(EventKind.SNAPSHOT, text, "§5.1")
 
@@ -139,7 +140,8 @@ class Compaction:
         base = self._raft.snapshot_taken(taken)
         if size_before - _size_of(self._raft.state.log) >= LARGE_BYTES:
             self._call_soon(return_free_memory)
-        name, index = self._raft.state.server_id, taken.base.index
+        name = self._raft.state.server_id
+        index = taken.base.index
         text = f"{name} has taken a snapshot up to index {index} ({taken.size_bytes:,} bytes)"
         self._events.report(EventKind.SNAPSHOT, text, "§5.1")
         if base is not None:

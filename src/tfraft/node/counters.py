@@ -127,4 +127,5 @@ class Counters:
             self._leader_changes += 1
         if self._role is Role.CANDIDATE and raft.role is not Role.CANDIDATE:
             self._elections["won" if raft.role is Role.LEADER else "lost"] += 1
-        self._role, self._leader = raft.role, raft.leader_id or self._leader
+        self._role = raft.role
+        self._leader = raft.leader_id or self._leader

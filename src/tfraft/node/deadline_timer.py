@@ -38,7 +38,8 @@ class DeadlineTimer:
             self.at = float("inf")
 
     def _on_timer(self) -> None:
-        now, at = self._loop.time(), self.at
+        now = self._loop.time()
+        at = self.at
         self._timer, self.at = None, float("inf")
         if now - at > self._late_s and not self._was_late:
             self._was_late = True

@@ -66,5 +66,7 @@ class EventReporter:
             self.report(EventKind.FOLLOWER, *sentences.on_new_leader(raft))
         if raft.configuration_index != self._configuration_index:
             self.report(EventKind.CONFIGURATION, *sentences.on_configuration(raft))
-        self._role, self._term, self._leader = raft.role, raft.current_term, raft.leader_id
+        self._role = raft.role
+        self._term = raft.current_term
+        self._leader = raft.leader_id
         self._configuration_index = raft.configuration_index

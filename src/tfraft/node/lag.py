@@ -126,17 +126,23 @@ class Lag:
     def _measure(self, raft: RaftState, is_expiring: bool) -> None:
         if raft.role is _LEADER:  # It steps down if its disk hangs, or a majority does not follow.
             self.was_up_to_date = self.was_up_to_date or raft.log.term_at(raft.last_applied) == raft.current_term
-            self.seconds, self._lacking_s, self.is_behind, self._unanswered_s = 0.0, 0.0, False, None
+            self.seconds = 0.0
+            self._lacking_s = 0.0
+            self.is_behind = False
+            self._unanswered_s = None
             self._updated_at = raft.now
             return
         # After a pause or a long command of this node, the leader's messages are still waiting to be read.
-        elapsed_s, self._updated_at = min(raft.now - self._updated_at, self._limit_s / 2), raft.now
+        elapsed_s = min(raft.now - self._updated_at, self._limit_s / 2)
+        self._updated_at = raft.now
         waited_s = 0.0 if leader_is_busy(raft) else elapsed_s
         if raft.fresh_at != self._fresh_at and self._goal_index is None:
             self._fresh_at = raft.fresh_at
             self._goal_index = None if raft.fresh_at == -inf else raft.commit_index
         if self._goal_index is not None and raft.last_applied >= self._goal_index and raft.installing is None:
-            self._lacking_s, self.was_up_to_date, self._goal_index = 0.0, True, None
+            self._lacking_s = 0.0
+            self.was_up_to_date = True
+            self._goal_index = None
         elif raft.leader_id is None:
             self.was_up_to_date = False
         else:
@@ -171,4 +177,5 @@ class Lag:
                 return
             self._raft.ping_leader()
             self._schedule_turn()
-        self._asked_at, self._unanswered_s = raft.now, self._unanswered_s or 0.0
+        self._asked_at = raft.now
+        self._unanswered_s = self._unanswered_s or 0.0

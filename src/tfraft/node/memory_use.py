@@ -82,7 +82,8 @@ def _used_in_python_heap() -> int:
     """Python only prints this number. `sys._debugmallocstats` would print it to the standard error."""
     if not hasattr(ctypes.pythonapi, "_PyObject_DebugMallocStats"):
         return 0
-    text, pointer = ctypes.create_string_buffer(16 * 1024), ctypes.c_void_p
+    text = ctypes.create_string_buffer(16 * 1024)
+    pointer = ctypes.c_void_p
     open_text = ctypes.CFUNCTYPE(pointer, pointer, ctypes.c_size_t, ctypes.c_char_p)(("fmemopen", _PROGRAM))
     if not (stream := open_text(text, len(text), b"w")):
         return 0

@@ -222,7 +222,8 @@ class RaftNode:
         arguments.check_settings(config, settings)
         arguments.check_options(rng, observe, repair, loop, equipment, metrics)
         sessions = arguments.sessions_for(machine, has_snapshots=snapshots is not None)
-        loop, listener = loop or asyncio.get_running_loop(), ListeningServer(server)
+        loop = loop or asyncio.get_running_loop()
+        listener = ListeningServer(server)
         try:
             initial = await listener.bootstrap(server_id) if leader else configuration
             opened = await open_state(state, snapshots, sessions, initial, repair=repair)
@@ -389,7 +390,8 @@ class RaftNode:
             if raft.commit_index > raft.last_applied and raft.installing is None:
                 self._schedule_turn()  # There are more entries to apply than one turn may take.
             if self._running:
-                deadline, leads = self.raft.deadline, raft.role is Role.LEADER
+                deadline = self.raft.deadline
+                leads = raft.role is Role.LEADER
                 if deadline < self._timer.at:
                     self._timer.set(deadline)
                 # Applied entries can change the next deadline of the state machine.

@@ -93,7 +93,9 @@ class LogPace:
     @contextmanager
     def suspended(self) -> Iterator[None]:
         """Hold nothing in this block, whose input has already had its turn."""
-        was_releasing, self._is_releasing, self.is_active = self._is_releasing, True, False
+        was_releasing = self._is_releasing
+        self._is_releasing = True
+        self.is_active = False
         try:
             yield
         finally:

@@ -155,7 +155,8 @@ class SnapshotTaker:
 
     def _is_own_time(self) -> bool:
         """Whether enough entries were applied since the last snapshot, and it is this server's turn."""
-        settings, state = self._settings, self._raft.state
+        settings = self._settings
+        state = self._raft.state
         if settings.snapshot_log_entries < MIN_SPREAD_ENTRIES or settings.snapshot_log_bytes < MIN_SPREAD_BYTES:
             return self._has_grown(1)
         if not self._has_grown(0.5):
@@ -173,7 +174,8 @@ class SnapshotTaker:
 
     @property
     def _max_log_bytes(self) -> int:
-        configured, latest = self._settings.snapshot_log_bytes, self._raft.state.snapshot
+        configured = self._settings.snapshot_log_bytes
+        latest = self._raft.state.snapshot
         if latest is None or configured != DEFAULT_SNAPSHOT_LOG_BYTES:
             return configured
         expanded = int(min(EXPANSION * latest.size_bytes, ROOM_SHARE * self._room_bytes))
@@ -199,7 +201,8 @@ class SnapshotTaker:
 
     def _begin_pacing(self) -> None:
         """The state is expected to have grown by at most the size of the commands since the last snapshot."""
-        state, limit = self._raft.state, self._max_log_bytes
+        state = self._raft.state
+        limit = self._max_log_bytes
         room_bytes = max(LATEST_END * limit - min(self.unsaved_bytes, LATEST_START * limit), MIN_ROOM_BYTES)
         expected_bytes = self.unsaved_bytes + (0 if state.snapshot is None else state.snapshot.size_bytes)
         self._pace.begin(room_bytes, expected_bytes, state.log.size_bytes(state.last_applied + 1, state.log.last_index))
@@ -231,14 +234,16 @@ class SnapshotTaker:
     def start_over(self) -> None:
         """Cancel, and forget the applied entries: a snapshot from the leader replaces them."""
         self.cancel()
-        self.unsaved_bytes, self.failure = 0, None
+        self.unsaved_bytes = 0
+        self.failure = None
 
     def _take_for_waiting(self) -> None:
         """Start a snapshot for the waiting callbacks, unless the latest one contains all applied entries."""
         if self._machine.is_advancing:
             return  # `applied` calls this again.
         state = self._raft.state
-        self._promised, self._waiting = self._waiting, []
+        self._promised = self._waiting
+        self._waiting = []
         if state.snapshot is not None and state.snapshot.base.index == state.last_applied:
             self._answer(state.snapshot)
         elif self._promised:
@@ -247,7 +252,8 @@ class SnapshotTaker:
                 self._answer(Unavailable("there is nothing to take a snapshot of yet; ask again"))
 
     def _answer(self, outcome: Snapshot | TfRaftError) -> None:
-        promised, self._promised = self._promised, []
+        promised = self._promised
+        self._promised = []
         for on_taken in promised:
             on_taken(outcome)
 
@@ -301,7 +307,8 @@ class SnapshotTaker:
         self._pace.end()
         if isinstance(outcome, Snapshot):
             self.took_s = perf_counter() - self._began_at
-            self.unsaved_bytes, self.failure = self._bytes, None
+            self.unsaved_bytes = self._bytes
+            self.failure = None
             self.last_save = LastSave(time(), self._changes_at_start, self.last_save.count + 1)
             self._on_taken(outcome)
             self._answer(outcome)

@@ -30,7 +30,10 @@ class StaleReads:
     def __init__(
         self, raft: RaftState, loop: Scheduler, busy: BusyWatch, request: Callable[[ClientQuery, OnAnswer], None]
     ) -> None:
-        self._raft, self._loop, self._busy, self._request = raft, loop, busy, request
+        self._raft = raft
+        self._loop = loop
+        self._busy = busy
+        self._request = request
         self._longest_wait_s = LONGEST_WAIT_TIMEOUTS * raft.config.election_timeout_s
         self._held: list[tuple[ClientQuery, OnAnswer]] = []
         self._held_since = self._admitted_at = self._rests_since = -inf
@@ -54,7 +57,9 @@ class StaleReads:
 
     def release(self) -> None:
         """Pass on all reads that wait."""
-        held, self._held, self._is_releasing = self._held, [], True
+        held = self._held
+        self._held = []
+        self._is_releasing = True
         try:
             for read in held:
                 self._request(*read)
@@ -63,10 +68,12 @@ class StaleReads:
 
     def _begin_rest(self, since: float, until: float) -> None:
         if self._admitted_at >= since - BEAT_S:
-            self._rests_since, self._busy_s = until, until - since
+            self._rests_since = until
+            self._busy_s = until - since
 
     def _is_resting(self, now: float) -> bool:
-        rested_s, raft = now - self._rests_since, self._raft
+        rested_s = now - self._rests_since
+        raft = self._raft
         if rested_s >= ELECTION_FACTOR * self._busy_s:
             return False
         has_writes = raft.last_applied < raft.log.last_index
@@ -86,7 +93,8 @@ class StaleReads:
             self.release()
         elif is_overdue:
             reason = f"{self._raft.server_id} has no leader, and leaves time for an election after slow reads"
-            held, self._held = self._held, []
+            held = self._held
+            self._held = []
             for _, on_answer in held:
                 on_answer(Answer(AnswerStatus.NOT_LEADER, reason=reason))
         elif self._held:

@@ -220,7 +220,8 @@ def status_of(
     snapshot_hanging_s: float,
 ) -> NodeStatus:
     """The status of the server whose state is `raft`, at loop time `now`."""
-    configuration, snapshot = raft.configuration, raft.snapshot
+    configuration = raft.configuration
+    snapshot = raft.snapshot
     return NodeStatus(
         server_id=raft.server_id,
         role=raft.role.value,

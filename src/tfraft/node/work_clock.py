@@ -21,5 +21,6 @@ class WorkClock:
 
     def __call__(self) -> float:
         if (now := time.monotonic()) >= self._valid_until:
-            self._used_s, self._valid_until = _processor_time(), now + RESOLUTION_S
+            self._used_s = _processor_time()
+            self._valid_until = now + RESOLUTION_S
         return self._used_s + self.waited_s

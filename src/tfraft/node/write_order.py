@@ -23,16 +23,19 @@ class WriteOrder:
     """The check of one leader."""
 
     def __init__(self, raft: RaftState, sessions: Sessions) -> None:
-        self._raft, self._sessions = raft, sessions
+        self._raft = raft
+        self._sessions = sessions
         self._term = 0
         self._highest: dict[int, int] = {}
         """For some sessions, a number that no unapplied entry exceeds. It saves searching the log for each write."""
 
     def objection(self, request: ClientRequest) -> Answer | None:
         """The answer to a write that may not be proposed now. Call this for each write."""
-        client_id, number = request.client_id, request.sequence_num
+        client_id = request.client_id
+        number = request.sequence_num
         if self._term != self._raft.current_term or len(self._highest) > MAX_REMEMBERED:
-            self._term, self._highest = self._raft.current_term, {}
+            self._term = self._raft.current_term
+            self._highest = {}
         if request.in_order and client_id and not self._sessions.has_outcome(client_id, number):
             if self._raft.installing:
                 return _UNDECIDED

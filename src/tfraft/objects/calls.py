@@ -78,8 +78,11 @@ class _Attempts:
     """The attempts at one call, whose `words` may change from one to the next."""
 
     def __init__(self, method: MethodSignature, words: list[bytes], ends_at: float) -> None:
-        self._method, self._first_name, self.words = method, words[0], words
-        self._backoff, self._ends_at = Backoff(0.02, 0.25), ends_at
+        self._method = method
+        self._first_name = words[0]
+        self.words = words
+        self._backoff = Backoff(0.02, 0.25)
+        self._ends_at = ends_at
 
     def pause_s(self, error: TfRaftError) -> float:
         """The pause before the next attempt. Raises the error of the call if there is none."""
@@ -181,7 +184,9 @@ class Caller:
         raise AttributeError(f"{field.title} exists only inside commands and queries: add a @command that changes it")
 
     def call(self, method: MethodSignature, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-        words, began, attempts = self._words(method, args, kwargs), time.monotonic(), None
+        words = self._words(method, args, kwargs)
+        began = time.monotonic()
+        attempts = None
         while True:
             try:
                 return _result(method, self._channel_for(method).execute(words))
@@ -200,7 +205,8 @@ class Caller:
         return coroutine
 
     async def _send(self, method: MethodSignature, words: list[bytes]) -> Any:
-        began, attempts = time.monotonic(), None
+        began = time.monotonic()
+        attempts = None
         while True:
             try:
                 return _result(method, await self._channel_for(method).start(words))

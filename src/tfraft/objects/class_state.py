@@ -31,7 +31,8 @@ class ClassState:
     def __init__(self, title: str, cls: type, fields: Container[str], records: list[type]) -> None:
         bases = (base for one in (cls, *records) for base in one.__mro__)
         classes = [base for base in dict.fromkeys(bases) if base.__module__.partition(".")[0] not in _LIBRARIES]
-        self._titles, self._classes = dict.fromkeys(cls.__mro__, title), list(classes)
+        self._titles = dict.fromkeys(cls.__mro__, title)
+        self._classes = list(classes)
         for outer in self._classes:  # The list grows, so classes are found at any depth.
             inner = (one for one in vars(outer).values() if type(one) is type)
             self._classes += [one for one in inner if one.__qualname__ == f"{outer.__qualname__}.{one.__name__}"]
@@ -95,7 +96,8 @@ class _Contents:
     __hash__ = None  # type: ignore[assignment]
 
     def __init__(self, mutable: Any, remembered: list[Any] | None = None) -> None:
-        self.mutable, self._remembered = mutable, remembered
+        self.mutable = mutable
+        self._remembered = remembered
 
     @property
     def parts(self) -> list[Any]:
@@ -105,7 +107,8 @@ class _Contents:
         return _Contents(self.mutable, self.parts)
 
     def __eq__(self, other: Any) -> bool:
-        own, others = self.parts, other.parts
+        own = self.parts
+        others = other.parts
         pairs = zip(own, others, strict=False)
         return len(own) == len(others) and all(one is two or (type(one) in ATOMS and one == two) for one, two in pairs)
 
@@ -132,7 +135,8 @@ def _has_own_equality(cls: type) -> bool:
 def _has_only_cached(owner: type, live: Any, before: Any) -> bool:
     """Whether an object has only got the results of cached properties, or what an enum remembers, as for `~flag`."""
     if isinstance(live, _Contents):
-        live, before = live.mutable, dict(pairs_in(before.parts))
+        live = live.mutable
+        before = dict(pairs_in(before.parts))
 
     def is_cache(name: str) -> bool:
         is_of_enum = issubclass(owner, Enum) and name.startswith("_") and name.endswith("_")

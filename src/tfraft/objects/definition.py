@@ -106,7 +106,8 @@ class ReplicatedBase:
 
     def __init_subclass__(cls, *, name: str | None = None, schema: int | None = None, **options: Any) -> None:
         super().__init_subclass__(**options)
-        cls._name, cls._schema = cls.__name__ if name is None else name, cls._schema if schema is None else schema
+        cls._name = cls.__name__ if name is None else name
+        cls._schema = cls._schema if schema is None else schema
         if not cls._name or ":" in cls._name:
             raise SettingError(f"the name of {cls.__name__} must not be empty or contain a colon, as {name!r} does")
         if type(cls._schema) is not int or cls._schema < 1:
@@ -198,7 +199,8 @@ class MethodSignature:
     """A command or a query, with the codecs of its parameters and its result."""
 
     def __init__(self, owner: str, name: str, declared: _DeclaredMethod[..., Any]) -> None:
-        self.name, self.title = name, f"{owner}.{name}"
+        self.name = name
+        self.title = f"{owner}.{name}"
         self.function: Callable[..., Any] = declared.function
         self.writes = declared.writes
         self.words = b"EVALMETHOD" if self.writes else b"EVALMETHOD_RO", owner.encode(), name.encode()
@@ -277,12 +279,14 @@ class DeclaredField:
         self.layout_name = b"$layout:" + self.member
         origin = get_origin(annotation) or annotation
         self.kind = _KINDS.get(origin)
-        keys, values = int, annotation
+        keys = int
+        values = annotation
         if self.kind is not None:
             self.empty: Any = _empty_like(None if default is None else default.make(), self.kind, self.title)
             first, *others = get_args(annotation) or (Any, Any)
             keys, values = (int, first) if self.kind is MutableSequence else (first, (*others, None)[0])
-        self.keys, self.values = KeyCodec(f"a key of {self.title}", keys), ValueCodec(self.title, values)
+        self.keys = KeyCodec(f"a key of {self.title}", keys)
+        self.values = ValueCodec(self.title, values)
         parts = shape_of(self.stored_name, Annotated[annotation, *markers] if markers else annotation)
         self.shape: Shape = {self.stored_name: []} | parts
         self.inner_shape = {path: one for path, one in parts.items() if not is_outer_kind(path) and "!" not in path}
@@ -353,7 +357,9 @@ class ObjectType:
     """What the class `cls` declares. Raises SettingError if that cannot be replicated."""
 
     def __init__(self, cls: type[ReplicatedBase]) -> None:
-        self.cls, self.name, self.schema = cls, cls._name, cls._schema
+        self.cls = cls
+        self.name = cls._name
+        self.schema = cls._schema
         self.signatures = {
             member: MethodSignature(self.name, name, member)
             for base in cls.__mro__

@@ -50,19 +50,23 @@ class PrivateStore:
         self, cls: type[ReplicatedBase], older: "PrivateStore | None", once_ttl_s: float | None, limits: ServerLimits
     ) -> None:
         self._data: _Data = _Data() if older is None else older._data
-        self._data.latest, self._database = self, self._data.database
+        self._data.latest = self
+        self._database = self._data.database
         self._runner = MethodRunner(effect_bytes=None)
         self._runner.load(cls)
-        self._runner.within_time_limit, self._runner.start_migration = self._run_method, self._run_migration
+        self._runner.within_time_limit = self._run_method
+        self._runner.start_migration = self._run_migration
         self._runner.needs.find = self._find
-        self._limits, self.once_ttl_s = limits, once_ttl_s
+        self._limits = limits
+        self.once_ttl_s = once_ttl_s
         self._warnings: list[str] = []
         for words in self._runner.calls_to_store_shapes(self._database):
             self.execute(words)
 
     def execute(self, words: list[bytes]) -> Any:
         with self._data.lock:
-            reply, excesses = replies.parse(self._reply_to(words)), self._warnings
+            reply = replies.parse(self._reply_to(words))
+            excesses = self._warnings
             self._warnings = []
         for excess in excesses:
             warnings.warn(excess, RuntimeWarning, stacklevel=4)
@@ -74,7 +78,8 @@ class PrivateStore:
         return self.execute(words)
 
     def _reply_to(self, words: list[bytes]) -> bytes:
-        database, migrations = self._database, self._runner.migrations
+        database = self._database
+        migrations = self._runner.migrations
         while database.advance(max(database.time_ms, time.time_ns() // 1_000_000)):
             pass
         if words[1] in migrations and not migrations[words[1]].has_read(database):  # There is no server to restart.

@@ -121,7 +121,8 @@ class MethodRunner:
         Calls leave their `states` for later ones, by object. `database` must get their writes, and no others."""
         self._last_args, state = args, states.pop(args[1], None)
         writes: Writes = []
-        is_probe, call = args[3].startswith(PROBE), None
+        is_probe = args[3].startswith(PROBE)
+        call = None
         try:
             if state is not None and not state.reopen():
                 state = None
@@ -135,15 +136,18 @@ class MethodRunner:
             if self.is_founding():
                 raise CommandFailed(b"TRYAGAIN the cluster is new, and its servers are still joining")
             call = MethodCall(self, database, self.types[args[1]], method, args, shortage, writes, state)
-            reply, outcome = replies.bulk(call.reply()), "ok"
+            reply = replies.bulk(call.reply())
+            outcome = "ok"
             if call.state is not None:
                 states[args[1]] = call.state
         except CommandFailed as failure:
-            reply, outcome = failure.reply, "error"
+            reply = failure.reply
+            outcome = "error"
             if reply.startswith(b"-TRYAGAIN") and not self.is_leader() and _could_be_a_command(args):
                 reply = reply.replace(b"TRYAGAIN", b"UNSTORED", 1)
         except (CommandError, ResultUnknown) as error:
-            reply, outcome = replies.error(b"RAISED " + encode_error(error, "")), "error"
+            reply = replies.error(b"RAISED " + encode_error(error, ""))
+            outcome = "error"
         if not is_probe and not reply.startswith(_SENT_AGAIN):
             self._calls[args[1] if args[1] in self.types else b"", outcome] += 1
         commands = [*map(codec.encode, writes)]

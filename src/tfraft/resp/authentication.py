@@ -56,7 +56,8 @@ class Authentication:
 
     def log_in(self, login: Login) -> None:
         """Log the connection in, or raise CommandFailed if the password is wrong. Requires `is_checked`."""
-        attempt, self._attempt = self._attempt, None
+        attempt = self._attempt
+        self._attempt = None
         try:
             user = attempt.result() if attempt is not None and login == self._login else None
         except Overloaded as error:

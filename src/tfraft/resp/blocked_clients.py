@@ -127,7 +127,8 @@ class BlockedClients:
     def _skip_late(self) -> None:
         """Before cluster version 3: let the next clients take what others have not taken in time."""
         self._skip_timer = None
-        called, self._called = list(self._called), {}
+        called = list(self._called)
+        self._called = {}
         waiting = self.gateway.store.waiting
         for ticket in called:
             if ticket.startswith(self.server_token) and ticket in waiting:
@@ -147,7 +148,8 @@ class BlockedClients:
     def _check(self) -> None:
         """Remove the waiters of earlier runs of this server and, as the leader, those of servers that do not answer."""
         self._check_timer = None
-        tickets, own = self.gateway.store.waiting_tickets, self._server_id
+        tickets = self.gateway.store.waiting_tickets
+        own = self._server_id
         by_server: dict[bytes, list[bytes]] = {}
         for ticket in tickets:
             if ticket not in self.commands:

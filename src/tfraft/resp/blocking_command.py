@@ -137,7 +137,8 @@ class BlockingCommand:
 
         So does a reply that the cluster has for the client already, unless the wait ends `at_once`."""
         if not self._is_ending:
-            self._is_ending, self._last_reply = True, reply
+            self._is_ending = True
+            self._last_reply = reply
             if self._is_sent:
                 return
             if at_once:
@@ -163,11 +164,13 @@ class BlockingCommand:
 
     def _on_answer(self, answer: Answer) -> None:
         self._is_sent = False
-        status, reply = answer.status, answer.response
+        status = answer.status
+        reply = answer.response
         if self._is_finished:  # This server has applied the entry that served the client before the answer came.
             return
         if status is AnswerStatus.OK and reply.startswith(LATER):
-            self._words, reply = codec.decode(reply.removeprefix(LATER)), replies.NIL
+            self._words = codec.decode(reply.removeprefix(LATER))
+            reply = replies.NIL
         if status is not AnswerStatus.OK:
             self._on_failure(answer)
         elif reply != replies.NIL:

@@ -104,7 +104,10 @@ class Connection(asyncio.Protocol):
         """Execute all requests that are complete now."""
         data = bytes(data)  # The default event loop of Windows may pass a bytearray.
         client = self._client
-        reader, queue, server, size = self._reader, self._replies, self._server, len(data)
+        reader = self._reader
+        queue = self._replies
+        server = self._server
+        size = len(data)
         if client is None or client.is_closing or self._reader.failure is not None:
             return
         client.last_received_s = server.loop.time()
@@ -179,7 +182,8 @@ class Connection(asyncio.Protocol):
 
     def check(self, now_s: float) -> None:
         """Close the connection if it has been idle for too long, or takes too long to send a request."""
-        limits, client = self._server.limits, self._client
+        limits = self._server.limits
+        client = self._client
         if client is None:
             return
         is_slow = self._incomplete_since_s is not None and now_s - self._incomplete_since_s > limits.request_timeout_s
@@ -219,7 +223,8 @@ class Connection(asyncio.Protocol):
 
     def _dispatch_unprocessed(self, client: ClientState) -> None:
         """Dispatch waiting requests, up to the first that has to wait longer. All wait while much output is unread."""
-        unprocessed, queue = client.unprocessed, self._replies
+        unprocessed = client.unprocessed
+        queue = self._replies
         try:
             while unprocessed and queue.pending < MAX_OPEN_COMMANDS and client.blocking is None:
                 if self.is_full or queue.unsent_bytes > OUTPUT_HIGH_WATER_BYTES:
@@ -252,7 +257,9 @@ class Connection(asyncio.Protocol):
         next iteration of the event loop.
 
         That includes subscribers: they may get many messages in one iteration, which are better sent together."""
-        client, transport, queue = self._client, self._transport, self._replies
+        client = self._client
+        transport = self._transport
+        queue = self._replies
         slots = queue.slots
         if transport is None or client is None:
             if queue.unsent_bytes > OUTPUT_HIGH_WATER_BYTES:
@@ -281,7 +288,8 @@ class Connection(asyncio.Protocol):
 
     def _postpones(self, read: ReplySlot, size_bytes: int) -> bool:
         """See `ReplyQueue`. The repeated read is linearizable, which would fail a stale one that needs no leader."""
-        client, budget = self._client, self._server.reply_budget
+        client = self._client
+        budget = self._server.reply_budget
         if client is None or client.read_mode.consistency is Consistency.STALE or budget.admit(self):
             return False
         repeat = partial(self._server.gateway.read, read.query)
@@ -321,7 +329,8 @@ class Connection(asyncio.Protocol):
 
     def _finish_processing(self, client: ClientState) -> None:
         """After dispatching: send the replies that are ready, and decide whether to continue, pause or close."""
-        queue, transport = self._replies, self._transport
+        queue = self._replies
+        transport = self._transport
         was_full = queue.is_full
         failure = self._reader.failure
         if failure is not None and not client.unprocessed and client.blocking is None and not client.is_closed:
@@ -369,7 +378,8 @@ class Connection(asyncio.Protocol):
     def _pause_or_resume_reading(self) -> None:
         """Read from the socket only while the client reads its replies, does not have too many requests waiting, and
         there is memory for more."""
-        limits, client = self._server.limits, self._client
+        limits = self._server.limits
+        client = self._client
         if client is None or self._transport is None or self._transport.is_closing():
             self._release_share()
             return
@@ -419,7 +429,8 @@ class Connection(asyncio.Protocol):
             self._abort()
 
     def _abort(self) -> None:
-        transport, self._transport = self._transport, None
+        transport = self._transport
+        self._transport = None
         if self._client is not None:
             self._client.close()
         if transport is not None:
@@ -435,6 +446,7 @@ def _wait_of(client: ClientState) -> BlockingCommand | None:
 def _text_of(address: object) -> str:
     """The address as host:port, as in CLIENT LIST."""
     if isinstance(address, tuple) and len(address) >= 2:
-        host, port = address[0], address[1]
+        host = address[0]
+        port = address[1]
         return f"[{host}]:{port}" if ":" in str(host) else f"{host}:{port}"
     return f"{address or ''}:0"

@@ -118,7 +118,8 @@ def _must_wait_for_replies(client: ClientState, command: Command, args: list[byt
 def _reads_too_much(client: ClientState, args: list[bytes]) -> bool:
     """Whether a read of long strings should wait for earlier requests. Otherwise, a whole pipeline would be answered at
     once, however fast its client reads. Behind writes, it goes through the log, and all servers keep its reply."""
-    size, queue = client.server.gateway.store.string_bytes(client.database, args[1:]), client.replies
+    size = client.server.gateway.store.string_bytes(client.database, args[1:])
+    queue = client.replies
     return size > _LOGGED_BYTES if queue.open_writes else size * len(queue.open_reads) > OPEN_BYTES
 
 
@@ -140,7 +141,8 @@ def _on_reply_to_read(client: ClientState, database: int, command: Command, args
 
 def _track(client: ClientState, tracking: Tracking, command: Command, args: list[bytes]) -> bool | None:
     """Track the keys that a command reads. If it needs a mark, dispatch it, too; otherwise, return None."""
-    tracked, is_script = client.server.tracked, "runs_lua" in command.flags
+    tracked = client.server.tracked
+    is_script = "runs_lua" in command.flags
     tracking.begin_command(client.last_command)
     writes = command.is_write(args) and command.wait is None
     mark = tracked.mark(client, writes=writes, reads=is_script and tracking.wants_reads)
@@ -177,7 +179,8 @@ def _dispatch_connection_command(client: ClientState, command: ConnectionCommand
 
 
 def _answer(client: ClientState, command: ConnectionCommand, args: list[bytes]) -> None:
-    began, slow_log = perf_counter(), client.server.gateway.slow_log
+    began = perf_counter()
+    slow_log = client.server.gateway.slow_log
     result = command.run(client, args)
     if (took_s := perf_counter() - began) >= slow_log.threshold_s and "unmonitored" not in command.flags:
         slow_log.add_words(command.name.replace("|", " "), command.redact(args), took_s, client.address_and_name)
@@ -198,7 +201,8 @@ class _PendingChange:
     is_blocked = False
 
     def __init__(self, client: ClientState, then: Then) -> None:
-        self._client, self._then = client, then
+        self._client = client
+        self._then = then
         client.blocking = self
 
     def __call__(self, reply: bytes) -> bytes:
@@ -242,7 +246,8 @@ def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes
         queued = QueuedCommand(codec.encode(sent))
         writes = command.is_write(args)
         if writes and "runs_lua" in command.flags and seems_to_read(client, args):
-            writes, transaction.may_write = False, True
+            writes = False
+            transaction.may_write = True
         if writes and _lacks_memory(client, queued.encoded):
             _refuse(client, args, replies.error(b"OOM " + OUT_OF_MEMORY.encode()))
             return

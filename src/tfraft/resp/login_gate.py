@@ -75,7 +75,8 @@ class LoginGate(asyncio.Protocol):
 
     def _pass_requests(self) -> None:
         """Pass on requests until the client has logged in, or a password has to be checked first."""
-        transport, client = self._transport, self._client
+        transport = self._transport
+        client = self._client
         while transport is not None and client is not None and not client.is_closing:
             if self._authentication(client).user is not None:
                 self._hand_over(transport)

@@ -22,7 +22,8 @@ _WRITE: Final = Rank.WRITE
 
 def dispatch_alone(client: ClientState, args: list[bytes]) -> bool:
     """Like `dispatch`, if the client has no other request that is open or unprocessed."""
-    name, server = _USUAL.get(shape := (args[0], len(args))), client.server
+    name = _USUAL.get(shape := (args[0], len(args)))
+    server = client.server
     if (
         name is None
         or client.transaction is not None

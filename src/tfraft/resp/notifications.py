@@ -49,7 +49,10 @@ class KeyspaceNotifier:
     """Publishes the events of a server to `subscribers`. `setting` applies until CONFIG SET stores other classes."""
 
     def __init__(self, gateway: Gateway, subscribers: Subscribers, setting: str) -> None:
-        self._gateway, self._store, self._subscribers, self._setting = gateway, gateway.store, subscribers, setting
+        self._gateway = gateway
+        self._store = gateway.store
+        self._subscribers = subscribers
+        self._setting = setting
         self.has_misses = False
         """Whether reads of missing keys are published."""
         self.classes = ""
@@ -59,7 +62,8 @@ class KeyspaceNotifier:
         self._configure()
 
     def _configure(self) -> None:
-        feed, stored = self._store.feed, self._store.settings.get(NOTIFIED_EVENTS.encode())
+        feed = self._store.feed
+        stored = self._store.settings.get(NOTIFIED_EVENTS.encode())
         self.classes = normal_classes(self._setting if stored is None else stored.decode(errors="replace")) or ""
         letters = self.classes.replace("A", _ALL) if "K" in self.classes or "E" in self.classes else ""
         if self._events:
@@ -85,7 +89,8 @@ class KeyspaceNotifier:
             yield b"__keyevent@%d__:%b" % (database, event), key
 
     def _publish(self, records: ChangeRecords) -> None:
-        subscribers, kind = self._subscribers, SubscriptionKind.CHANNEL
+        subscribers = self._subscribers
+        kind = SubscriptionKind.CHANNEL
         if self._store.feed.is_replaying or not (
             subscribers.names(kind) or subscribers.names(SubscriptionKind.PATTERN)
         ):

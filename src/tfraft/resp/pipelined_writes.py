@@ -89,13 +89,20 @@ def _following_writes(client: ClientState, values: int) -> tuple[list[str], list
     Their total size is so small that each is within all limits, and that they fit into one batch."""
     names: list[str] = []
     commands: list[bytes] = []
-    left, database, encode = SHORT_BYTES, client.database, codec.encode
+    left = SHORT_BYTES
+    database = client.database
+    encode = codec.encode
     admits_each = client.server.gateway.upgrade is not None
-    word, length, name, counter, max_values = b"", 0, "", None, None
+    word = b""
+    length = 0
+    name = ""
+    counter = None
+    max_values = None
     for args in islice(client.unprocessed, MAX_OPEN_COMMANDS - client.replies.pending - 1):
         if args[0] != word or len(args) != length:
             word, length = shape = args[0], len(args)
-            name, counter = ORDINARY_WRITES.get(shape, ""), RETURNING_SHAPES.get(shape)
+            name = ORDINARY_WRITES.get(shape, "")
+            counter = RETURNING_SHAPES.get(shape)
         if not name or (admits_each and not _is_admitted_unchanged(client, args)):
             break
         if counter and (own := counter(args)):

@@ -78,7 +78,8 @@ class RedisAddresses:
     def _answer_waiting(self) -> None:
         if self._timer is not None:
             self._timer.cancel()
-        waiting, self._waiting = self._waiting, []
+        waiting = self._waiting
+        self._waiting = []
         for on_addresses in waiting:
             on_addresses(self.known)
 

@@ -209,7 +209,8 @@ class ReplyQueue:
         self.open_writes += len(self.open_reads)
         while self.open_reads:
             read = self.open_reads.popleft()
-            query, read.query = read.query, b""
+            query = read.query
+            read.query = b""
             self._write([query], read.on_write if read.command in _SCRIPT_CALLS else read.on_logged_read)
 
 
@@ -243,7 +244,8 @@ class ReplySlot:
 
     def fill(self, reply: bytes) -> None:
         """Set the reply, given in RESP3."""
-        queue, statistics = self._queue, self._queue.statistics
+        queue = self._queue
+        statistics = self._queue.statistics
         if self._is_silent or self.count > 1 or reply[0] not in _USUAL:
             if reply is NO_REPLY or (queue.disconnects_on_outage and self._is_outage(reply)):
                 self.skip()
@@ -296,7 +298,8 @@ class ReplySlot:
 
     def let_pushes_pass(self, may_pass: bool) -> None:
         """Set whether push messages are sent before this reply, including those that are queued behind it."""
-        queue, slots = self._queue, self._queue.slots
+        queue = self._queue
+        slots = self._queue.slots
         queue.waiting = self if may_pass else None
         # No request is executed during a wait, so all later slots are push messages.
         if may_pass and slots and slots[-1] is not self and not queue.dropped and self in slots:

@@ -82,7 +82,9 @@ class RespServer:
         self._server, self.port = await listen(
             lambda: self._new_protocol(state), self.host, self.port, self._guard, TLS_CLOSING_S
         )
-        state.host, state.port, given = self.host, self.port, self._advertised
+        state.host = self.host
+        state.port = self.port
+        given = self._advertised
         state.advertised = replace(given, host=given.host or self.host, port=given.port or self.port)
         state.redis_addresses = self._redis_addresses
         self._leader_watch = LeaderWatch(state)
@@ -127,7 +129,8 @@ class RespServer:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
-        server, self._server = self._server, None
+        server = self._server
+        self._server = None
         if server is None or self._state is None:
             return
         server.close()

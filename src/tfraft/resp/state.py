@@ -121,14 +121,17 @@ class ServerState:
         self.blocked_clients.reports.count_refusals = lambda: self.statistics.refusals
         self.tracked = TrackedKeys(gateway, token, self.clients)
         self.notifier = KeyspaceNotifier(gateway, self.subscribers, limits.notify_keyspace_events)
-        self.started_at_s, self.started_at_wall_s = loop.time(), time.time()
+        self.started_at_s = loop.time()
+        self.started_at_wall_s = time.time()
         self._log_limit = LogLimit()
 
     def pause_clients(self, seconds: float, *, only_writes: bool) -> None:
         """Let the commands of all clients wait. A pause that is in progress is neither shortened nor relaxed."""
-        ends_at_s, before = self.loop.time() + seconds, self.pause
+        ends_at_s = self.loop.time() + seconds
+        before = self.pause
         if before is not None:
-            ends_at_s, only_writes = max(ends_at_s, before.ends_at_s), only_writes and before.only_writes
+            ends_at_s = max(ends_at_s, before.ends_at_s)
+            only_writes = only_writes and before.only_writes
             before.timer.cancel()
         blocked_ids = set() if before is None else before.blocked_ids
         self.pause = ClientPause(ends_at_s, only_writes, self.loop.call_at(ends_at_s, self.resume_clients), blocked_ids)

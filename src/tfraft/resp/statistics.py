@@ -79,10 +79,12 @@ class Statistics:
 
     def sample(self, now_s: float) -> None:
         """Update `operations_per_s` to the rate since the last call."""
-        commands, passed_s = self.commands, now_s - self._sampled_at_s
+        commands = self.commands
+        passed_s = now_s - self._sampled_at_s
         if self._sampled_at_s and passed_s > 0:
             self.operations_per_s = round((commands - self._sampled_commands) / passed_s)
-        self._sampled_at_s, self._sampled_commands = now_s, commands
+        self._sampled_at_s = now_s
+        self._sampled_commands = commands
 
     def samples(self) -> Iterator[Sample]:
         """The counters as metrics."""

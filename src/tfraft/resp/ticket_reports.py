@@ -68,7 +68,8 @@ class TicketReports:
 
     def give_back_held(self) -> None:
         """Put the items of all held tickets back, as their clients are about to lose their connections."""
-        held, self._held = self._held, {}
+        held = self._held
+        self._held = {}
         for ticket, timer, _ in held.values():
             timer.cancel()
             self.give_back(ticket)

@@ -63,7 +63,8 @@ class Authority:
     @classmethod
     def new(cls, days: int, now: datetime | None = None) -> Self:
         """Create an authority whose certificate is valid for `days`."""
-        key, name = _new_key(), _subject("tf-raft")
+        key = _new_key()
+        name = _subject("tf-raft")
         builder = _certificate_builder(name, name, key, days, now)
         builder = builder.add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         builder = builder.add_extension(_CA_KEY_USAGE, critical=True)

@@ -146,7 +146,9 @@ class Users:
 
         This is no coroutine, because a guess must be in its queue before the next one is compared with the cache."""
         self._current()  # A password that was wrong may be correct in a new file.
-        queue, fingerprint, version = self._queues.of(address), self._fingerprint(name, password), self._file.version
+        queue = self._queues.of(address)
+        fingerprint = self._fingerprint(name, password)
+        version = self._file.version
         result: asyncio.Future[User | None] = asyncio.get_running_loop().create_future()
         if queue.is_wrong(fingerprint, version):
             result.set_result(None)

@@ -122,7 +122,8 @@ class _WithoutRedisPort:
         from tfraft.resp.script_commands import script_server
         from tfraft.resp.state import ServerState
 
-        loop, wait_s = asyncio.get_running_loop(), leader_wait_s(self._node.raft.state.config.election_timeout_s)
+        loop = asyncio.get_running_loop()
+        wait_s = leader_wait_s(self._node.raft.state.config.election_timeout_s)
         gateway = NodeGateway(self._node, self._adapters.peers, wait_s, loop)
         state = ServerState(gateway, RespLimits(), loop, durable=self._adapters.durable)
         self._open = state, gateway
@@ -130,7 +131,8 @@ class _WithoutRedisPort:
 
     async def stop(self) -> None:
         if self._open is not None:
-            (state, gateway), self._open = self._open, None
+            state, gateway = self._open
+            self._open = None
             state.blocked_clients.stop()
             await gateway.close()
         await self._adapters.server.stop()

@@ -65,7 +65,8 @@ class NoticeSender:
         thread.start()
 
     async def _run(self) -> None:
-        watch, raft = self._node.busy, self._node.raft.state
+        watch = self._node.busy
+        raft = self._node.raft.state
         while not watch.is_stopped:
             await self._connect_to(self._peers_in(raft.configuration) if watch.may_notify else set())
             if (notice := watch.notice()) is not None:

@@ -36,7 +36,8 @@ async def find_cluster_of_founders(settings: ServeSettings, guards: Guards, on_r
     """The id of the cluster that another founder already belongs to. None if this server must create the cluster.
 
     Raises SettingError if this server has no data but its id is that of a member."""
-    first, others = min(settings.founders), settings.other_founders
+    first = min(settings.founders)
+    others = settings.other_founders
     if not others:
         return None
     retry_pauses = RetryPauses(settings.id, FOUNDER_PAUSE_S)
@@ -67,7 +68,8 @@ async def _cluster_id_at(address: str, credentials: Credentials) -> str | None:
 @asynccontextmanager
 async def report_not_joined(settings: ServeSettings, guard: Guard, on_ready: Callable[[], None]) -> AsyncIterator[None]:
     """Until the end of the block, listen and report that this server has not joined a cluster yet."""
-    host, port = host_of(settings.listen), port_of(settings.listen)
+    host = host_of(settings.listen)
+    port = port_of(settings.listen)
     server = TcpServer(host, port, advertise=settings.address, server_id=settings.id, guard=guard)
     await server.start(_NotJoinedHandler())
     on_ready()

@@ -144,7 +144,8 @@ async def track_moved_members(
         current_addresses = {
             server: moved_members.current_address(server, address) for server, address in members.items()
         }
-        was_missing, is_missing = is_missing, _has_missing_members(raft)
+        was_missing = is_missing
+        is_missing = _has_missing_members(raft)
         if is_missing and not was_missing:
             backoff.reset()
         if is_missing:

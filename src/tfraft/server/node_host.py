@@ -165,7 +165,8 @@ async def _announced_start(host: HostSettings, server: TcpServer) -> AsyncIterat
 
 def _leader_info(host: HostSettings, node: RaftNode, redis: str) -> LeaderInfo:
     """A server that does not keep up has no address for Redis clients, so that the others send none there."""
-    raft, redis = node.raft.state, "" if node.lag.is_behind else redis
+    raft = node.raft.state
+    redis = "" if node.lag.is_behind else redis
     return LeaderInfo(raft.leader_id or "", host.moved_members.with_current_addresses(raft.configuration), redis)
 
 

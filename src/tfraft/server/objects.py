@@ -21,7 +21,8 @@ def import_classes(names: Sequence[str]) -> list[type[ReplicatedBase]]:
         directory = Path()
         if module.endswith(".py"):
             file = Path(module).expanduser()
-            directory, module = file.parent, file.stem
+            directory = file.parent
+            module = file.stem
             _check_file(file)
         sys.path.insert(0, str(directory.absolute()))
         classes.append(import_class(f"{module}:{attribute}"))
@@ -61,7 +62,8 @@ def _place_of(error: BaseException) -> str:
 
 def name_for_import(cls: type[ReplicatedBase]) -> str:
     """The argument of `import_class` in another process with our `sys.path`. Raises SettingError if there is none."""
-    module, loaded = cls.__module__, sys.modules.get(cls.__module__)
+    module = cls.__module__
+    loaded = sys.modules.get(cls.__module__)
     file = getattr(loaded, "__file__", None) or ""
     is_in_program = module == "__main__" and not (file.endswith(".py") and "." not in Path(file).stem)
     if is_in_program or getattr(loaded, cls.__qualname__.partition(".")[0], None) is None or "<" in cls.__qualname__:

@@ -81,7 +81,8 @@ class RedisListener:
     def redis_address(self) -> str:
         """The address for Redis clients."""
         advertised = self._port.advertised
-        host, port = advertised.host or host_of(self._port.listen), advertised.port or self.redis_port
+        host = advertised.host or host_of(self._port.listen)
+        port = advertised.port or self.redis_port
         return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
     async def start(self, handler: Handler) -> None:
@@ -123,7 +124,8 @@ class RedisListener:
     async def stop(self) -> None:
         """Close all connections and both ports."""
         if self._open is not None:
-            (redis, gateway), self._open = self._open, None
+            redis, gateway = self._open
+            self._open = None
             redis.state.blocked_clients.stop()
             # Before the connections close: otherwise a command that its client retries elsewhere might run here, too.
             gateway.abort_requests()

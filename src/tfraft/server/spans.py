@@ -152,7 +152,8 @@ class Spans:
     def _root_of(self, term: int, index: int) -> SpanContext:
         """The root span, with the same ids at each server: 16 bytes for the trace, 8 for the span."""
         ids = blake2b(f"{self._cluster_id}/{term}/{index}".encode(), digest_size=24).digest()
-        trace_id, span_id = int.from_bytes(ids[:16]), int.from_bytes(ids[16:])
+        trace_id = int.from_bytes(ids[:16])
+        span_id = int.from_bytes(ids[16:])
         return SpanContext(trace_id, span_id, is_remote=True, trace_flags=TraceFlags(TraceFlags.SAMPLED))
 
 

@@ -29,7 +29,8 @@ class UncomparedEntries:
     It is due from the second mark after the latest comparison on; marks are multiples of `mark_every`."""
 
     def __init__(self, node: RaftNode, mark_every: int) -> None:
-        self._node, self._mark_every = node, mark_every
+        self._node = node
+        self._mark_every = mark_every
         self._compared_index: int | None = None
         self._due_since: float | None = None
 
@@ -43,9 +44,11 @@ class UncomparedEntries:
             if other.server_id != own.server_id and other.fingerprints.get(index) == fingerprint
         ]
         if self._compared_index is None or own.voters.keys() <= {own.server_id}:
-            self._compared_index, self._due_since = own.last_applied, None
+            self._compared_index = own.last_applied
+            self._due_since = None
         if max(common, default=0) > self._compared_index:
-            self._compared_index, self._due_since = max(common), None
+            self._compared_index = max(common)
+            self._due_since = None
         if self._due_since is None and own.last_applied >= self._compared_index + 2 * self._mark_every:
             self._due_since = now
 

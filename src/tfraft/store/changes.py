@@ -163,7 +163,9 @@ class ChangeFeed:
         return self._parts[-1][0] if self._parts else self.oldest_revision - self._offset
 
     def _restart(self, revision: int, changes: int) -> None:
-        self.oldest_revision, self._offset, self._start = revision, revision - changes, len(self._fields)
+        self.oldest_revision = revision
+        self._offset = revision - changes
+        self._start = len(self._fields)
         self._parts.clear()
         self._size_bytes = 0
 
@@ -171,10 +173,12 @@ class ChangeFeed:
         """Pass the new records to the listeners. Those of earlier calls, which most watches have read, are packed."""
         if self._published >= _PACKED_AT_ONCE * _WIDTH:
             self._pack_published()
-        fields, start = self._fields, self._published
+        fields = self._fields
+        start = self._published
         self._published = len(fields)
         if self._packed_early or (start < len(fields) and self.listeners):
-            records, self._packed_early = ChangeRecords(self._packed_early + fields[start:]), []
+            records = ChangeRecords(self._packed_early + fields[start:])
+            self._packed_early = []
             for listener in self.listeners.copy():
                 listener(records)
 
@@ -182,7 +186,8 @@ class ChangeFeed:
         if fields := self._fields[self._start : self._published]:
             self._add_part(fields[-_WIDTH], _pack(fields), _unpack)
         del self._fields[: self._published]
-        self._start, self._published = max(self._start - self._published, 0), 0
+        self._start = max(self._start - self._published, 0)
+        self._published = 0
 
     def _add_part(self, last_changes: int, packed: bytes, unpack: _Unpack) -> None:
         """Remove the oldest parts if the history is too large, before it grows: a large transaction must reach its
@@ -251,7 +256,8 @@ def _fields_of_sets(changes: int, group: int, keys: Sequence[bytes], values: Seq
     fields: list[Any] = [0, 0, 0, b"", b"", b"set"] * len(keys)
     fields[::_WIDTH] = range(changes + 1, changes + 1 + len(keys))
     fields[_GROUP::_WIDTH] = range(group + 1, group + 1 + len(keys))
-    fields[_KEY::_WIDTH], fields[_CONTENT::_WIDTH] = keys, values
+    fields[_KEY::_WIDTH] = keys
+    fields[_CONTENT::_WIDTH] = values
     return fields
 
 

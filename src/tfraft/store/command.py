@@ -101,7 +101,8 @@ COUNTED_KEYS = KeyPositions(first=2, last=-1, step=1, are_counted=True)
 
 def counted_keys(args: list[bytes], place: int, step: int = 1) -> list[bytes]:
     """The keys that follow their number, which is at `place`; empty if it is invalid or too large."""
-    count, words = parse_integer(args[place]), args[place + 1 :: step]
+    count = parse_integer(args[place])
+    words = args[place + 1 :: step]
     return words[:count] if count is not None and 0 < count <= len(words) else []
 
 

@@ -189,7 +189,9 @@ class Database:
 
     def put_strings(self, keys: Iterable[bytes], values: Iterable[bytes]) -> None:
         """Like `put` for each pair, with fewer calls. Afterwards, pass the SETs to `ChangeFeed.record_sets`."""
-        buckets, versions, is_frozen = self._buckets, self._versions, self._is_frozen
+        buckets = self._buckets
+        versions = self._versions
+        is_frozen = self._is_frozen
         for key, value in zip(keys, values, strict=True):
             place = crc32(key) & _MASK
             bucket = buckets[place]
@@ -481,7 +483,8 @@ class Database:
 
         Call `release` for each bucket that is no longer needed, so that changes do not have to copy it."""
         frozen = Frozen(self._buckets.copy(), bytes(self._used))
-        self._frozen, self._moments = frozen.buckets, frozen.moments
+        self._frozen = frozen.buckets
+        self._moments = frozen.moments
         self._is_frozen = True
         return frozen
 

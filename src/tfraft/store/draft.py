@@ -50,14 +50,16 @@ class DraftDatabase(Database):
         draft = cls.__new__(cls)
         for name in Database.__slots__:
             setattr(draft, name, getattr(real, name))
-        draft._buckets, draft._frozen = cast(list[Bucket], _Buckets(real._buckets)), real._buckets
+        draft._buckets = cast(list[Bucket], _Buckets(real._buckets))
+        draft._frozen = real._buckets
         draft._versions, draft._sizes = real._versions[:], real._sizes[:]
         draft._used, draft._filled = real._used[:], real._filled[:]
         deadline_ms = real.next_deadline_ms()
         if deadline_ms is not None and deadline_ms <= time_ms:
             draft._deadlines, draft._field_deadlines = copy(real._deadlines), copy(real._field_deadlines)
         else:  # They are needed only to find what expires.
-            draft._deadlines, draft._field_deadlines = Deadlines(), None
+            draft._deadlines = Deadlines()
+            draft._field_deadlines = None
         draft.free = lambda steps: None  # The steps would destroy values that the real database still has.
         return draft
 
@@ -111,9 +113,12 @@ def draft_of(real: Shared, time_ms: int) -> Shared:
     draft = Shared(databases[0])
     for database in databases.values():
         database.shared = draft
-    draft.databases, draft.version, draft.is_extended = databases, real.version, real.is_extended
+    draft.databases = databases
+    draft.version = real.version
+    draft.is_extended = real.is_extended
     draft.scripts, draft.libraries, draft.old_taken = real.scripts.copy(), real.libraries.draft(), real.old_taken.copy()
     draft.waiters, draft.deliveries = real.waiters.draft(), real.deliveries.copy()
-    draft.settings, draft.has_log = real.settings, real.has_log
+    draft.settings = real.settings
+    draft.has_log = real.has_log
     draft.script_clock = real.script_clock
     return draft

@@ -29,7 +29,8 @@ _EXPIRING_HASH: Final = 24
 _OLDEST_VERSION: Final = 8
 _VERSIONS: Final = {streams.WITH_COUNTERS: 10, streams.WITH_ACTIVE_TIMES: 11, _EXPIRING_HASH: 12}
 """The version of the format that has introduced a type: that of Redis 7.0, 7.2 and 7.4. The oldest is of Redis 4."""
-_PLAIN, _PACKED = 1, 2
+_PLAIN = 1
+_PACKED = 2
 _MAX_DEADLINE_MS: Final = (1 << 53) - 1
 _LIBRARY: Final = 245
 _FIRST_WITH_LIBRARIES: Final = 10

@@ -64,7 +64,8 @@ def run_own_script(database: Database, args: list[bytes]) -> bytes:
     """Execute a command with the flag `runs_lua`, and return its reply. Raises PackageMissing without Lua."""
     if not has_lua():  # After an error reply, this replica would differ from those that have Lua.
         raise PackageMissing(NEEDS_LUPA)
-    draft, runner = draft_of(database.shared, database.time_ms), _CountingRunner(database.shared.script_clock)
+    draft = draft_of(database.shared, database.time_ms)
+    runner = _CountingRunner(database.shared.script_clock)
     try:
         result = runner.run(draft.database(database.number), args)
     except ScriptStopped as stopped:

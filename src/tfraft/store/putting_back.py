@@ -20,10 +20,12 @@ class _Gap:
 
     def insert(self, value: ListValue, items: Items) -> None:
         """Insert items at their end of a list, behind those that were taken before them and are back already."""
-        last, self._last = self._last, items
+        last = self._last
+        self._last = items
         is_rotated = items.moved_to is not None and items.moved_to[0] == items.key
         if last is None or last.behind is not items.behind or last.from_start != items.from_start or is_rotated:
-            self._behind, self._skipped = set(items.behind), 0
+            self._behind = set(items.behind)
+            self._skipped = 0
         rest = islice(value.items if items.from_start else reversed(value.items), self._skipped, len(items.behind))
         self._skipped += sum(1 for _ in takewhile(self._behind.__contains__, map(crc32, rest)))
         for member in reversed(items.members):
@@ -32,7 +34,8 @@ class _Gap:
 
 def put_back(database: Database, key: bytes, taken: list[Items]) -> None:
     """Put items back into the key from which they were taken, in their former order."""
-    gap, latest_first = _Gap(), sorted(taken, key=_age)
+    gap = _Gap()
+    latest_first = sorted(taken, key=_age)
     returned = [items for items in latest_first if _put_back(database, items, gap)]
     by_end = {end: [items for items in returned if items.from_start == end] for end in (True, False)}
     deliveries = database.shared.deliveries

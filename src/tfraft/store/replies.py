@@ -146,7 +146,8 @@ def wrong_arity(name: str) -> bytes:
 
 def with_lines(reply: bytes, change: Callable[[bytes], bytes]) -> bytes:
     """The reply with the result of `change` in place of each line that does not belong to a string."""
-    parts, at = [], 0
+    parts = []
+    at = 0
     while at < len(reply):
         end = reply.index(b"\n", at) + 1
         if reply[at] in b"$=":
@@ -200,7 +201,9 @@ def _parse_at(reply: bytes, start: int, depth: int) -> tuple[Reply, int]:
     line_end = reply.find(b"\r\n", start)
     if line_end < 0:
         raise ReplyError(f"expected a line that ends in CR LF at byte {start} of the reply")
-    marker, line, rest = reply[start : start + 1], reply[start + 1 : line_end], line_end + 2
+    marker = reply[start : start + 1]
+    line = reply[start + 1 : line_end]
+    rest = line_end + 2
     match marker:
         case b"$":
             return _parse_bulk(reply, _number(line), rest)

@@ -121,7 +121,8 @@ def sizes_of_keys(database: Database, transaction: bytes) -> Iterator[int]:
             continue
         chosen: Database | None = database
         if args[0] == IN and len(args) > 2:
-            chosen, args = database.shared.databases.get(parse_integer(args[1]) or 0), args[2:]
+            chosen = database.shared.databases.get(parse_integer(args[1]) or 0)
+            args = args[2:]
         if args[0] == AS_NULL_ARRAY and len(args) > 1:
             args = args[1:]
         command = registry.resolve(args)

@@ -178,7 +178,9 @@ class Sessions:
 
         It supports only `apply`, for commands of these clients with this timestamp."""
         draft = Sessions.__new__(Sessions)
-        draft._machine, draft.time_ms, draft.error = machine, max(time_ms, self.time_ms), None
+        draft._machine = machine
+        draft.time_ms = max(time_ms, self.time_ms)
+        draft.error = None
         draft._sessions = OrderedDict((one, self._sessions[one]) for one in client_ids if one in self._sessions)
         draft._generation = -1  # Each session is copied before it changes.
         return draft

@@ -102,7 +102,9 @@ class Shared:
         database = self.databases.get(number)
         if database is None:
             database = self.databases[number] = type(self.first)(self)
-            database.number, database.time_ms, database.free = number, self.first.time_ms, self.first.free
+            database.number = number
+            database.time_ms = self.first.time_ms
+            database.free = self.first.free
         return database
 
     def swap(self, one: int, other: int) -> None:

@@ -273,7 +273,8 @@ def _cut(members: Iterable[T], size: Callable[[T], int]) -> Iterator[tuple[int, 
     for member in members:
         if part_bytes >= PIECE_BYTES:
             yield part_bytes, part
-            part, part_bytes = [], 0
+            part = []
+            part_bytes = 0
         part.append(member)
         part_bytes += size(member)
     yield part_bytes, part

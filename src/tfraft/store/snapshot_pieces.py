@@ -46,7 +46,8 @@ def write_stream(kind: bytes, version: int, head: object, rows: Iterable[tuple[i
         if batch_bytes >= PIECE_BYTES:
             yield _frame(batch)
             count += len(batch)
-            batch, batch_bytes = [], 0
+            batch = []
+            batch_bytes = 0
     yield _frame(batch) + _frame(count + len(batch))
 
 

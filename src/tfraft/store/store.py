@@ -94,7 +94,8 @@ class Store:
 
     @version.setter
     def version(self, version: int) -> None:
-        before, self._shared.version = self._shared.version, version
+        before = self._shared.version
+        self._shared.version = version
         self._shared.has_log = True
         if before < SERVED_WAITERS_SINCE <= version:
             self.waiting.reset()  # Servers send the commands of their waiting clients again, in the new way.
@@ -199,7 +200,8 @@ class Store:
     def draft(self, time_ms: int) -> Self:
         """A store with the same state at log time `time_ms`, or the current one if that is later. Changes to it do not
         affect this one. It is valid until this one changes, and nothing may expire later (see `draft`)."""
-        draft, time_ms = copy(self), max(time_ms, self._shared.first.time_ms)
+        draft = copy(self)
+        time_ms = max(time_ms, self._shared.first.time_ms)
         draft._shared = draft_of(self._shared, time_ms)
         draft.advance(time_ms)
         return draft
@@ -346,7 +348,8 @@ class Store:
         """When the next key or field expires, or what was taken for a client is put back, in milliseconds since 1970;
         None if nothing will."""
         shared = self._shared
-        databases, taken = shared.databases, shared.old_taken
+        databases = shared.databases
+        taken = shared.old_taken
         deliveries = shared.deliveries.by_ticket.values() if shared.version < ABANDONED_DELIVERIES_SINCE else ()
         if len(databases) == 1 and not taken and not deliveries:  # Saves several calls for each write.
             return shared.first.next_deadline_ms()
@@ -427,10 +430,14 @@ class Store:
         set_versions(first.shared, versions)
         first.shared.is_extended = reader.version > OLD_VERSION
         reader.end()
-        first.shared.old_queues, first.shared.wait_listener = self.waiting, self.wait_listener
-        first.shared.feed, first.shared.script_clock = self.feed, self._shared.script_clock
-        first.shared.version, first.shared.has_log = self.version, self._shared.has_log
-        old, self._shared = self._shared, first.shared
+        first.shared.old_queues = self.waiting
+        first.shared.wait_listener = self.wait_listener
+        first.shared.feed = self.feed
+        first.shared.script_clock = self._shared.script_clock
+        first.shared.version = self.version
+        first.shared.has_log = self._shared.has_log
+        old = self._shared
+        self._shared = first.shared
         self.waiting.reset()
         self.feed.replaced(first.revision, first.changes)
         self.feed.on_configured()

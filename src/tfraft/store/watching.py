@@ -44,7 +44,8 @@ class KeyPattern:
         """Parse a pattern as KEYS does. Raises CommandFailed if it is too long."""
         literal = _LITERAL.match(text, endpos=MAX_KEY_BYTES)
         assert literal is not None, "the literal part may be empty"
-        prefix, rest = _ESCAPED.sub(rb"\1", literal[0]), text[literal.end() :]
+        prefix = _ESCAPED.sub(rb"\1", literal[0])
+        rest = text[literal.end() :]
         if not rest:
             return cls(text, prefix, True, prefix.__eq__)
         return cls(

@@ -38,5 +38,6 @@ class StepRateLimit:
 
     def take_dropped(self) -> int:
         """The number of steps dropped since the last call."""
-        dropped, self._dropped = self._dropped, 0
+        dropped = self._dropped
+        self._dropped = 0
         return dropped

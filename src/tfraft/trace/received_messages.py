@@ -34,11 +34,13 @@ def overwritten_by(raft: RaftState, message: Message) -> str:
     """The entries that the server will replace when it processes `message` (§3.5); empty if there are none."""
     if not isinstance(message, AppendEntries) or message.prev_log_index >= raft.log.last_index:
         return ""
-    index, entries = message.prev_log_index, message.entries
+    index = message.prev_log_index
+    entries = message.entries
     if message.term < raft.current_term or not raft.log.holds(index, message.prev_log_term):
         return ""
     known = raft.log.matching(index, entries)
-    first, last = index + known + 1, raft.log.last_index
+    first = index + known + 1
+    last = raft.log.last_index
     if known == len(entries) or first > last:
         return ""
     return _entries(first, last) + (f" ({text_of(raft.log.entry(first))})" if first == last else "")
@@ -83,7 +85,9 @@ def _needed(raft: RaftState) -> str:
 
 
 def _append_entries(raft: RaftState, request: AppendEntries, answer: Message | None) -> Sentence:
-    name, leader, count = raft.server_id, request.leader_id, len(request.entries)
+    name = raft.server_id
+    leader = request.leader_id
+    count = len(request.entries)
     if request.term < raft.current_term:
         return f"{name} refuses {leader}: term {request.term} is over, the current one is {raft.current_term}", "§3.3"
     if isinstance(answer, AppendEntriesReply) and not answer.success:
@@ -95,12 +99,14 @@ def _append_entries(raft: RaftState, request: AppendEntries, answer: Message | N
         )
     if not count:
         return f"{name} receives a heartbeat of its leader {leader}", "§3.4"
-    first, last = request.prev_log_index + 1, request.prev_log_index + count
+    first = request.prev_log_index + 1
+    last = request.prev_log_index + count
     return f"{name} accepts {_entries(first, last)} from {leader}: its log has the entry before", "§3.5"
 
 
 def _append_entries_reply(raft: RaftState, reply: AppendEntriesReply, answer: Message | None) -> Sentence:
-    name, follower = raft.server_id, reply.server_id
+    name = raft.server_id
+    follower = reply.server_id
     if raft.role is not Role.LEADER or reply.term < raft.current_term:
         return f"{name} ignores the reply of {follower}: it is outdated", "§3.5"
     if reply.success:

@@ -15,7 +15,8 @@ MAX_ENTRIES: Final = 1_000
 
 def state_of(raft: RaftState) -> Changes:
     """The state of a node in the format of a trace, except for its timer."""
-    log, configuration = raft.log, raft.configuration
+    log = raft.log
+    configuration = raft.configuration
     return {
         "role": raft.role.value,
         "term": raft.current_term,
@@ -85,6 +86,8 @@ class ReportedState:
         first = (self.last_index if self.lacks_entries(raft) else self._commit_index) + 1
         first = max(first, log.base_index + 1, log.last_index - MAX_ENTRIES + 1)
         entries = log.read(first, log.last_index)
-        self.last_index, self._last_term, self._commit_index = log.last_index, log.last_term, raft.commit_index
+        self.last_index = log.last_index
+        self._last_term = log.last_term
+        self._commit_index = raft.commit_index
         kinds = entries.kinds.replace(bytes([EntryKind.VERSION]), bytes([EntryKind.NO_OP]))
         return LogChange(first, entries.terms.tolist(), list(kinds), texts_of(entries))

@@ -17,7 +17,8 @@ NOTHING: Sentence = ("", "")
 
 def on_role(raft: RaftState, role_before: Role, term_before: int) -> Sentence:
     """Why the server has a new role or term; empty if it just remains a follower."""
-    name, term = raft.server_id, raft.current_term
+    name = raft.server_id
+    term = raft.current_term
     match raft.role:
         case Role.PRE_CANDIDATE if is_in_contest(raft):
             return f"{name} finds its leader gone → requests pre-votes", "§9.6"
@@ -84,7 +85,8 @@ def on_refused_log(raft: RaftState, request: RequestVote | PreVote) -> Sentence:
 
 def on_pre_vote(raft: RaftState, request: PreVote, reply: PreVoteReply) -> Sentence:
     """Whether the server would vote for the candidate, and why not."""
-    name, candidate = raft.server_id, request.candidate_id
+    name = raft.server_id
+    candidate = request.candidate_id
     if reply.vote_granted:
         return f"{name} would vote for {candidate} in term {request.term}", "§9.6"
     if hears_leader(raft):

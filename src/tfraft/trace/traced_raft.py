@@ -71,7 +71,8 @@ class TracedRaft(Raft):
     # --- Inputs ---
 
     def tick(self, now: float) -> None:
-        role, term = self.state.role, self.state.current_term
+        role = self.state.role
+        term = self.state.current_term
         super().tick(now)
         self._report_role(role, term)
 
@@ -81,7 +82,9 @@ class TracedRaft(Raft):
         is_reported = type(message) is not Busy and self._allows(message, now)
         if is_reported:
             self._report_appended()
-        role, term, last_index = raft.role, raft.current_term, raft.log.last_index
+        role = raft.role
+        term = raft.current_term
+        last_index = raft.log.last_index
         outbox = [*raft.messages[-1:], *raft.replies[-1:]]
         lost = overwritten_by(raft, message)
         super().receive(message, now)
@@ -105,13 +108,15 @@ class TracedRaft(Raft):
             self._step("LeaderGone", sentences.on_leader_gone(self.state))
 
     def saved(self, term: int, last_index: int) -> None:
-        role, current_term = self.state.role, self.state.current_term
+        role = self.state.role
+        current_term = self.state.current_term
         super().saved(term, last_index)
         if self._rate_limit.allows(self.state.now):
             name = self.state.server_id
             what = f"its log through {last_index}" if last_index else f"term {term} and its vote"
             self._step("Save", (f"{name} has {what} on disk", "§3.8"))
-        replies, self._held_replies = self._held_replies, []
+        replies = self._held_replies
+        self._held_replies = []
         self._report_sent(replies)
         self._report_role(role, current_term)
 
@@ -120,7 +125,9 @@ class TracedRaft(Raft):
     def take_effects(self) -> Effects:
         raft = self.state
         self._report_appended()
-        role, term, commit_index = raft.role, raft.current_term, raft.commit_index
+        role = raft.role
+        term = raft.current_term
+        commit_index = raft.commit_index
         effects = super().take_effects()
         self._report_appended()
         if raft.role is Role.LEADER and raft.commit_index > commit_index and self._rate_limit.allows(raft.now):
@@ -144,7 +151,8 @@ class TracedRaft(Raft):
             or not self._rate_limit.allows(raft.now)
         ):
             return
-        first, last = self._reported.last_index + 1, raft.log.last_index
+        first = self._reported.last_index + 1
+        last = raft.log.last_index
         if raft.configuration_index == last:
             self._step("ChangeConfiguration", sentences.on_configuration(raft))
         else:
@@ -156,10 +164,8 @@ class TracedRaft(Raft):
         """Report that a server with a lower term adopts that of a message, and becomes a follower (§3.3)."""
         raft = self.state
         if raft.current_term > term_before and raft.current_term == message.term:
-            text, section = (
-                (f"{raft.server_id} has received the higher term {raft.current_term}, in which it has not voted yet"),
-                "§3.3",
-            )
+            text = f"{raft.server_id} has received the higher term {raft.current_term}, in which it has not voted yet"
+            section = "§3.3"
             if role_before is Role.LEADER:
                 text, section = sentences.on_step_down(raft, term_before)
             changes = {"role": Role.FOLLOWER.value, "term": raft.current_term, "voted_for": None, "leader": None}
@@ -199,7 +205,8 @@ class TracedRaft(Raft):
         with_state: bool = True,
     ) -> None:
         """Report a step with all changes of the state, unless another step at the same moment will report them."""
-        raft, t = self.state, self._now()
+        raft = self.state
+        t = self._now()
         step = Step(t, action, raft.server_id, text=sentence[0], section=sentence[1])
         if message is not None:
             step.message = traced_message(message, source, target)

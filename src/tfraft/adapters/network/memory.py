@@ -86,7 +86,8 @@ class MemoryServer:
         self._handler.request(request, partial(settle, answer))
 
     def _deliver(self) -> None:
-        messages, self._messages = self._messages, []
+        messages = self._messages
+        self._messages = []
         for message in messages:
             if self._handler is None:  # The server was stopped by one of the messages.
                 return

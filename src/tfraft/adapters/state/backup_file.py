@@ -86,7 +86,8 @@ class BackupReader:
     def data(self) -> Iterator[bytes]:
         """The bytes of the snapshot. They are verified only when the iterator has ended."""
         snapshot = self.backup.snapshot
-        left, checksum = snapshot.size_bytes, 0
+        left = snapshot.size_bytes
+        checksum = 0
         while left:
             data = self._take_up_to(left)
             left -= len(data)
@@ -132,7 +133,8 @@ class BackupReader:
             if piece is None:
                 self._refuse(f"it ends in the middle of {reason}")
             self._buffer += piece
-        taken, self._buffer = self._buffer[:count], self._buffer[count:]
+        taken = self._buffer[:count]
+        self._buffer = self._buffer[count:]
         return taken
 
     def _take_up_to(self, limit: int) -> bytes:
@@ -142,7 +144,8 @@ class BackupReader:
             if piece is None:
                 self._refuse(f"it ends {limit:,} bytes before the end of its data")
             self._buffer = piece
-        taken, self._buffer = self._buffer[:limit], self._buffer[limit:]
+        taken = self._buffer[:limit]
+        self._buffer = self._buffer[limit:]
         return taken
 
     def _refuse(self, reason: str) -> NoReturn:

@@ -166,7 +166,8 @@ class LocalSink:
             self._files.remove(self._temporary)
 
     def _close(self) -> None:
-        file, self._file = self._file, None
+        file = self._file
+        self._file = None
         if file is not None:
             self._files.close(file)
 
@@ -260,14 +261,16 @@ class UrlSink:
         """Complete the upload."""
         try:
             self._file.close()
-            transaction, self._transaction = self._transaction, None
+            transaction = self._transaction
+            self._transaction = None
             transaction.complete(commit=True)
         except Exception as error:
             self._fail(error)
 
     def abort(self) -> None:
         """Discard the upload."""
-        transaction, self._transaction = self._transaction, None
+        transaction = self._transaction
+        self._transaction = None
         if transaction is not None:
             with suppress(Exception):
                 # Closing a buffered file of fsspec sends the rest. With adlfs, which ignores transactions, that would
@@ -293,7 +296,8 @@ class RenamedSink:
         self._path = path
         self._raise = fail
         token = os.urandom(4).hex()
-        self._temporary, self._before = f"{path}.{token}.new", f"{path}.{token}.old"
+        self._temporary = f"{path}.{token}.new"
+        self._before = f"{path}.{token}.old"
         self._file: Any = None
         try:
             self._file = files.open(self._temporary, "wb")
@@ -329,7 +333,8 @@ class RenamedSink:
 
     def abort(self) -> None:
         """Delete what was uploaded."""
-        file, self._file = self._file, None
+        file = self._file
+        self._file = None
         if file is not None:
             with suppress(Exception):
                 file.close()
@@ -404,7 +409,8 @@ class StreamSink:
 
     def abort(self) -> None:
         """Stop writing. What was written cannot be undone, but a backup without its end is refused."""
-        stream, self._stream = self._stream, None
+        stream = self._stream
+        self._stream = None
         if stream is not None:
             with suppress(OSError):
                 self._files.close(stream)

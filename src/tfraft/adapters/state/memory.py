@@ -136,7 +136,8 @@ class MemorySnapshotStore:
         latest = self._disk.snapshot
         if latest is not None and latest.base.index > snapshot.base.index:
             return latest
-        self._disk.snapshot, self._disk.snapshot_data = snapshot, data
+        self._disk.snapshot = snapshot
+        self._disk.snapshot_data = data
         return snapshot
 
 
@@ -158,7 +159,8 @@ class MemorySnapshotWriter:
 
     def finish(self, expected: Snapshot | None, on_finished: OnSnapshot) -> None:
         """Make this the latest snapshot."""
-        pieces, self._pieces = self._pieces, None
+        pieces = self._pieces
+        self._pieces = None
         if pieces is None or not self._store.may_write:
             on_finished(self._refusal())
             return

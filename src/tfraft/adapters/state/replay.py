@@ -35,7 +35,8 @@ class Replay:
             self.base = save.base
             self._cut(0)
         if save.first_index:
-            entries, kept = save.entries, save.first_index - self.base.index - 1
+            entries = save.entries
+            kept = save.first_index - self.base.index - 1
             if kept != len(self._data):
                 assert kept < len(self._data), (
                     f"a gap in the log: the last index is {self.last_index}, the next entry is {save.first_index}"

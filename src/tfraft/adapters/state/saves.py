@@ -71,7 +71,8 @@ def decode_joined(bodies: list[bytes]) -> Iterator[tuple[int, Save]]:
     long."""
     start = 0
     while start < len(bodies):
-        count, save = 1, decode_save(bodies[start])
+        count = 1
+        save = decode_save(bodies[start])
         if save.base is None and save.entries.kinds == _ONE_COMMAND:
             save = _join(save, bodies, start)
             count = len(save.entries)

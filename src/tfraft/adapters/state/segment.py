@@ -179,7 +179,8 @@ def read_records(read: ReadAt, segment: Segment) -> Iterator[Records]:
 
     Needs memory for two windows, or for two records if one is longer than a window."""
     log_checksum = crc32c(_LOG_ID.pack(segment.mark, segment.number))
-    start, length = FIRST_RECORD, WINDOW
+    start = FIRST_RECORD
+    length = WINDOW
     while length:
         window = read(start, length)
         records, needed = _records_in(window, start, log_checksum)
@@ -220,7 +221,8 @@ def _records_in(window: bytes, start: int, log_checksum: int) -> tuple[Records, 
             break
         bodies.append(window[body : body + length])
         offsets.append(start + end)
-        position, checksum = end, stored
+        position = end
+        checksum = stored
     return Records(offsets, bodies, first_previous, checksum), needed
 
 

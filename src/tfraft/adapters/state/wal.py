@@ -149,7 +149,9 @@ class WalStateManager:
         except BaseException:
             lock.release()
             raise
-        self._lock, self._writer, self._remark = lock, log.writer, log.remark
+        self._lock = lock
+        self._writer = log.writer
+        self._remark = log.remark
         return log.saved if self._repair_note is None else _with_repair_note(log.saved or Saved(), self._repair_note)
 
     @property
@@ -238,7 +240,8 @@ class WalStateManager:
         self._release()
 
     def _release(self) -> None:
-        lock, self._lock = self._lock, None
+        lock = self._lock
+        self._lock = None
         if lock is not None and self._writer is not None:
             try:
                 self._writer.close()

@@ -79,14 +79,19 @@ def verify(directory: Path) -> LogReport:
     files = LogFiles()
     with _reading(files, directory) as metadata:
         reader = LogReader(files, directory, metadata)
-        saves, current_term, voted_for, damage = 0, 0, None, None
+        saves = 0
+        current_term = 0
+        voted_for = None
+        damage = None
         try:
             for logged in reader.saves():
                 saves += 1
-                current_term, voted_for = logged.save.current_term, logged.save.voted_for
+                current_term = logged.save.current_term
+                voted_for = logged.save.voted_for
         except CorruptLog as error:
             damage = error
-        snapshot, snapshot_damage = None, None
+        snapshot = None
+        snapshot_damage = None
         try:
             snapshot = latest_snapshot(files, directory)
         except CorruptSnapshot as error:

@@ -45,7 +45,8 @@ def read_end(files: LogFiles, directory: Path, mark: bytes) -> LogPosition:
 
 def write_end(files: LogFiles, directory: Path, mark: bytes, position: LogPosition) -> None:
     """Record durably that the log with this mark ends at `position`. Raises OSError if it cannot be written."""
-    path, text = directory / END_NAME, _encode(mark, position)
+    path = directory / END_NAME
+    text = _encode(mark, position)
     if files.read(path) != text:
         replace_file(files, path, text)
 

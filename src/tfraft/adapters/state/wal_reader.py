@@ -125,7 +125,8 @@ class LogReader:
     def saves(self) -> Iterator[LoggedSave]:
         """All saves in order. Raises `CorruptLog` at the first damage, and `DataError` if the system refuses to
         read."""
-        directory, metadata = self._directory, self._metadata
+        directory = self._directory
+        metadata = self._metadata
         with as_data_error(directory, "read"):
             last = max([metadata.last_segment, *segment_numbers(self._files, directory)])
         for number in range(metadata.first_segment, last + 1):
@@ -151,7 +152,8 @@ class LogReader:
         position = 0
         try:
             for count, save in chain(self._decode(records.bodies[:cut]), self._decode(records.bodies[cut:])):
-                offset, position = offsets[position], position + count
+                offset = offsets[position]
+                position = position + count
                 followed = self._follow(segment, offset, save)
                 self._offset = offsets[position]
                 yield LoggedSave(segment.number, offset, self._offset - offset, followed)
@@ -173,7 +175,8 @@ class LogReader:
         if (segment.number, offset) < self._metadata.place:
             save = self._before_base(save)
         if save.base is not None:
-            self.base, self.last_index = save.base, save.base.index
+            self.base = save.base
+            self.last_index = save.base.index
         if save.first_index:
             if save.first_index > self.last_index + 1:
                 raise self._damage(segment.number, f"the next entry has index {save.first_index}")
@@ -211,7 +214,8 @@ class LogReader:
 
     def _check_end(self) -> None:
         """Raise `CorruptLog` if synced records are missing at the end: a crash cannot cause that."""
-        segment, offset = self.end.segment.number, self.end.offset
+        segment = self.end.segment.number
+        offset = self.end.offset
         try:
             least = self._minimum_end or max(
                 self._metadata.place, read_end(self._files, self._directory, self._metadata.mark)

@@ -100,7 +100,8 @@ def set_aside(files: LogFiles, directory: Path, metadata: Metadata | None) -> Pa
     earlier note never decrease."""
     previous = read_note(files, directory) or RepairNote(0, False, 0, 0)
     salvaged = salvage(files, directory, metadata)
-    term, last_index = max(previous.current_term, salvaged.current_term), max(previous.last_index, salvaged.last_index)
+    term = max(previous.current_term, salvaged.current_term)
+    last_index = max(previous.last_index, salvaged.last_index)
     with as_data_error(directory, "written"):
         write_note(files, directory, RepairNote(previous.incarnation + 1, True, term, last_index))
         target = create_damaged_directory(files, directory)
@@ -118,7 +119,9 @@ def set_aside(files: LogFiles, directory: Path, metadata: Metadata | None) -> Pa
 def salvage(files: LogFiles, directory: Path, metadata: Metadata | None) -> Salvaged:
     """Read all valid saves of a damaged log."""
     base = NO_BASE if metadata is None else metadata.base
-    term, last_index, configuration = 0, base.index, (base.configuration_index, base.configuration)
+    term = 0
+    last_index = base.index
+    configuration = (base.configuration_index, base.configuration)
     with as_data_error(directory, "read"):
         for number in segment_numbers(files, directory):
             for save in _salvage_segment(files, directory, number, metadata):

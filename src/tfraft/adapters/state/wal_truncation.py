@@ -63,7 +63,8 @@ def _read(files: LogFiles, directory: Path, metadata: Metadata, minimum_end: Log
 
 def _truncate(files: LogFiles, directory: Path, metadata: Metadata, damage: CorruptLog) -> None:
     """Remove everything from `damage` on. The metadata, which show what is missing, are written last."""
-    number, offset = int(Path(damage.segment).stem), damage.offset
+    number = int(Path(damage.segment).stem)
+    offset = damage.offset
     last_index = damage.index - 1
     # If the preamble is damaged, the whole segment is removed.
     last = number if offset >= FIRST_RECORD else number - 1

@@ -162,7 +162,8 @@ class _Task:
             self._call_back()
 
     def _call_back(self) -> None:
-        on_done, self._on_done = self._on_done, None
+        on_done = self._on_done
+        self._on_done = None
         if on_done is not None:
             on_done(self._outcome)
 

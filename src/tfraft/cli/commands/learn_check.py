@@ -82,7 +82,8 @@ class CheckOptions:
 
 def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, options: CheckOptions) -> int:
     """Check the student's code, and show the result in the terminal or in the debugger."""
-    scene, first_seed = options.scene or "", first_seed_of(options.secret)
+    scene = options.scene or ""
+    first_seed = first_seed_of(options.secret)
     if scene.lower() == "list":
         return list_scenes(step, seeds, as_json=options.as_json)
     code.require(step)
@@ -157,7 +158,9 @@ def show_result(
     step: AnyStep, code: StudentCode, result: SceneResult, options: CheckOptions, guidance: Guidance | None
 ) -> None:
     """Show the result of a check, and explain the first mistake."""
-    report, failure, is_whole = result.report, result.report.failure, not options.scene
+    report = result.report
+    failure = result.report.failure
+    is_whole = not options.scene
     parts = [result.events, guidance.lines if guidance else [], scene_lines(step, report, is_whole=is_whole)]
     if failure is not None:
         parts.append(failure_lines(failure, report, code.path))

@@ -75,7 +75,8 @@ def command(
         raise SettingError(f"--wait must be a number of seconds of at least 0, not {wait:g}")
     if not 0 <= at_least <= MAX_TTL_S:
         raise SettingError(f"--at-least must be a number of seconds from 0 to {MAX_TTL_S:,.0f}, not {at_least:g}")
-    addresses, settings = addresses_in(connect), CallSettings(checked_timeout(timeout))
+    addresses = addresses_in(connect)
+    settings = CallSettings(checked_timeout(timeout))
     if which(program[0]) is None:
         local = os.path.join(os.curdir, program[0])
         advice = f"; for the file in this folder, write {local}" if which(local) else ""

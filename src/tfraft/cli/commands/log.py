@@ -96,7 +96,8 @@ def sentences_of(finding: LogFinding) -> list[str]:
 
 def what_is_there(finding: LogFinding) -> str:
     """The contents of the log, in words."""
-    base, snapshot = finding.base, finding.snapshot
+    base = finding.base
+    snapshot = finding.snapshot
     entries = f"entries {base.index + 1} to {finding.last_index}" if finding.last_index > base.index else "no entries"
     parts = [f"{finding.segments} segments, {finding.saves} saves"] if finding.segments else []
     parts += [entries, f"term {finding.current_term}", f"voted for {finding.voted_for or 'no server'}"]
@@ -108,7 +109,8 @@ def what_is_there(finding: LogFinding) -> str:
 
 def facts_of(finding: LogFinding) -> dict[str, Any]:
     """The result as JSON."""
-    damage, snapshot = finding.damage, finding.snapshot
+    damage = finding.damage
+    snapshot = finding.snapshot
     return {
         "ok": not finding.problems,
         "segments": finding.segments,

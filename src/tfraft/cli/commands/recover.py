@@ -86,7 +86,8 @@ def warnings(remains: Remains) -> list[str]:
     if remains.torn:
         lines.append(f"An incomplete record follows, {remains.torn}. It is moved to a separate file.")
     if remains.uncommitted:
-        first, last = remains.known_committed + 1, remains.last_index
+        first = remains.known_committed + 1
+        last = remains.last_index
         lines.append(
             f"Entries {first} to {last} may never have been committed. They will be from now on, although clients may "
             "have received no reply, or an unknown outcome. tf-raft log show lists them."

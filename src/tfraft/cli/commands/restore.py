@@ -65,7 +65,8 @@ def command(
 
 def directory_and_id(data_dir: str | None, server_id: str | None, example: str) -> tuple[Path, str]:
     """The data directory and the id, which are required and must be valid."""
-    path, name = checked_setting("data_dir", data_dir), checked_setting("id", server_id)
+    path = checked_setting("data_dir", data_dir)
+    name = checked_setting("id", server_id)
     if path is None or name is None:
         raise SettingError(f"{'--data-dir' if path is None else '--id'} is missing   ({example})")
     return Path(path), name

@@ -229,7 +229,8 @@ class CampaignSettings:
         plan = draw_plan(seed, self.nodes, self.duration_s)
         if not self.basic:
             has_faults = self.upgrades or self.long_commands or self.shortages
-            draws_clients, draws_faults = self.workloads is None, self.faults is None
+            draws_clients = self.workloads is None
+            draws_faults = self.faults is None
             may_drill = draws_clients and not (has_faults or self.overlap)
             plan = mixed(plan, draws_clients=draws_clients, draws_faults=draws_faults, may_drill=may_drill)
         if self.workloads is not None:
@@ -268,13 +269,12 @@ def simulate(settings: CampaignSettings, trace: Path | None, *, as_json: bool) -
                 break
     if not campaign.seeds:
         raise SettingError("the time limit of --at-most passed before the first seed started: allow more time")
-    documents, lines = [], []
+    documents = []
+    lines = []
     for report in campaign.failures:
         print_to_stderr(f"seed {report.seed} fails; searching for the shortest run that shows it ...")
-        shrunk, path = (
-            shortest_run(settings.plan(report.seed), report, settings.shrink_runs),
-            Path(f"seed-{report.seed}.json"),
-        )
+        shrunk = shortest_run(settings.plan(report.seed), report, settings.shrink_runs)
+        path = Path(f"seed-{report.seed}.json")
         write_replay(path, rule_of(report), shrunk.plan)
         keep_history(path, shrunk.report)
         documents.append(document_of_failure(report.seed, shrunk, path))
@@ -379,7 +379,8 @@ def result(campaign: Campaign) -> list[str]:
 
 def failure(report: SeedResult, shrunk: Shrunk, path: Path) -> list[str]:
     """A failure: the broken property, the seed, the shortest run, and the command that repeats it."""
-    plan, violation = shrunk.plan, shrunk.report.violation
+    plan = shrunk.plan
+    violation = shrunk.report.violation
     assert violation is not None
     faults = shrunk.report.injected
     return [

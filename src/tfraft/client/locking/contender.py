@@ -65,7 +65,8 @@ class Contender:
         self._has_lapsed = self._may_be_stored = False
         self._keeper: asyncio.Task[None] | None = None
         self._leaving: asyncio.Task[Any] | None = None
-        self.key, self.name = key, cluster.random.randbytes(12).hex().encode()
+        self.key = key
+        self.name = cluster.random.randbytes(12).hex().encode()
         self.token = 0
         self.cluster_id = ""
         """The id of the cluster that has given it the token."""
@@ -102,7 +103,8 @@ class Contender:
             if self.ended.is_set():
                 return
             left_s = min(timeout_s, max(0.0, self._call.timeout_s - self.age_s))
-            self._renewed_at, self._may_be_stored = self._clock(), True
+            self._renewed_at = self._clock()
+            self._may_be_stored = True
             self.token, owner = lock_result(await self._cluster.apply(command, left_s, self._note_cluster))
         if self.cluster_id != self._cluster.cluster_id:
             self.end()

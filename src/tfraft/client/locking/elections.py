@@ -49,7 +49,9 @@ class AsyncElection:
     """One candidate in an election, or an observer of it; created by `AsyncClient.election`."""
 
     def __init__(self, cluster: ClusterClient, call: CallSettings, request: LockRequest) -> None:
-        self._cluster, self._call, self._request = cluster, call, request
+        self._cluster = cluster
+        self._call = call
+        self._request = request
         self._campaign: Acquisition | None = None
 
     async def campaign(self, value: Word = b"", *, wait_s: float | None = None) -> AsyncLease:
@@ -87,7 +89,9 @@ class BlockingElection:
     """One candidate in an election, or an observer of it; created by `Client.election`. See `AsyncElection`."""
 
     def __init__(self, connection: ForkSafeConnection, call: CallSettings, request: LockRequest) -> None:
-        self._connection, self._call, self._request = connection, call, request
+        self._connection = connection
+        self._call = call
+        self._request = request
         self._campaign: tuple[ClusterClient, Acquisition] | None = None
 
     def campaign(self, value: Word = b"", *, wait_s: float | None = None) -> Lease:

@@ -24,7 +24,8 @@ class Holders:
     """Follows the locks with a prefix: a watch says which have changed, and a query who holds each of those."""
 
     def __init__(self, cluster: ClusterClient, call: CallSettings, prefix: Text) -> None:
-        self._cluster, self._call = cluster, replace(call, consistency=Consistency.LINEARIZABLE, max_staleness_s=0.0)
+        self._cluster = cluster
+        self._call = replace(call, consistency=Consistency.LINEARIZABLE, max_staleness_s=0.0)
         pattern = pattern_for(None, None, PREFIX + words_of([prefix])[0])
         self._watcher = AsyncWatcher(cluster, self._call, WatchPosition(pattern, None, initial=True))
         self._owners: dict[bytes, LockOwner] = {}

@@ -57,7 +57,9 @@ class LockQueue:
     """The contenders of `cluster` for the lock at `key` that have the same time to live."""
 
     def __init__(self, cluster: ClusterClient, key: bytes, ttl_s: float) -> None:
-        self._cluster, self._key, self._ttl_s = cluster, key, ttl_s
+        self._cluster = cluster
+        self._key = key
+        self._ttl_s = ttl_s
         self._users = 0
         self._members: list[Member] = []
         """Those that have a token, in its order."""
@@ -101,7 +103,8 @@ class LockQueue:
         return self._leaving
 
     def _removal(self) -> bytes:
-        names, self._leavers = self._leavers, []
+        names = self._leavers
+        self._leavers = []
         return encode([b"HDEL", self._key, *names])
 
     def _activate_first(self) -> None:

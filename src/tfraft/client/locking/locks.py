@@ -70,7 +70,9 @@ class Acquisition:
     """One attempt to get a lock. It joins the queue again whenever it has lost its place, as in an outage."""
 
     def __init__(self, cluster: ClusterClient, call: CallSettings, request: LockRequest) -> None:
-        self._cluster, self._call, self._request = cluster, call, request
+        self._cluster = cluster
+        self._call = call
+        self._request = request
         self._ends_at = cluster.clock() + min(request.wait_s, call.until_deadline_s)
         self._contender: Contender | None = None
         self._is_withdrawn = False
@@ -151,7 +153,9 @@ class AsyncLock:
     """A lock, created by `AsyncClient.lock`. `async with` acquires and releases it. It is not reentrant."""
 
     def __init__(self, cluster: ClusterClient, call: CallSettings, request: LockRequest) -> None:
-        self._cluster, self._call, self._request = cluster, call, request
+        self._cluster = cluster
+        self._call = call
+        self._request = request
         self._entered: list[tuple[object, AsyncLease]] = []
 
     async def acquire(self) -> AsyncLease:
@@ -177,7 +181,9 @@ class BlockingLock:
     """A lock, created by `Client.lock`. `with` acquires and releases it. It is not reentrant."""
 
     def __init__(self, connection: ForkSafeConnection, call: CallSettings, request: LockRequest) -> None:
-        self._connection, self._call, self._request = connection, call, request
+        self._connection = connection
+        self._call = call
+        self._request = request
         self._entered: list[tuple[object, Lease]] = []
 
     def acquire(self) -> Lease:

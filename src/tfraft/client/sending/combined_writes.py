@@ -58,8 +58,10 @@ class Retry:
     """Implements `retry` for the `command` at `position` in the batch `whole`."""
 
     def __init__(self, sender: SessionWrites, retries: Retries, whole: Write, position: int, command: bytes) -> None:
-        self._send, self._retries = sender.send, retries
-        self._whole, self._position = whole, position
+        self._send = sender.send
+        self._retries = retries
+        self._whole = whole
+        self._position = position
         self._alone = Write(command)
 
     def result_of(self, write: Write) -> Result:

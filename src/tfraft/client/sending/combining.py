@@ -44,7 +44,8 @@ class Combiner:
     def __init__(
         self, send_alone: Callable[[bytes, float], Awaitable[bytes]], send_batch: Callable[[Batch], Awaitable[Outcomes]]
     ) -> None:
-        self._send_alone, self._send_batch = send_alone, send_batch
+        self._send_alone = send_alone
+        self._send_batch = send_batch
         self._open: Batch | None = None
         self._calls = 0
         self.unsent: set[Batch] = set()

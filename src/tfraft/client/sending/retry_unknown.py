@@ -27,7 +27,8 @@ class Retries:
     """The retries of one call, whose timeout was `timeout_s`. They take turns, since they share its writes."""
 
     def __init__(self, timeout_s: float, is_closed: Callable[[], bool]) -> None:
-        self._timeout_s, self._is_closed = timeout_s, is_closed
+        self._timeout_s = timeout_s
+        self._is_closed = is_closed
         self._process_id = os.getpid()
         self._lock = asyncio.Lock()
 
@@ -40,7 +41,8 @@ class Retries:
     async def _retry(self, error: TfRaftError, resume: Resume, timeout_s: float | None) -> Any:
         if self._process_id != os.getpid():
             raise OutcomeUnknown(f"an earlier attempt may have been executed, in process {self._process_id}")
-        deadline, has_to_wait = Deadline(timeout_s or self._timeout_s), self._lock.locked()
+        deadline = Deadline(timeout_s or self._timeout_s)
+        has_to_wait = self._lock.locked()
         try:
             async with asyncio.timeout_at(deadline.at):
                 await self._lock.acquire()

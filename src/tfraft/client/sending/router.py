@@ -335,7 +335,8 @@ class Router:
         hint = answer.leader_hint
         if hint != server and (hint in self._members or (hint and answer.leader_address)):
             # This is only a hint: followers name a leader that has failed until one of them becomes a candidate.
-            self._leader, self._leader_address = hint, answer.leader_address
+            self._leader = hint
+            self._leader_address = answer.leader_address
         elif answer.status in (AnswerStatus.OK, AnswerStatus.FAILED):
             if not answered_anywhere(request) and self._leader != server:
                 self._set_leader(server, self._leader_address)

@@ -293,7 +293,9 @@ class ClusterClient(Router):
             query = _as_bytes("a query", query)
         if consistency is _STALE and asyncio.get_running_loop().time() < self.fresh_until:
             consistency = _LINEARIZABLE
-        request, deadline, leader = ClientQuery(query, consistency, max_staleness_s), Deadline(timeout_s), self._leader
+        request = ClientQuery(query, consistency, max_staleness_s)
+        deadline = Deadline(timeout_s)
+        leader = self._leader
         # The usual case of `_ask`, whose other cases would add a tenth to the cost of a call.
         is_usual = leader == self._announced and consistency is _LINEARIZABLE and timeout_s > 0 and not self._closed
         if is_usual and leader is not None and not runs_script(query):
@@ -376,7 +378,8 @@ class ClusterClient(Router):
         for task in self._background:
             task.cancel()
         peers = [*self._retired, *(peer for _, peer in self._peers.values())]
-        self._retired, self._peers = [], {}
+        self._retired = []
+        self._peers = {}
         for peer in peers:
             await peer.close()
         if self._background:

@@ -66,7 +66,8 @@ class SessionLanes:
     def __init__(
         self, register: Callable[[Deadline], Awaitable[ClientSession | None]], clock: Callable[[], float]
     ) -> None:
-        self._register, self._clock = register, clock
+        self._register = register
+        self._clock = clock
         self._sessions: dict[Hashable, ClientSession] = {}
         self._lock = asyncio.Lock()
 
@@ -76,7 +77,8 @@ class SessionLanes:
 
     def ready(self, lane: Hashable, count: int) -> ClientSession | None:
         """The session of `lane`, if `count` requests can be sent in it at once."""
-        session, now = self._sessions.get(lane), self._clock()
+        session = self._sessions.get(lane)
+        now = self._clock()
         if session is None or now - session.used_at > PAUSED_S or not session.has_room(count):
             return None
         session.used_at = now

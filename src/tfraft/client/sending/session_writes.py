@@ -46,8 +46,10 @@ class SessionWrites:
         timeout_reason: Callable[[Deadline], str],
         new_retries: Callable[[float], Retries],
     ) -> None:
-        self._ask, self._ask_all = ask, ask_all
-        self._lanes, self._timeout_reason = lanes, timeout_reason
+        self._ask = ask
+        self._ask_all = ask_all
+        self._lanes = lanes
+        self._timeout_reason = timeout_reason
         self.new_retries = new_retries
         self._large_writes = LargeWrites()
 
@@ -106,7 +108,9 @@ class SessionWrites:
                     write.settle(error)
 
     async def _send_rounds(self, writes: Sequence[Write], deadline: Deadline, *, is_retry: bool) -> None:
-        window, refusals, must_try = len(writes), 0, is_retry and any(write.is_open for write in writes)
+        window = len(writes)
+        refusals = 0
+        must_try = is_retry and any(write.is_open for write in writes)
         while (left := _unsettled(writes)) and (must_try or not any(map(_stops_later_ones, writes))):
             must_try = False
             if batch := [write for write in left if write.is_open]:

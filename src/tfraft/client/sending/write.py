@@ -56,7 +56,8 @@ class Write:
     ) -> None:
         self.command = command
         self.revise = revise
-        self._guard, self._make = guard, make
+        self._guard = guard
+        self._make = make
         self.request: ClientRequest | None = None
         """The latest attempt, which was made in `session`."""
         self.answer = NO_ANSWER
@@ -114,7 +115,8 @@ class Write:
 
     def settle(self, result: Result) -> None:
         """Give the write its final result."""
-        self._result, self.is_open = result, False
+        self._result = result
+        self.is_open = False
         if not (self.holds_response and isinstance(result, bytes)):
             self.release()
 

@@ -49,7 +49,8 @@ class DiskHistory:
 
     def __init__(self) -> None:
         self.runs = Timeline(first=False)
-        self._oldest_s, self._oldest = -inf, Save(0, None)
+        self._oldest_s = -inf
+        self._oldest = Save(0, None)
         self._saves: deque[tuple[float, Save]] = deque()
         self._entries = self._bytes = 0
 

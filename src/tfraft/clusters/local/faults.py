@@ -44,7 +44,9 @@ class NetworkFaults:
 
     def heal(self) -> None:
         """Remove all faults."""
-        self._groups, self._cuts, self._amounts = [], set(), {}
+        self._groups = []
+        self._cuts = set()
+        self._amounts = {}
 
     def forget(self, server: ServerId) -> None:
         """Remove all faults of a removed server: another one with the same name starts without them."""

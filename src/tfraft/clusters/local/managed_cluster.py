@@ -371,7 +371,8 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
             self._step_observers.on_step(Step(time.time(), action, server_id, changes, text=text, network=self.network))
 
     async def _break_links(self) -> None:
-        nodes, network = self._running_nodes, self.network
+        nodes = self._running_nodes
+        network = self.network
 
         async def tell(server_id: ServerId) -> None:
             # Checked in the task, because a node may begin to end before the task starts.

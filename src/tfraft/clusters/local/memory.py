@@ -329,5 +329,6 @@ class MemoryNodes(Nodes):
         disk = self._disks.setdefault(server_id, MemoryDisk())
         if self._home is None:
             return MemoryStateManager(disk), MemorySnapshotStore(disk)
-        home, is_store = self._home, self._machine is Store
+        home = self._home
+        is_store = self._machine is Store
         return create_storage(home.state, server_id, home.path, home.cluster_id, disk, is_store=is_store)

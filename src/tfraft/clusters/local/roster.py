@@ -92,7 +92,8 @@ class Roster:
         absent = [member.server_id for member in self.members if member.state is not NodeState.RUNNING]
         if not absent:
             return ""
-        total, majority = len(self._members), len(self._members) // 2 + 1
+        total = len(self._members)
+        majority = len(self._members) // 2 + 1
         remaining = total - len(absent)
         text = f"{' '.join(absent)} not running, {remaining} of {total} left"
         if remaining < majority:

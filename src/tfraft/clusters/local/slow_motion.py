@@ -95,7 +95,8 @@ class ScaledLoop:
 
     def resume(self) -> None:
         """Let the node continue, beginning with the collected callbacks in order."""
-        callbacks, self._paused_callbacks = self._paused_callbacks or [], None
+        callbacks = self._paused_callbacks or []
+        self._paused_callbacks = None
         for callback in callbacks:
             callback()
 

@@ -221,7 +221,9 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
 
     def _learn_leader(self) -> None:
         """Update the leader from the status, in case no server remembers the event of its election."""
-        now_s, known_leader, leader = time.time(), self._leadership.leader, self._status.leader
+        now_s = time.time()
+        known_leader = self._leadership.leader
+        leader = self._status.leader
         if known_leader is not None and known_leader[0] not in self._status.statuses:
             self._leadership.observe(Event(now_s, known_leader[0], EventKind.STOPPED, known_leader[1], ""))
             self._connected_client.drop(known_leader[0])

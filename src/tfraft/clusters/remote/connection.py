@@ -60,7 +60,8 @@ class ClusterConnection:
     def __init__(self, seeds: Sequence[str], credentials: Credentials, parent: ClusterClient | None = None) -> None:
         self.client = ClusterClient(lambda _, address: self._server_at(address), {}, self._reachability)
         if parent is not None:
-            self.client.cluster_id, self.client.former_ids = parent.cluster_id, parent.former_ids
+            self.client.cluster_id = parent.cluster_id
+            self.client.former_ids = parent.former_ids
         self._seeds = tuple(seeds)
         self._credentials = credentials
         self._servers: dict[str, FollowedServer] = {}
@@ -76,7 +77,8 @@ class ClusterConnection:
 
     async def open(self, timeout_s: float) -> None:
         """Wait until a server reports the members. Raises `NeedsGrpc`, `NotLetIn`, or `Unavailable` at the timeout."""
-        deadline, patience = Deadline(timeout_s), Deadline(min(PATIENCE_S, timeout_s / 2))
+        deadline = Deadline(timeout_s)
+        patience = Deadline(min(PATIENCE_S, timeout_s / 2))
         while True:
             seeds = [self._server_at(address) for address in self._seeds]
             answered = await _identify_all(seeds, min(ANSWER_TIMEOUT_S, max(deadline.left_s, FIRST_PAUSE_S)))
@@ -124,7 +126,8 @@ class ClusterConnection:
             await asyncio.wait(tasks)
 
     def _stop_following(self) -> list[asyncio.Task[None]]:
-        followers, self._followers = list(self._followers.values()), {}
+        followers = list(self._followers.values())
+        self._followers = {}
         for task in followers:
             task.cancel()
         return followers
@@ -146,7 +149,8 @@ class ClusterConnection:
         """Receive the announcements of a server for as long as it is a member or a seed."""
         backoff = Backoff(FIRST_PAUSE_S, LONGEST_PAUSE_S)
         while server.address in self._seeds or server.address in self._members.values():
-            known, held = server.identification, Deadline(HELD_S)
+            known = server.identification
+            held = Deadline(HELD_S)
             try:
                 identification = await server.identify(HELD_S, known)
             except Unavailable:
@@ -173,7 +177,8 @@ class ClusterConnection:
         return server.address != self._members.get(self._leader)
 
     def _learn(self, server: FollowedServer, identification: Identification | None) -> None:
-        server.identification, server.is_silent = identification, False
+        server.identification = identification
+        server.is_silent = False
         if identification is None or not identification.members:
             return
         if identification.cluster_id != self.client.cluster_id:
@@ -196,7 +201,8 @@ class ClusterConnection:
     def _set_members(self, identification: Identification) -> None:
         """A server that was reached at a seed keeps that address, since there may be a proxy in between."""
         seed_of = {server_id: address for address, server_id in self._at_seed.items()}
-        before, self._members = self._members, {name: seed_of.get(name, at) for name, at in identification.members}
+        before = self._members
+        self._members = {name: seed_of.get(name, at) for name, at in identification.members}
         self._advertised = [address for _, address in identification.members]
         self.client.set_members(self._members)
         for address in set(before.values()).difference(self._members.values()):
@@ -213,7 +219,8 @@ class ClusterConnection:
 
     async def _decide(self) -> None:
         """Probe for as long as a related cluster answers, or until the client follows it."""
-        cluster_id, loop = self.client.cluster_id, asyncio.get_running_loop()
+        cluster_id = self.client.cluster_id
+        loop = asyncio.get_running_loop()
         succession = self._succession = self._succession or Succession(cluster_id, self.client.former_ids)
         while True:
             found = await self._probe_all()
@@ -242,7 +249,9 @@ class ClusterConnection:
         """Follow the cluster of the server at `address`, once no request can use the old connections any more."""
         if followers := self._stop_following():
             await asyncio.wait(followers)
-        self._members, self._at_seed, self._leader = {}, {}, ""
+        self._members = {}
+        self._at_seed = {}
+        self._leader = ""
         self.client.set_members({})
         while self._servers:
             await self._servers.popitem()[1].close()

@@ -39,7 +39,8 @@ class FollowedServer(TcpRequester):
         """Its latest identification; None while it is unreachable, or if its version has none."""
         self.is_silent = False
         """Whether the latest check got no answer."""
-        self._on_slow, self._on_relative = on_slow, on_relative
+        self._on_slow = on_slow
+        self._on_relative = on_relative
         self._watchdog: asyncio.Task[None] | None = None
 
     @property
@@ -50,7 +51,8 @@ class FollowedServer(TcpRequester):
     @property
     def relative(self) -> str:
         """The id of the related cluster whose server has refused the latest attempt to connect; otherwise empty."""
-        claim, other = self._claim(), refusing_cluster(self.refusal)
+        claim = self._claim()
+        other = refusing_cluster(self.refusal)
         return other if claim is not None and self.failure is None and are_related(other, claim.cluster_id) else ""
 
     def request(self, request: NodeRequest, timeout_s: float) -> Coroutine[Any, Any, Answer]:

@@ -35,7 +35,8 @@ class Succession:
     `copies` are the clusters that it has seen running beside its own."""
 
     def __init__(self, cluster_id: str, former_ids: Collection[str], copies: Collection[str] = ()) -> None:
-        self._cluster_id, self._former_ids = cluster_id, former_ids
+        self._cluster_id = cluster_id
+        self._former_ids = former_ids
         self._copies = set(copies)
         self._candidate = ""
         self._candidate_since = 0.0
@@ -52,7 +53,8 @@ class Succession:
         candidates = [other for other in related if patience_s[other] < inf]
         candidate = candidates[0] if len(candidates) == 1 else ""  # With two, clients could choose differently.
         if candidate != self._candidate:
-            self._candidate, self._candidate_since = candidate, now
+            self._candidate = candidate
+            self._candidate_since = now
         return candidate if candidate and now - self._candidate_since >= patience_s[candidate] else None
 
     def _patience_s(self, other: str, found: Mapping[str, str], members: Collection[str]) -> float:

@@ -113,7 +113,8 @@ class RoutineFilter:
         self._seen: set[tuple[ServerId | None, int]] = set()
 
     def __call__(self, row: StoredStep) -> bool:
-        step, message = row.step, row.step.message
+        step = row.step
+        message = row.step.message
         if row.is_loss:
             return False
         if message is None:
@@ -143,7 +144,8 @@ def merge_routine_steps(
         kept.append(StoredStep(step, line_of(step)))
 
     for row in rows:
-        step, node = row.step, row.step.node
+        step = row.step
+        node = row.step.node
         is_first = False
         if node is not None and node not in nodes and step.state:
             is_first = True
@@ -195,11 +197,15 @@ def combine_changes(changes: Sequence[LogChange]) -> LogChange | None:
     """The combined change of the log, limited to the number of entries that a trace shows."""
     if len(changes) <= 1:
         return changes[0] if changes else None
-    first, terms, kinds, commands = 0, list[int](), list[int](), list[str]()
+    first = 0
+    terms = list[int]()
+    kinds = list[int]()
+    commands = list[str]()
     for change in changes:
         kept = change.from_ - first
         if not terms or not 0 <= kept <= len(terms):
-            first, kept = change.from_, 0
+            first = change.from_
+            kept = 0
         for known, new in ((terms, change.terms), (kinds, change.kinds), (commands, change.commands)):
             known[kept:] = new  # type: ignore[assignment]
     cut = max(len(terms) - MAX_ENTRIES, 0)

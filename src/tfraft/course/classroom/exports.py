@@ -158,7 +158,8 @@ def _plain_entries(files: Files, step: str) -> tuple[list[StudentUpload], list[s
     tops = _by_top_name(files)
     # If the names of files include the step, those that name only another step belong to that one.
     has_steps = any(step in steps_in(top) for top in tops if PYTHON.search(top))
-    entries, others = [], []
+    entries = []
+    others = []
     for top, inner in tops.items():
         is_for_another_step = has_steps and steps_in(top) and step not in steps_in(top)
         if top.endswith("/"):

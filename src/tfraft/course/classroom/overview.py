@@ -32,7 +32,8 @@ th, td { text-align: left; vertical-align: top; overflow-wrap: break-word; max-w
 
 def row_of(graded: Graded) -> dict[str, str | int]:
     """The values of COLUMNS."""
-    report, failure = graded.report, graded.report.failure
+    report = graded.report
+    failure = graded.report.failure
     why = (failure.title, failure.mistake.rule.text, failure.mistake.facts[:500]) if failure else ("", "", "")
     counts = (len(report.passed), len(report.passed) + len(report.failed))
     late = "late" if graded.entry.is_late else ""

@@ -72,7 +72,8 @@ def _for_commands(entry: StudentUpload, empty: Submission) -> Submission:
 def _for_language(entry: StudentUpload, empty: Submission) -> Submission:
     files = _unpacked(entry)
     main = _main_file(files)
-    language, file = _language_of(main), files.pop(main)
+    language = _language_of(main)
+    file = files.pop(main)
     assert language is not None
     path = PurePosixPath(main.removesuffix(".txt"))
     path, root = path.with_suffix(path.suffix.lower()), str(path.parent)
@@ -133,7 +134,8 @@ def _main_file(files: Files) -> str:
 
 def _evidence(path: str, files: Files) -> tuple[int, ...]:
     """The signs that a file is the node, the strongest first."""
-    language, data = _language_of(path), b""
+    language = _language_of(path)
+    data = b""
     with suppress(Exception):  # It is reported if this file is chosen.
         data = in_utf8(files[path].read(MAX_FILE_BYTES))
     if language is None:
@@ -183,7 +185,8 @@ def _contents(files: Files, command: Sequence[str], build: Sequence[str]) -> dic
         is_needed = PROGRAM.search(path) or _WRITTEN.search(path) or path.endswith((".jar", *_PROJECTS))
         return path not in named, not is_needed, path.count("/"), path
 
-    contents, room = {}, MAX_BYTES
+    contents = {}
+    room = MAX_BYTES
     for path in sorted(files, key=rank)[:MAX_FILES]:
         output = _OUTPUT.match(path) if build and not _WRITTEN.search(path) else None
         if output:

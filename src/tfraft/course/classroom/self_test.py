@@ -60,7 +60,8 @@ class SelfTest:
 
     def try_commands(self, *, has_solution: bool) -> bool:
         """Try the teacher's tools. Returns whether that was possible with the very commands of the teacher."""
-        build, command = self._settings.build, self._settings.command
+        build = self._settings.build
+        command = self._settings.command
         probe = probe_for((build or command)[0])
         if probe is None:
             return False

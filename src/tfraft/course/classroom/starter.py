@@ -32,7 +32,8 @@ def _without_hints(code: str) -> str:
 def write_wheel(folder: Path) -> Path:
     """Write a wheel of this tf-raft without answers into a folder. Its version makes pip replace a complete one."""
     version = f"{__version__}+class"
-    about, installed = f"tf_raft-{version}.dist-info", distribution("tf-raft")
+    about = f"tf_raft-{version}.dist-info"
+    installed = distribution("tf-raft")
     metadata = installed.read_text("METADATA") or ""
     with TemporaryDirectory() as name:
         copy_package(Path(name, "tfraft"), with_answers=False)

@@ -120,7 +120,8 @@ class RecordedStudent(Student):
 
     def call(self, name: str, me: Me, *arguments: Any) -> Call:
         kind = type(me)
-        self._seen, self._changes = {field: copy(getattr(me._server, field)) for field in _fields_of(me)}, []
+        self._seen = {field: copy(getattr(me._server, field)) for field in _fields_of(me)}
+        self._changes = []
         if kind not in self._classes:
             recording = self._recording_class(kind)
             self._classes |= {kind: recording, recording: recording}
@@ -163,7 +164,8 @@ class RecordedStudent(Student):
                 getattr(kind, name)(me, *arguments, **named)
                 if name == "save":
                     me._server.disk = self._label(me._server.disk, disk)
-                    arguments, named = (me._server.disk,), {}
+                    arguments = (me._server.disk,)
+                    named = {}
                 self._changes.append((name, _packed((arguments, named))))
                 self._note_fields(me, is_change=False)
 

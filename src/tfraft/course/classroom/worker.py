@@ -80,7 +80,8 @@ def verdict(step: CourseStep, student: Student, settings: GradingSettings) -> Re
     """The report without an explanation. Random clusters also run after a failure, which may hide an unsafe one."""
     runs = {scene.title: list(run_scene(step.world, student, scene)) for scene in step.scenes}
     failed = {title: bad for title, all_runs in runs.items() if (bad := [run for run in all_runs if run.mistake])}
-    titles, rules = list(failed), dict.fromkeys(rule for bad in failed.values() for run in bad for rule in run.rules)
+    titles = list(failed)
+    rules = dict.fromkeys(rule for bad in failed.values() for run in bad for rule in run.rules)
     passed_seeds = 0
     for number in range(settings.seeds):
         if any(rule.is_safety for rule in rules):
@@ -102,7 +103,8 @@ def record_transcript(
     path: Path, settings: GradingSettings, write: Callable[[str], object], on_run: Callable[[], None] = lambda: None
 ) -> None:
     """Run a student's file in this process, and write the line of each run."""
-    step, writer = step_named(settings.step, settings.snapshots), TranscriptWriter(write)
+    step = step_named(settings.step, settings.snapshots)
+    writer = TranscriptWriter(write)
 
     def before_run() -> None:
         writer.next_run()
@@ -121,7 +123,8 @@ def record_transcript(
 
 def judge_transcript(assignment: Assignment) -> Report:
     """Play the check with a transcript. May raise anything if that is forged."""
-    settings, reader = assignment.settings, TranscriptReader(iter(assignment.transcript.splitlines()))
+    settings = assignment.settings
+    reader = TranscriptReader(iter(assignment.transcript.splitlines()))
     step = step_named(settings.step, settings.snapshots)
     if isinstance(step, FinalStep):
         report = check_node(ReplayedProgram(reader), settings.seeds, first_seed=settings.first_seed, scenes=step.scenes)

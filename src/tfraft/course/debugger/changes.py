@@ -45,12 +45,14 @@ def _parsed(value: bytes) -> Any:
 
 
 def _rows(path: str, new: Any, old: Any, depth: int) -> Iterator[ValueRow]:
-    text, before = _text(new), _text(old)
+    text = _text(new)
+    before = _text(old)
     is_long = not depth or max(len(text), len(before)) > _SHORT
     if not (new and isinstance(new, dict | list) and is_long and depth < _MAX_DEPTH and not _is_entry(path, text)):
         yield ValueRow(path, text, None if new == old else before)
         return
-    parts, earlier = _parts(path, new), _parts(path, old) if type(old) is type(new) else {}
+    parts = _parts(path, new)
+    earlier = _parts(path, old) if type(old) is type(new) else {}
     rows = [(key, parts.get(key, _ABSENT), earlier.get(key, _ABSENT)) for key in parts | earlier]
     if isinstance(new, list) and len(rows) > _MAX_PARTS:
         changed = [row for row in rows[:-_MAX_PARTS] if row[1] != row[2]][:_MAX_PARTS]

@@ -100,14 +100,16 @@ class DebuggerProcess:
 
     def _ended(self) -> SceneResult:
         assert self._worker is not None
-        code, errors = self._worker.wait(), self._errors.read_text(encoding="utf-8", errors="replace")
+        code = self._worker.wait()
+        errors = self._errors.read_text(encoding="utf-8", errors="replace")
         self._stop()
         stack = errors if "Timeout (" in errors else ""
         assert stack or "worker.py" not in errors, errors
         return SceneResult(ended_report(NODE, Path(self._find_target().path), 0, stack, code), [], [])
 
     def _stop(self, *, is_told: bool = False) -> None:
-        worker, self._worker = self._worker, None
+        worker = self._worker
+        self._worker = None
         if worker is not None:
             with suppress(OSError), worker:
                 if not is_told:  # A second signal would interrupt it while it ends the node's processes.

@@ -56,7 +56,8 @@ class WatchedProgram(FileProgram):
 
     def recover(self) -> None:
         """Call the node again, although it has hung."""
-        self._fatal, self._is_late = None, False
+        self._fatal = None
+        self._is_late = False
 
     def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
         """See `NodeProgram`."""
@@ -84,7 +85,8 @@ class WatchedProgram(FileProgram):
     def _watch(self, main_thread: int) -> None:
         """Looks are counted instead of seconds, so that time in which this process is suspended does not count."""
         assert sys.__stderr__ is not None
-        calls, looks = 0, 0
+        calls = 0
+        looks = 0
         while looks * _LOOK_S < self._answer_s + 1:
             faulthandler.dump_traceback_later(_STUCK_S, exit=True, file=sys.__stderr__)
             time.sleep(_LOOK_S)
@@ -140,7 +142,8 @@ class Tape:
     def _catch_up(self) -> None:
         if self._missed is None:
             return
-        (servers, seed, first), self._missed = self._missed, None
+        servers, seed, first = self._missed
+        self._missed = None
         self._program.begin(servers, seed)
         for call in self.calls[first:]:
             if not (isinstance(call.result, Mistake) and call.result.is_fatal):

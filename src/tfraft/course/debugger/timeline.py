@@ -130,7 +130,8 @@ class RunTimeline:
 
     def _go_back_to(self, event: RunEvent) -> None:
         self.moves = [(count, move) for count, move in self.moves if count < event.count]
-        self._tape, self._count = Tape(self._program, self._tape.calls[: event.calls]), 0
+        self._tape = Tape(self._program, self._tape.calls[: event.calls])
+        self._count = 0
         first, *others = [*(count for count, _ in self.moves), event.count]
         self._repeat(lambda: list(failures_of(self.run.scene, self.run.played(self._tape, self._observe))), first)
         for (_, move), count in zip(self.moves, others, strict=True):
@@ -156,7 +157,8 @@ class RunTimeline:
             raise _Stop(world)
 
     def _state_of(self, world: DirectedNetwork, name: str, call: TapedCall | None) -> ServerAfterEvent:
-        host, before = world.hosts[name], self.events[-1].servers[name] if self.events else ServerAfterEvent()
+        host = world.hosts[name]
+        before = self.events[-1].servers[name] if self.events else ServerAfterEvent()
         if not host.is_up:  # Its last log is still shown, unless this is a continuation with another disk.
             before = ServerAfterEvent(shown=before.shown if before.disk is host.disk else None)
         if call is not None and call.server == name:
@@ -170,7 +172,8 @@ class RunTimeline:
 
 def _make(world: DirectedNetwork, move: OwnMove) -> None:
     """Make a move, without the faults of the scene, except for cut links. Its last effect is always an event."""
-    world.noise, world.loses_answers = None, False
+    world.noise = None
+    world.loses_answers = False
     world.run_clocks(world.names)
     for host in world.hosts.values():
         host.is_fragile = False
@@ -184,7 +187,8 @@ def _make(world: DirectedNetwork, move: OwnMove) -> None:
 
 def _effect_of(world: DirectedNetwork, move: OwnMove) -> str:
     """Returns a sentence, unless an event of a server tells what has happened."""
-    name, host = move.server, world.hosts[move.server]
+    name = move.server
+    host = world.hosts[move.server]
     if not host.is_up and move.action in ("crash", "request", "repeat"):
         return f"nothing happens, because {name} is down"
     match move.action:
@@ -202,7 +206,8 @@ def _effect_of(world: DirectedNetwork, move: OwnMove) -> str:
         case "repeat":
             world.ask_again(name, world.calls[move.number])
         case "isolate" | "heal":
-            before, kept = world.links, [link for link in world.links if name not in link]
+            before = world.links
+            kept = [link for link in world.links if name not in link]
             world.connect(world.names if move.action == "heal" else (), one_way=kept)
             return "the links stay as they are" if world.links is before else ""
         case "wait":

@@ -82,7 +82,8 @@ class TimelineView:
 
     def _form(self, number: int) -> Hashable | None:
         """None for a fault or progress."""
-        event, result = self._timeline.event(number), self._result(number)
+        event = self._timeline.event(number)
+        result = self._result(number)
         if not isinstance(event.what, Handled) or re.search("commits|snapshot|answers|fails|crashes", result):
             return None
         sends = tuple((packet[1], _outline(packet[2])) for packet in event.what.sent)
@@ -107,7 +108,8 @@ class TimelineView:
         event = self._timeline.event(number)
         if (call := event.call) is None:
             return ""
-        old, new = self._before(number, call.server), event.servers[call.server]
+        old = self._before(number, call.server)
+        new = event.servers[call.server]
         if isinstance(call.result, Mistake):
             return "fails"
         if new.role == "down":
@@ -127,7 +129,8 @@ class TimelineView:
 
     def details(self, number: int) -> Document:
         """An event, and the cluster after it."""
-        event, sent = self._timeline.event(number), self._timeline.world.sent
+        event = self._timeline.event(number)
+        sent = self._timeline.world.sent
         flying = {packet[4] for packet in event.in_flight}
         earlier = [sent[one] for one, at in self._sent_in.items() if at <= number and one not in flying]
         what = event.what if isinstance(event.what, Handled) else None
@@ -164,7 +167,8 @@ class TimelineView:
             yield {"kind": effect[0], "text": text, "message": packet and self._message(packet)}
 
     def _server(self, number: int, name: str) -> Document:
-        old, new = self._before(number, name), self._timeline.event(number).servers[name]
+        old = self._before(number, name)
+        new = self._timeline.event(number).servers[name]
         has_failed = bool(_error_of(self._timeline.event(number))) and new.variables == b"null"
         return {
             "name": name,
@@ -176,7 +180,8 @@ class TimelineView:
         }
 
     def _requests(self, event: RunEvent) -> list[Document]:
-        calls, number_at = self._timeline.world.calls, self._timeline.number_at
+        calls = self._timeline.world.calls
+        number_at = self._timeline.number_at
         return [
             {
                 "number": call.place,
@@ -201,7 +206,8 @@ class TimelineView:
                 yield f"{'':16}… events {number} to {folded_until} repeat earlier ones, apart from numbers"
             if number <= folded_until:
                 continue
-            title, below = title_of(event), []
+            title = title_of(event)
+            below = []
             if isinstance(event.what, Handled):
                 if packet := event.what.received:
                     sent = f"in {self._sent_in[packet[4]]}" if packet[4] in self._sent_in else "earlier"

@@ -56,7 +56,8 @@ class Debugger:
     """Checks a node in one scene or in all, and records the run that shows its failure."""
 
     def __init__(self, target: DebugTarget, program: DebuggedProgram, request: PlayScene | CheckScene) -> None:
-        self._target, self._program = target, program
+        self._target = target
+        self._program = program
         self._is_whole_check = not request.scene
         self._is_run_of_the_search = is_run_of_the_search(request.scene)
         self._report: Report | None = None
@@ -83,7 +84,8 @@ class Debugger:
         else:
             stops_early = isinstance(request, PlayScene) or request.stops_early
             check.play_all(target.seeds, target.first_seed, stops_early=stops_early)
-        self._report, first = check.report(), check.first
+        self._report = check.report()
+        first = check.first
         self._show((first and first.run) or runs[0], first)
 
     def _show(self, run: NodeRun, known: Failure | None) -> None:
@@ -167,7 +169,8 @@ class Debugger:
 
     def _run(self, kept: int) -> Document:
         """The page has the first `kept` events already."""
-        timeline, scene = self._timeline, self._timeline.run.scene
+        timeline = self._timeline
+        scene = self._timeline.run.scene
         titles = [one.title for one in self._target.scenes]
         titles += [f"random cluster {number + 1}" for number in range(min(self._target.seeds, 100))]
         failure = timeline.failure if timeline.moves else timeline.failure or self._failure
@@ -275,7 +278,8 @@ def _program_of(target: DebugTarget, stack: ExitStack) -> DebuggedProgram:
 
 def main(arguments: str) -> None:
     """Answer requests until the input ends. A refusal is a JSON string."""
-    target, debugger = msgspec.json.decode(arguments, type=DebugTarget), None
+    target = msgspec.json.decode(arguments, type=DebugTarget)
+    debugger = None
     decoder = msgspec.json.Decoder(PageRequest | CheckScene)
     with os.fdopen(os.dup(0), "rb") as requests, os.fdopen(os.dup(1), "wb") as answers, ExitStack() as stack:
         for stream in (0, 1):  # The student's code must not reach the two pipes.

@@ -29,7 +29,9 @@ from tfraft.trace.step import Step
 
 def explained(failure: Failure) -> FailedRun:
     """The failure with its story and advice."""
-    mistake, title, first = mistake_of(failure), failure.scene.title, failure.cause or failure.finding
+    mistake = mistake_of(failure)
+    title = failure.scene.title
+    first = failure.cause or failure.finding
     moment = first.moment
     sign = f"The first sign of the mistake: {first.facts}" if failure.cause else "The mistake begins with this request"
     if stall := stall_of(failure.world, failure.finding):
@@ -42,7 +44,9 @@ def explained(failure: Failure) -> FailedRun:
 
 def mistake_of(failure: Failure) -> Mistake:
     """The broken rule, the facts and the advice."""
-    finding, cause, harm = failure.finding, failure.cause, failure.harm
+    finding = failure.finding
+    cause = failure.cause
+    harm = failure.harm
     if finding.symptom is None:
         assert finding.error is not None
         return finding.error
@@ -86,7 +90,8 @@ def _has_interrupted_event(events: Sequence[Step | Handled]) -> bool:
 
 
 def _about_raft(failure: Failure) -> str:
-    symptom, first = failure.finding.symptom, failure.cause or failure.finding
+    symptom = failure.finding.symptom
+    first = failure.cause or failure.finding
     assert symptom is not None
     assert first.symptom is not None
     advice = first.advice or first.symptom.advice

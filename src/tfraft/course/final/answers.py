@@ -92,7 +92,8 @@ def _executed_twice(write: ClientCall, read: ClientCall, remark: str) -> Finding
 
 def _missing(read: ClientCall, calls: Sequence[ClientCall]) -> Finding | None:
     """The first write that the read should show, and does not. An earlier read can confirm a write, too."""
-    value, writes = str(read.result or ""), {call.command[2]: call for call in calls if call.command[0] != "GET"}
+    value = str(read.result or "")
+    writes = {call.command[2]: call for call in calls if call.command[0] != "GET"}
     base = writes.get(value[:1])
     base = base if base is not None and base.command[0] == "SET" else None
     for proof in _in_order(call for call in calls if call.answered_at < read.sent_at[0]):

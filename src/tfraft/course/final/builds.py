@@ -68,7 +68,9 @@ def declarations_in(language: Language, data: bytes) -> SourceOutline:
         own = frozenset(f"{owner}.{name}".lstrip(".") for owner, name in _GO_NAME.findall(code)) - {"init", "_"}
         return SourceOutline("" if _GO_IGNORED.search(text) else package, own, words, "main" * ("main" in own))
     names: list[str] = []
-    depth, main, public = 0, "", ""
+    depth = 0
+    main = ""
+    public = ""
     for token in _JAVA_TOKEN.finditer(code):
         depth += {"{": 1, "}": -1}.get(token[0], 0)
         if token[2] and depth == 0:

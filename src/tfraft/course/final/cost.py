@@ -83,7 +83,8 @@ def _repair(world: DirectedNetwork, follower: str) -> None:
     world.settle()
     world.elect("s1", "s2")
     world.connect(["s1", follower])
-    saves, call = world.hosts["s1"].saves, world.ask("s1")
+    saves = world.hosts["s1"].saves
+    call = world.ask("s1")
     for _ in range(MAX_REPAIR_HEARTBEATS):
         world.heartbeat("s1")
         if world.run(ATTEMPT_MS, lambda: call.is_answered or "s1" not in world.leaders):

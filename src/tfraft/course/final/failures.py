@@ -112,7 +112,8 @@ def failures_in(scene: NodeScene, program: NodeProgram, seed: int = 0) -> Iterat
 
 def failures_of(scene: NodeScene, world: DirectedNetwork) -> Iterator[Failure]:
     """The failures of a run, and of its continuations after crashes. Those with harm come first."""
-    harmed, harm = world, wrong_answer(world.calls)
+    harmed = world
+    harm = wrong_answer(world.calls)
     if harm is None and scene.milestone is not Milestone.ELECTIONS:
         found = _after_crashes(world)
         if None in world.findings and scene.milestone >= Milestone.CRASHES:  # Its own error has the shorter story.

@@ -67,7 +67,8 @@ class WholeNodeCluster(StudentCluster):
 
     def _peer(self, leader_id: ServerId, peer_id: ServerId) -> PeerStatus:
         """The leader's own variables are unknown, so this is what has arrived there, and what the shown logs share."""
-        leader, peer = self._nodes[leader_id].server, self._nodes[peer_id].server
+        leader = self._nodes[leader_id].server
+        peer = self._nodes[peer_id].server
         indexes = range(min(leader.last_index, peer.last_index), peer.commit_index, -1)
         match_index = next((one for one in indexes if leader.term_at(one) == peer.term_at(one)), peer.commit_index)
         at_s = self._arrived_at_s.get((peer_id, leader_id))
@@ -96,7 +97,8 @@ class WholeNodeCluster(StudentCluster):
 
     def _turn(self, server_id: ServerId, function: str, *arguments: Any) -> None:
         """Call a function of the student, and carry out what it has done."""
-        node, now_ms = self._nodes[server_id], int(1000 * self._now_s / _SLOWDOWN)
+        node = self._nodes[server_id]
+        now_ms = int(1000 * self._now_s / _SLOWDOWN)
         turn = self._call(server_id, lambda _: self._checked_turn(server_id, now_ms, function, arguments))
         if turn is None:
             return

@@ -40,8 +40,10 @@ class SavedSizes:
 
     def update(self) -> None:
         """Raises Stalled if the state has grown for too long."""
-        host, before = self._world.hosts[self.name], self.size
-        self.size, self._writes = size_of(host.disk), self._writes + 1
+        host = self._world.hosts[self.name]
+        before = self.size
+        self.size = size_of(host.disk)
+        self._writes = self._writes + 1
         has_grown = self.size - before >= MIN_ENTRY_BYTES
         self.has_compacted = not has_grown and (host.saves > self._saves or not host.saves)
         self._saves = host.saves
@@ -69,7 +71,8 @@ def write(
     """Connect these servers, and require the answer to one more request. Other requests are not sent again."""
     world.connect(names)
     world.run_clocks(names)
-    call, end_ms = send(world, world.require_leader(names)), world.now_ms + world.patience_ms
+    call = send(world, world.require_leader(names))
+    end_ms = world.now_ms + world.patience_ms
     # A follower that is far behind may need a heartbeat for each entry, which only the scenes about cost judge.
     end_ms += len(world.calls) * RETRY_MS // 3
     while not world.run(RETRY_MS * len(call.sent_at), lambda: call.answered_by):
@@ -86,7 +89,8 @@ def fill(
 
     Returns the smallest size that each has saved without those entries."""
     world.tell("Tell", None, f"clients write until {' and '.join(names)} have replaced their entries by snapshots")
-    servers, smallest = [SavedSizes(world, name) for name in names], dict[str, int]()
+    servers = [SavedSizes(world, name) for name in names]
+    smallest = dict[str, int]()
     while not (servers[0].has_compacted and servers[0].has_discarded and len(smallest) == len(names)):
         write(world, names, send)
         if size_of(world.hosts[names[0]].disk) < servers[0].size:
@@ -101,7 +105,8 @@ def fill(
 
 def until_snapshot(world: DirectedNetwork, *names: str) -> int:
     """Write until the first of these servers takes a snapshot. Returns the number of writes."""
-    sizes, writes = SavedSizes(world, names[0]), 0
+    sizes = SavedSizes(world, names[0])
+    writes = 0
     while not sizes.has_compacted:
         write(world, names)
         sizes.update()

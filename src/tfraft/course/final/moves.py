@@ -73,7 +73,8 @@ class DirectedNetwork(NodeNetwork):
         """Try to give a server this role in the latest term, and stop before others hear of it.
 
         It reaches only the voters, and only its own clock runs."""
-        host, others = self.hosts[name], [self.hosts[one] for one in voters if one != name]
+        host = self.hosts[name]
+        others = [self.hosts[one] for one in voters if one != name]
         least = host.term + (role == CANDIDATE)
 
         def has_role() -> bool:
@@ -83,7 +84,8 @@ class DirectedNetwork(NodeNetwork):
             """Returns False if the voters have ignored it."""
             self.connect([name, *voters])
             self.run_clocks([name])
-            term, trials = max(one.term for one in (host, *others)), host.trials
+            term = max(one.term for one in (host, *others))
+            trials = host.trials
             self.run(ATTEMPT_MS, lambda: has_role() or max(host.term - term, host.trials - trials) >= _ROUNDS)
             return has_role() or all(one.term > term for one in others if one.is_up)
 
@@ -123,7 +125,8 @@ class DirectedNetwork(NodeNetwork):
 
     def ask_for_votes(self, candidate: str, *voters: str) -> None:
         """Deliver the earlier messages of a candidate, and again when the voters no longer expect a leader."""
-        host, requests = self.hosts[candidate], [self.between(candidate, voter) for voter in voters]
+        host = self.hosts[candidate]
+        requests = [self.between(candidate, voter) for voter in voters]
         self.connect([candidate, *voters])
         for is_later in (False, True):
             self.delay_timers(*voters * is_later)
@@ -145,7 +148,8 @@ class DirectedNetwork(NodeNetwork):
     def request(self, name: str, verb: str = "APPEND", ms: int = ATTEMPT_MS, key: str = "x") -> ClientCall:
         """Send a request to a server, and stop at the moment of the answer, if there is one."""
         host = self.hosts[name]
-        saves, call = host.saves, self.ask(name, verb, key)
+        saves = host.saves
+        call = self.ask(name, verb, key)
         ms = ms if host.role == LEADER else 3 * TICK_MS
         if not self.run(min(ms, RETRY_MS), lambda: call.answered_by) and ms > RETRY_MS:
             if host.saves == saves:  # A leader may ignore requests until it has committed its no-op.
@@ -204,10 +208,12 @@ class DirectedNetwork(NodeNetwork):
         """Send requests to the leaders among these servers until all are answered. Raises Stalled if time runs out."""
         # A slow design needs two heartbeats to repair each entry, and each copy of a request can be one.
         copies = sum(len(call.sent_at) for call in self.calls)
-        end_ms, pause_ms = self.now_ms + self.patience_ms * (1 + (copies >= 20) + copies // 40), RETRY_MS
+        end_ms = self.now_ms + self.patience_ms * (1 + (copies >= 20) + copies // 40)
+        pause_ms = RETRY_MS
         leader = self.require_leader(names)
         again = list(self.waiting.values())
-        new, terms = self.ask(leader, verb, key, text), []
+        new = self.ask(leader, verb, key, text)
+        terms = []
         while self.waiting and self.now_ms < end_ms:
             leaders = [name for name in self.leaders if name in names]
             terms.append(max((self.hosts[name].term for name in leaders), default=None))
@@ -239,7 +245,8 @@ class DirectedNetwork(NodeNetwork):
     def audit(self, milestone: Milestone) -> None:
         """Heal the cluster, and read and write with each server as the leader, as far as a node must be able to."""
         self.checkpoint()
-        self.noise, self.loses_answers = None, False
+        self.noise = None
+        self.loses_answers = False
         for name, host in self.hosts.items():
             host.is_fragile = False
             if not host.is_up and milestone >= Milestone.CRASHES:
@@ -311,7 +318,8 @@ class DirectedNetwork(NodeNetwork):
         for name, host in world.hosts.items():
             is_late = host.has_late_save and name in group
             world.crash(name, "has crashed right after its last send, before it saved again" if is_late else "")
-        world.observer, world._witnesses = observer, self._witnesses
+        world.observer = observer
+        world._witnesses = self._witnesses
         world._observe(world.events[point.events])
         for name in group:
             world.restart(name)

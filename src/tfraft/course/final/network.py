@@ -210,7 +210,9 @@ class NodeNetwork:
 
     def _stop(self, name: str, text: str) -> None:
         host = self.hosts[name]
-        host.is_up, host.is_fragile, host.role = False, False, "down"
+        host.is_up = False
+        host.is_fragile = False
+        host.role = "down"
         host.timers.clear()
         self._guarantees.forget(name)
         self.tell("Crash", name, text and f"{name} {text}", DOWN)
@@ -314,7 +316,9 @@ class NodeNetwork:
         del self.waiting[client]
         self._echoes.clear()
         self.tell("Reply", name, f"{name} answers {call} of {client} with {result!r:.60}")
-        call.answered_at, call.answered_by, call.result = len(self.events), name, result
+        call.answered_at = len(self.events)
+        call.answered_by = name
+        call.result = result
         call.has_outlived_leader = name in call.leaders and role != LEADER
         if violation := self._witnesses.violation(name, call.place, self.hosts[name].knows, call.command[0] == "GET"):
             self._found(replace(violation, facts=f"{name} answers {call}, although {violation.facts}"), call.place)
@@ -384,7 +388,8 @@ class NodeNetwork:
                 self.after_call(event)
 
     def _handle(self, event: Handled, function: str, arguments: tuple[Any, ...]) -> None:
-        name, packet = event.server, event.received
+        name = event.server
+        packet = event.received
         host = self.hosts[name]
         if function == "on_start":
             for violation in self._promises.before_start(name, host.clock_ms, host.disk, self._guarantees.committed):
@@ -418,7 +423,8 @@ class NodeNetwork:
         if not event.sent and (is_new or function in ("on_message", "on_request")):
             host.runs_until_ms = host.short_timer_at_ms
         if is_new:
-            host.role, host.term = turn.role, turn.term
+            host.role = turn.role
+            host.term = turn.term
             if host.role == LEADER:
                 self.tell("BecomeLeader", name, f"{name} becomes the leader of term {host.term}{self._reach(name)}")
         elif function == "on_timer" and event.sent and host.role not in (LEADER, CANDIDATE):
@@ -429,7 +435,8 @@ class NodeNetwork:
 
     def _carry_out(self, turn: NodeTurn, event: Handled) -> str:
         """If the server crashes before the end, returns the words that tell so."""
-        name, has_sent = event.server, False
+        name = event.server
+        has_sent = False
         host = self.hosts[name]
         actions: list[str] = []
         for place, (kind, subject, value) in enumerate(turn.effects):
@@ -445,11 +452,14 @@ class NodeNetwork:
                     return "crashes after a send, before the save that follows it"
                 if event.received:
                     self._echoes.clear()
-                host.disk, host.has_late_save = value, True
+                host.disk = value
+                host.has_late_save = True
                 host.saves += 1
                 host.knows = self._witnesses.after_saving(name, host.knows)
             else:
-                has_sent, host.promised, host.has_late_save = True, host.disk, False
+                has_sent = True
+                host.promised = host.disk
+                host.has_late_save = False
                 if kind == "send":
                     event.sent.append(self._post((name, subject, value, host.knows, len(self.sent))))
                 else:
@@ -496,7 +506,8 @@ class NodeNetwork:
 
     def _found(self, violation: SeenSymptom, *calls: int) -> None:
         if (symptom := violation.symptom) not in self.findings:
-            now, advice = len(self.events), violation.advice
+            now = len(self.events)
+            advice = violation.advice
             self.findings[symptom] = Finding(symptom, violation.facts, now, now, calls, advice, origin=violation.origin)
 
     def _reach(self, name: str) -> str:

@@ -118,12 +118,14 @@ def show(server: Server, turn: NodeTurn) -> tuple[str, str] | None:
     """Give a server the state after a turn. Returns the action and sentence for a new role, term or commit index."""
     before = server.role, server.current_term, server.commit_index
     role = turn.role if turn.role in (LEADER, CANDIDATE) else "pre-candidate" if "pre" in turn.role else FOLLOWER
-    server.role, server.current_term = role, turn.term
+    server.role = role
+    server.current_term = turn.term
     if "votes" not in server.unknown:
         server.unknown = "leader", "votes", "log"
     if (shown := turn.shown) is not None:
         server.unknown = "leader", "votes"
-        discarded, server.base_index = shown.snapshot_index - server.base_index, shown.snapshot_index
+        discarded = shown.snapshot_index - server.base_index
+        server.base_index = shown.snapshot_index
         del server.log[: discarded if discarded >= 0 else None]
         pairs = zip(server.log, shown.terms, strict=False)
         same = next((at for at, (old, term) in enumerate(pairs) if old.term != term), None)

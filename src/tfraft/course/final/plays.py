@@ -223,7 +223,9 @@ def only_one_can_win(world: DirectedNetwork, winner: str) -> None:
     world.connect([winner, "s3"])
     world.run_clocks([winner])
     world.tell("Tell", winner, f"s3 reaches {winner} again, and its last request for a vote keeps arriving")
-    host, term, request = world.hosts[winner], world.hosts["s3"].term, world.between("s3", winner)[-1:]
+    host = world.hosts[winner]
+    term = world.hosts["s3"].term
+    request = world.between("s3", winner)[-1:]
     # s3 can win if the write has failed. Otherwise, the audit shows the harm of that.
     for _ in range(world.patience_ms // (2 * TICK_MS)):
         world.repeat(request)
@@ -357,7 +359,8 @@ def voter_lags_behind(world: DirectedNetwork, catches_up: bool) -> None:
     world.elect("s3", "s2", "s4", role=CANDIDATE)
     world.elect("s1", "s2", "s4")
     world.connect(one_way=[("s1", "s2"), ("s2", "s1")][: 1 + catches_up])
-    voter, before = world.hosts["s2"], world.hosts["s2"].saves
+    voter = world.hosts["s2"]
+    before = world.hosts["s2"].saves
     world.run(RETRY_MS, lambda: catches_up and voter.saves > before)
     world.ask_for_votes("s3", "s2", "s5")
 
@@ -374,7 +377,8 @@ def figure_8(world: DirectedNetwork, stranded: int, saves: int, writes: int, is_
     world.elect("s3", "s2")
     world.strand("s3", 1)
     world.elect("s1", "s2")
-    follower, before = world.hosts["s2"], world.hosts["s2"].saves
+    follower = world.hosts["s2"]
+    before = world.hosts["s2"].saves
     ms = PATIENCE_MS if is_long else ATTEMPT_MS // 2  # The leader may go back by one entry with each heartbeat.
     world.run(ms, lambda: calls[0].answered_by or follower.saves >= before + saves)
     if calls[0].is_answered:

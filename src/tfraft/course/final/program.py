@@ -149,7 +149,8 @@ class BareNode:
         return list(self.__timers)[key[1]] if type(key) is tuple else key
 
     def _end_turn(self) -> NodeTurn:
-        effects, self.__effects = self.__effects, []
+        effects = self.__effects
+        self.__effects = []
         role = self.role.name if type(self.role) is not str and isinstance(self.role, Enum) else self.role
         if (
             type(role) is not str

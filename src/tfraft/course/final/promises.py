@@ -74,7 +74,8 @@ class NodePromises:
     ) -> SeenSymptom | None:
         """What a call has taken back. `sent` lacks the messages that a crash has prevented."""
         server = self._servers[name]
-        before, server.last_turn = server.last_turn, turn
+        before = server.last_turn
+        server.last_turn = turn
         server.log = turn.shown or server.log
         if before is None:
             return None
@@ -125,9 +126,11 @@ class NodePromises:
         elif vote.candidate != name:
             # Once the term is won, no candidate needs this vote.
             if vote.term not in self._winners and any(packet[1] == vote.candidate for packet in sent):
-                server.given, server.unsent = vote, None
+                server.given = vote
+                server.unsent = None
         elif turn.role == LEADER:  # Until then, only the candidate itself counts this vote, in its memory.
-            server.given, server.unsent = vote, None
+            server.given = vote
+            server.unsent = None
         elif vote.request is None:
             server.unsent = _Vote(vote.term, name, (sent[-1][1], sent[-1][2]))
 
@@ -136,7 +139,8 @@ class NodePromises:
     def before_start(self, name: str, clock_ms: int, disk: Any, committed: Sequence[int]) -> list[SeenSymptom]:
         """What a server would lose that starts from this disk. `committed` has the terms of the committed entries."""
         server = self._servers[name]
-        save, server.last_save = server.last_save, None
+        save = server.last_save
+        server.last_save = None
         server.last_turn = server.log = server.unsent = None
         found: list[SeenSymptom] = []
         if save is None and server.given is None:

@@ -93,7 +93,8 @@ def figure_8_after_restarts(world: DirectedNetwork) -> None:
     """Figure 8 for a leader that appends no copies of a request: its no-ops of many terms fill the first batch."""
     world.lead("s1", "s2", "s3")
     world.run(6 * TICK_MS)
-    call, host = world.strand("s1", 1)[0], world.hosts["s1"]
+    call = world.strand("s1", 1)[0]
+    host = world.hosts["s1"]
     for _ in range(1 if _append_copies(world, 2) else _NO_OPS):
         world.restart("s1")
         world.elect("s1", "s2", "s3")
@@ -165,7 +166,8 @@ def _fill(world: DirectedNetwork, count: int) -> bool:
 
 def _count_saves(world: DirectedNetwork, name: str, first_ms: int = RETRY_MS) -> int:
     """Let a follower catch up, which may take `first_ms` to begin. Returns how many calls have changed its disk."""
-    host, most = world.hosts[name], sum(_GROWTH)
+    host = world.hosts[name]
+    most = sum(_GROWTH)
     for count in range(most):
         ms = RETRY_MS if count else first_ms
         if not world.run(ms, lambda saves=host.saves: host.saves > saves):  # type: ignore[misc]

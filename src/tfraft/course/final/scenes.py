@@ -82,7 +82,8 @@ def _random_run(world: DirectedNetwork, seed: int) -> None:
 
 def _random_fault(world: DirectedNetwork, rng: random.Random) -> None:
     names = rng.sample(world.names, len(world.names))
-    name, half = names[0], len(names) // 2
+    name = names[0]
+    half = len(names) // 2
     for other, host in world.hosts.items():
         if not host.is_up and rng.random() < 0.7:
             world.restart(other)

@@ -32,7 +32,8 @@ def _overwrite(world: DirectedNetwork, leader: str) -> ClientCall:
 def _same_keys(world: DirectedNetwork) -> None:
     """The data do not grow, so the snapshots must not."""
     world.elect("s1", *world.names)
-    before, calls = fill(world, *world.names, send=_overwrite), len(world.calls)
+    before = fill(world, *world.names, send=_overwrite)
+    calls = len(world.calls)
     for _ in range(_MORE_WRITES):
         write(world, world.names, _overwrite)
     for name, size in fill(world, *world.names, send=_overwrite).items():
@@ -147,7 +148,8 @@ class _SlowLink:
 
     def take(self) -> list[Packet]:
         """The messages since the last call."""
-        packets, self._taken = self._world.sent[self._taken :], len(self._world.sent)
+        packets = self._world.sent[self._taken :]
+        self._taken = len(self._world.sent)
         return [packet for packet in packets if packet[:2] == self._ends]
 
     def deliver(self) -> None:
@@ -166,11 +168,13 @@ def _snapshot_behind_the_log(world: DirectedNetwork) -> list[Packet]:
     world.tell("Tell", None, "clients write until s1 takes a snapshot; s3 gets each entry first, and confirms it last")
     to_s2, to_s3 = (_SlowLink(world, "s1", name) for name in ("s2", "s3"))
     from_s2, from_s3 = (_SlowLink(world, name, "s1") for name in ("s2", "s3"))
-    sizes, replies = SavedSizes(world, "s1"), list[Packet]()
+    sizes = SavedSizes(world, "s1")
+    replies = list[Packet]()
     while not sizes.has_compacted and len(world.waiting) < 8:
         world.repeat(replies)
         to_s2.deliver()
-        replies, before = from_s3.take(), len(world.sent)
+        replies = from_s3.take()
+        before = len(world.sent)
         next_write(world, "s1")
         world.run_clocks(["s1"])
         world.run(2 * TICK_MS)
@@ -254,7 +258,8 @@ def _in_a_later_term(world: DirectedNetwork, is_behind: bool) -> None:
     world.connect(one_way=[("s3", "s1")])
     world.settle()
     world.elect("s1", "s3")
-    host, size = world.hosts["s3"], size_of(world.hosts["s3"].disk)
+    host = world.hosts["s3"]
+    size = size_of(world.hosts["s3"].disk)
     world.run(ATTEMPT_MS, lambda: abs(size_of(host.disk) - size) >= MIN_ENTRY_BYTES)
     world.crash("s1")
     world.lead("s3", "s2")

@@ -267,7 +267,8 @@ def _acts_of(events: Sequence[Step | Handled]) -> dict[int, _Act]:
     for moment, event in enumerate(events, 1):
         if not isinstance(event, Handled) or event.turn is None:
             continue
-        name, turn = event.server, event.turn
+        name = event.server
+        turn = event.turn
         saves = [value for kind, _, value in turn.effects if kind == "save"]
         has_stored = False
         if turn.shown is not None:

@@ -28,7 +28,8 @@ class RunStory:
         self._mistake = finding.origin or finding.moment
         self._events = world.events[: finding.end]
         self._labels: dict[int, OwnMessage] = {}
-        labels, terms = MessageLabels(), dict.fromkeys(world.names, 0)
+        labels = MessageLabels()
+        terms = dict.fromkeys(world.names, 0)
         for place, event in enumerate(self._events):
             if isinstance(event, Handled):
                 if event.turn is not None:
@@ -87,7 +88,9 @@ class RunStory:
     def trace(self, title: str, sign: str, text: str) -> str:
         """The run as a trace that opens at the mistake, with `sign` as its caption, and ends with `text`."""
         servers = {name: Server(name, self._world.names, [], 0) for name in self._world.names}
-        maker, steps, opens_at = StepMaker(), list[Step](), 0
+        maker = StepMaker()
+        steps = list[Step]()
+        opens_at = 0
         for place, event in enumerate(self._events):
             if isinstance(event, Handled):
                 steps += self._steps_of(event, servers[event.server], maker, self._is_near(place))

@@ -109,7 +109,8 @@ class NodeCheck:
         for number in range(seeds):
             if self._has_seen_enough(stops_early):
                 break
-            scene, has_failed = random_play(number + 1, first_seed + number), bool(self._failures)
+            scene = random_play(number + 1, first_seed + number)
+            has_failed = bool(self._failures)
             self._errors += self._play(scene, first_seed + number, has_failed=has_failed)
             self._passed_seeds += not self._failures
             if not has_failed:
@@ -149,12 +150,15 @@ class NodeCheck:
 
     def report(self) -> Report:
         """The result so far. It takes a few more runs."""
-        titles, first, failures = [scene.title for scene in self._scenes], self.first, self._in_order()
+        titles = [scene.title for scene in self._scenes]
+        first = self.first
+        failures = self._in_order()
         cost = None if self._fatal else write_cost(self._program)
         not_shown = tuple(sorted(what for what, is_shown in self._shows.items() if not is_shown))
         if first is None:
             return Report(titles, [], self._seeds, self._seeds, None, (), None, cost, self._searched, not_shown)
-        failed, failure = titles if self._fatal else self._failed, self._explained(first)
+        failed = titles if self._fatal else self._failed
+        failure = self._explained(first)
         rules = tuple(dict.fromkeys((failure.mistake.rule, *(one.finding.rule for one in (first, *failures)))))
         unsafe = [one for one in failures if one.finding.rule.is_safety and not first.finding.rule.is_safety]
         hidden = explained(_clearest(unsafe)) if unsafe and failure.mistake.rule is not DISCARDS_MEMORY else None
@@ -234,7 +238,8 @@ class NodeCheck:
                     self._shows["log"] = True
 
     def _charge(self, failure: Failure) -> None:
-        scene, symptom = failure.scene, failure.finding.symptom
+        scene = failure.scene
+        symptom = failure.finding.symptom
         later = [one for one in self._scenes if one.milestone is failure.milestone > scene.milestone]
         if later:
             scene = next((one for one in later if symptom and one.symptom in (symptom, symptom.leads_to)), later[0])

@@ -106,7 +106,8 @@ class Admission:
 
     def _repeats(self, request: ClientRequest) -> bool:
         """Whether the log already has this write. It then adds no data, and a refusal would deny its execution."""
-        raft, numbers = self._node.raft.state, (request.client_id, request.sequence_num)
+        raft = self._node.raft.state
+        numbers = (request.client_id, request.sequence_num)
         if not request.client_id:
             return False
         if self._node.sessions.has_outcome(*numbers):
@@ -121,7 +122,8 @@ class Admission:
 
     def release(self) -> None:
         """Pass the undecided writes to the node again."""
-        writes, self.undecided = self.undecided, []
+        writes = self.undecided
+        self.undecided = []
         with self._node.pace.suspended():
             for request, on_answer in writes:
                 self._node.request(request, on_answer)

@@ -70,7 +70,9 @@ class CallBatch:
     """The `calls` of one request."""
 
     def __init__(self, calls: list[list[bytes]], methods: MethodRunner, rules: BatchRules) -> None:
-        self._calls, self._methods, self._rules = calls, methods, rules
+        self._calls = calls
+        self._methods = methods
+        self._rules = rules
         self.command = codec.encode([b"TF.EVAL", b"0"])
         """The command for the draft, and afterwards for the log. It stays if the session does not execute it."""
         self.is_spoiled = False
@@ -89,8 +91,11 @@ class CallBatch:
                 self._run_some(database)
         except Exception as error:  # A write to the draft has failed, as for lack of memory.
             self._replies = [report_stop(self._methods, error, self._rules.warn)] * len(self._calls)
-            self._effects, self.is_spoiled = {}, True
-        reply, name, nothing = codec.encode(self._replies), self._methods.sha, ScriptEffects()
+            self._effects = {}
+            self.is_spoiled = True
+        reply = codec.encode(self._replies)
+        name = self._methods.sha
+        nothing = ScriptEffects()
         if list(self._effects) == [last := len(self._replies) - 1]:
             self.command = codec.encode(self._effects[last].as_command(name, reply))
         else:
@@ -100,8 +105,11 @@ class CallBatch:
 
     def _run_some(self, database: Database) -> None:
         """Run the next calls, as long as they can share their writes, and execute these."""
-        pending, states, rules = PendingWrites(database), dict[bytes, ObjectState](), self._rules
-        left_bytes, replies = TOGETHER_BYTES, self._replies
+        pending = PendingWrites(database)
+        states = dict[bytes, ObjectState]()
+        rules = self._rules
+        left_bytes = TOGETHER_BYTES
+        replies = self._replies
         for args in self._calls[len(replies) :]:
             if rules.may_cut and rules.shared.is_slice_over:
                 replies += replies_after_cut(len(self._calls) - len(replies), session.MAX_STORED_BYTES)

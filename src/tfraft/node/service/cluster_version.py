@@ -133,7 +133,9 @@ class ClusterVersion:
         logged = max(self._sessions.version, int(log.entry(index).data) if index else 0)
         is_newest = self._sessions.version >= self.own.newest
         if (logged, is_newest) != (self.logged, self.is_newest):
-            self.logged, self.is_newest, self.members = logged, is_newest, {}
+            self.logged = logged
+            self.is_newest = is_newest
+            self.members = {}
             for observer in self.observers:
                 observer()
 

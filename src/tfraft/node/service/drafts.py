@@ -81,7 +81,8 @@ class Draft:
     def rewind(self) -> None:
         """Undo all that was executed after the last entry."""
         self.store.drop_draft()
-        self._time_ms, self._executed = self._first_ms, 0
+        self._time_ms = self._first_ms
+        self._executed = 0
         self._build()
         self.catch_up()
 
@@ -102,7 +103,8 @@ class Draft:
 
     def take_response(self) -> bytes:
         """The response to the entry that was executed last."""
-        outcome, self._outcome = self._outcome, None
+        outcome = self._outcome
+        self._outcome = None
         return b"" if outcome is None else outcome.response
 
 

@@ -24,7 +24,8 @@ class LazyFreeing:
 
     def _continue(self, steps: Iterator[None]) -> None:
         if not self._advance(steps):
-            self.pending, self.done = self.pending - 1, self.done + 1
+            self.pending = self.pending - 1
+            self.done = self.done + 1
 
     def _advance(self, steps: Iterator[None]) -> bool:
         """Run one step. Returns whether there may be more."""

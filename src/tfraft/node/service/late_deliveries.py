@@ -58,7 +58,8 @@ class LateDeliveries:
             self.request(ClientRequest(codec.encode([ABANDON, *late])), self._on_answer)
 
     def _is_abandoned(self, ticket: bytes, age_s: float) -> bool:
-        raft, server = self._raft, ticket.partition(b"@")[2].decode(errors="replace")
+        raft = self._raft
+        server = ticket.partition(b"@")[2].decode(errors="replace")
         if server == raft.server_id:
             return age_s >= UNKNOWN_S and not self._store.wait_listener.is_open(ticket)
         if raft.role is not Role.LEADER or age_s < LATE_S:

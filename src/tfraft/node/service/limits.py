@@ -172,7 +172,8 @@ class Limits:
         self._unchecked_bytes = 0
         if self.gauge is None:
             return
-        raft, before = self._raft, self.shortage
+        raft = self._raft
+        before = self.shortage
         memory_bytes = self.gauge.spare_memory_bytes(self.max_memory_bytes)
         self._room = Room(memory_bytes, self._disk_room(self.gauge), raft.last_applied)
         if self._taker is not None:
@@ -202,7 +203,9 @@ class Limits:
         return min(self._room.memory_bytes, self._room.disk_bytes // 2)
 
     def _disk_room(self, gauge: Gauge) -> int:
-        spare_bytes, taker, latest = gauge.spare_disk_bytes(), self._taker, self._raft.snapshot
+        spare_bytes = gauge.spare_disk_bytes()
+        taker = self._taker
+        latest = self._raft.snapshot
         if taker is None or spare_bytes == UNLIMITED:
             return spare_bytes
         data_bytes = taker.unsaved_bytes + (latest.size_bytes if latest else 0)
@@ -268,7 +271,8 @@ class Limits:
         is_retry = taker.failure is not None and now >= self._retry_at and self._has_spare_disk
         is_due = now >= self._snapshot_at or (is_retry and taker.did_not_fit)  # All writes are refused until it fits.
         if is_due and (is_retry or self._may_help(taker, changes)) and taker.take_early():
-            self._changes, self._retry_at = changes, now + RETRY_S
+            self._changes = changes
+            self._retry_at = now + RETRY_S
             self._snapshot_at = now if self.shortage is None else now + SHORT_PAUSE_S
 
     @property
@@ -277,7 +281,8 @@ class Limits:
 
     def _may_help(self, taker: SnapshotTaker, changes: int) -> bool:
         """Whether a snapshot may end a shortage, or prevent one."""
-        raft, log = self._raft, self._raft.log
+        raft = self._raft
+        log = self._raft.log
         if taker.failure is not None and not taker.did_not_fit:
             return False
         if self.shortage is None:

@@ -31,7 +31,8 @@ class Interruptible:
     def run(self, call: object, work: Callable[[], Any]) -> Any:
         """The result of `work`, which `call` identifies. Overdue is raised only inside this function."""
         try:
-            self._thread_id, self.current = threading.get_ident(), call
+            self._thread_id = threading.get_ident()
+            self.current = call
             return work()
         finally:
             self.current = None
@@ -52,14 +53,16 @@ class MethodTimer:
 
     def __init__(self, limit_s: float, busy: BusyWatch, clock: WorkClock) -> None:
         self._limit_s = limit_s
-        self._busy, self._clock = busy, clock
+        self._busy = busy
+        self._clock = clock
         self._work = Interruptible()
         self._overdue: object = None
         threading.Thread(target=self._watch, name="method timer", daemon=True).start()
 
     def run(self, work: Callable[[], Any]) -> Any:
         """The result of `work`. Raises ScriptStopped if it takes too long, whatever it does with the interruption."""
-        call, began = object(), monotonic()
+        call = object()
+        began = monotonic()
         try:
             result = self._work.run(call, work)
         except BaseException:
@@ -78,14 +81,18 @@ class MethodTimer:
         self._clock.waited_s = self._busy.waited_s = self._busy.waited_s + seconds
 
     def _watch(self) -> None:
-        seen, seen_at, running_s = None, monotonic(), 0.0
+        seen = None
+        seen_at = monotonic()
+        running_s = 0.0
         while not self._busy.is_stopped:
             sleep(TICK_S)
-            tick_s, seen_at = min(monotonic() - seen_at, 4 * TICK_S), monotonic()
+            tick_s = min(monotonic() - seen_at, 4 * TICK_S)
+            seen_at = monotonic()
             with self._work.lock:
                 call = self._work.current
                 if call is None or call is not seen:
-                    seen, running_s = call, 0.0
+                    seen = call
+                    running_s = 0.0
                     continue
                 running_s += tick_s
                 self._count(tick_s)

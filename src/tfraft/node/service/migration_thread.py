@@ -39,7 +39,8 @@ def _watch(migration: Migration, limit_s: float, busy: BusyWatch) -> None:
     """A long tick counts only in part, so that a pause of the whole process stops no migration."""
     work = Interruptible()
     worker = threading.Thread(target=_run, args=(work, migration), name="migration", daemon=True)
-    began, running_s = monotonic(), 0.0
+    began = monotonic()
+    running_s = 0.0
     logger.info("%s begins", migration.title)
     with _short_pauses():
         worker.start()
@@ -73,7 +74,8 @@ def _short_pauses() -> Iterator[None]:
     if not is_own_process() or not _adjustment.acquire(blocking=False):
         yield
         return
-    interval_s, thresholds = sys.getswitchinterval(), gc.get_threshold()
+    interval_s = sys.getswitchinterval()
+    thresholds = gc.get_threshold()
     sys.setswitchinterval(min(interval_s, SWITCH_INTERVAL_S))
     gc.set_threshold(*thresholds[:2], NO_FULL_COLLECTIONS)
     try:

@@ -139,7 +139,8 @@ class ServedObjects:
             return known.search, known.declined
         finding = _Finding(raft.current_term, Search.PENDING)
         if known is not None and need.is_optional:
-            finding.search, finding.declined = known.search, known.declined
+            finding.search = known.search
+            finding.declined = known.declined
         if len(self.searches) < MAX_SEARCHES:
             if len(self._findings) >= MAX_FINDINGS:
                 self._findings.clear()
@@ -148,7 +149,8 @@ class ServedObjects:
         return finding.search, finding.declined
 
     async def _search(self, need: Need, others: list[ServerId], finding: _Finding) -> None:
-        raft, answers = self._node.raft.state, await self._ask(need.probe, others)
+        raft = self._node.raft.state
+        answers = await self._ask(need.probe, others)
         found = [server for server, answer in zip(others, answers, strict=True) if answer.response == replies.OK]
         if found:
             finding.search = Search.PENDING
@@ -164,7 +166,8 @@ class ServedObjects:
         finding.is_fresh = False
 
     async def _ask(self, probe: bytes, servers: list[ServerId]) -> list[Answer]:
-        question, connection_to = ClientQuery(probe, Consistency.STALE, 1e9), self._node.peers.connection_to
+        question = ClientQuery(probe, Consistency.STALE, 1e9)
+        connection_to = self._node.peers.connection_to
         return await asyncio.gather(*(connection_to(one).request(question, ANSWER_TIMEOUT_S) for one in servers))
 
     def _run(self, search: Coroutine[Any, Any, None]) -> None:

@@ -156,7 +156,9 @@ class Scripts:
     def _answer(self, store: Store, query: bytes, now_ms: int) -> bytes | None:
         """The reply to a query with scripts, which run at log time. None if that must advance to `now_ms` first, as it
         would for one of their commands alone."""
-        request, draft, is_early = _Request(query, self, bytes, is_query=True), store.draft(0), False
+        request = _Request(query, self, bytes, is_query=True)
+        draft = store.draft(0)
+        is_early = False
 
         def on_read(database: Database, words: list[bytes]) -> None:
             nonlocal is_early
@@ -203,7 +205,9 @@ class _Request:
         self._expansions = expansions
         self._runner = runner = node.runner
         self._methods = node.methods
-        self._warn, self._shortage, self._is_query = node.server.warn, shortage, is_query
+        self._warn = node.server.warn
+        self._shortage = shortage
+        self._is_query = is_query
         self.scripts: dict[bytes, list[bytes]] = {}
         self._effects: dict[bytes, list[bytes]] = {}
         """The TF.EFFECTS of the scripts that have run, by number."""
@@ -288,7 +292,8 @@ class _Request:
             shared.finished_s += self._runner.clock() - now
             return reply
         shared.stopped_s += self._runner.clock() - now
-        self.has_stopped_script, self.is_spoiled = True, not self._is_query
+        self.has_stopped_script = True
+        self.is_spoiled = not self._is_query
         self._effects[number] = ScriptEffects().as_command(runner.sha, reply)
         return reply
 
@@ -301,7 +306,8 @@ class _Request:
             return None
         reply = self._expansions.run(database, number)
         if reply is None:
-            self.command, self.is_spoiled = self._expansions.without_refused(self.command), True
+            self.command = self._expansions.without_refused(self.command)
+            self.is_spoiled = True
         return reply
 
     def _record(self, number: bytes, result: ScriptResult) -> bytes:

@@ -98,7 +98,8 @@ class Watches(HeldQueries[_Poll]):
 
     def __init__(self, node: NodeParts, store: Store, version: ClusterVersion, cluster_id: str) -> None:
         super().__init__(node, store, version)
-        raft, database = node.raft, store.first_database
+        raft = node.raft
+        database = store.first_database
         self.cluster_id = cluster_id.encode()
         self.resets = 0
         self._waiting = _WaitingPolls()
@@ -142,7 +143,8 @@ class Watches(HeldQueries[_Poll]):
             self._answer_or_wait(poll)
 
     def _answer_or_wait(self, poll: _Poll) -> None:
-        database, position = self._store.first_database, poll.position
+        database = self._store.first_database
+        position = poll.position
         found = self._search(poll) if poll.cluster_id in (b"", self.cluster_id) else None
         groups, revision = (None, database.revision) if found is None else found
         if groups is not None and revision == database.revision:
@@ -194,7 +196,8 @@ class Watches(HeldQueries[_Poll]):
 
     def _answer_woken(self) -> None:
         """Answer for some milliseconds, and continue after other work: one change may wake thousands of polls."""
-        work, revision = 0, self._store.first_database.revision
+        work = 0
+        revision = self._store.first_database.revision
         while self._woken and work < _WORK_AT_ONCE:
             poll = self._woken.popleft()
             work += _WORK_PER_ANSWER + min(revision - poll.revision, SEARCHED_AT_ONCE)

@@ -89,7 +89,9 @@ class Migration:
 
     def __init__(self, code: UserCode, database: Keyspace, effect_bytes: int | None) -> None:
         self.declared: ObjectType = code.declared
-        self._code, self._copies, self._effect_bytes = code, _Copies(database), effect_bytes
+        self._code = code
+        self._copies = _Copies(database)
+        self._effect_bytes = effect_bytes
         self.title = f"{self.declared.name}.migrate() to schema {self.declared.schema}"
         self.writes: Writes = []
         """Those that convert the data; none until it has succeeded."""
@@ -149,7 +151,8 @@ class Migration:
             f"{self.title} has failed. The data are unchanged, and servers with the old class can use them. "
             f"To try again, {remedy}, and restart this server"
         )
-        text, args = str(error)[:1000], error.args
+        text = str(error)[:1000]
+        args = error.args
         error.args = (f"{text}: {advice}",)
         if advice not in str(error):
             error.args = args

@@ -82,7 +82,8 @@ class Needs:
     def __init__(
         self, types: Mapping[bytes, ObjectType], migrations: Mapping[bytes, Migration], started_s: float
     ) -> None:
-        self._types, self._migrations = types, migrations
+        self._types = types
+        self._migrations = migrations
         self.find: Find = lambda need: (Search.NOT_FOUND, b"")
         self._started_s = started_s
         self.found_for = b""
@@ -92,7 +93,8 @@ class Needs:
 
     def method_for(self, args: list[bytes], database: Keyspace, schema_of_data: int) -> MethodSignature:
         """The method that is called."""
-        declared, name = self._types.get(args[1]), args[2].decode(errors="replace")
+        declared = self._types.get(args[1])
+        name = args[2].decode(errors="replace")
         schema = max(schema_of(args), schema_of_data)
         if declared is None:
             missing = f"the class {args[1].decode(errors='replace'):.100}: load it with --objects, or objects="
@@ -174,8 +176,10 @@ class Needs:
 
     def answer(self, args: list[bytes], database: Keyspace, schema_of_data: int) -> bytes:
         """The reply to a probe, which names no method if it is about the data. Raises CommandFailed or TypeMismatch."""
-        declared, name = self._types.get(args[1]), args[2].decode(errors="replace")
-        terms, schema = _TERMS.decode(args[3].removeprefix(PROBE) or b"{}"), max(schema_of(args), schema_of_data)
+        declared = self._types.get(args[1])
+        name = args[2].decode(errors="replace")
+        terms = _TERMS.decode(args[3].removeprefix(PROBE) or b"{}")
+        schema = max(schema_of(args), schema_of_data)
         method = None if declared is None else declared.methods.get(name)
         if declared is None or declared.schema < schema or (name and method is None):
             raise CommandFailed(b"NOMETHOD the server does not have the class, the method or the schema")

@@ -59,7 +59,9 @@ class FieldEntries:
     """The entries in the hash `data`, with the changes of a method."""
 
     def __init__(self, data: ChangedHash, notes: ChangedHash, sharing: Sharing) -> None:
-        self.data, self.notes, self._sharing = data, notes, sharing
+        self.data = data
+        self.notes = notes
+        self._sharing = sharing
         self.held: dict[bytes, Held] = {}
         self.held_keys: dict[bytes, Held] = {}
         """The keys that the method has, if they can be changed in place."""
@@ -77,7 +79,10 @@ class FieldEntries:
         if not self.has_only_atoms:
             self._sharing.originals.clear()
             self.completed = []
-        self.held, self.held_keys, self.version, self.has_only_atoms = {}, {}, 0, True
+        self.held = {}
+        self.held_keys = {}
+        self.version = 0
+        self.has_only_atoms = True
         if self.data.is_changed:
             self.data.reopen(database)
         if self.notes.is_changed:
@@ -109,7 +114,8 @@ class FieldEntries:
         """Decode the value of an entry, or its default, which is stored only if the method changes it."""
         value = codec.decode(data, form)
         if type(value) not in ATOMS and has_parts(value):
-            self.held[name], self.has_only_atoms = Held(value, codec, data, form), False
+            self.held[name] = Held(value, codec, data, form)
+            self.has_only_atoms = False
             self.release(name)
             if codec.has_hooks:
                 self._sharing.originals.add(partial(codec.decode, data, form))
@@ -159,7 +165,8 @@ class FieldEntries:
             self.has_only_atoms = False
             self._sharing.originals.add(lambda: codec.decode(*codec.encode(key)))
         if has_parts(key) and mutables_in(key):
-            self.held_keys[name], self.has_only_atoms = Held(key, codec, *codec.encode(key)), False
+            self.held_keys[name] = Held(key, codec, *codec.encode(key))
+            self.has_only_atoms = False
             self._release_key(name)
             self._sharing.watch(paths_in(key), self.note_of(name).key_groups, codec.name)
 
@@ -207,7 +214,8 @@ class FieldEntries:
                 if (data != held.data or form != held.form) and _has_changed(held, data, form):
                     if needs_judging:
                         held.codec.judge(data, form, self._sharing.originals)
-                    held.data, held.form = data, form
+                    held.data = data
+                    held.form = form
                     self._write(name, held)
 
     def annotate(self, shared: dict[int, str]) -> None:

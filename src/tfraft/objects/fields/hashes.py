@@ -40,7 +40,9 @@ class ChangedHash(Overlay):
         self._start_from(self.stored)
 
     def _start_from(self, original: HashValue) -> None:
-        self._original, self._removed, self._changed = original, set(), {}
+        self._original = original
+        self._removed = set()
+        self._changed = {}
         self._added = OrderedDict()  # A dict would take longer and longer to find its first key.
         self._ends: dict[bool, Iterator[bytes]] = {}
 
@@ -107,7 +109,8 @@ class ChangedHash(Overlay):
 
     def added_bytes(self) -> int:
         """How much larger the hash is after `writes`; negative if it is smaller."""
-        (removed, written), stored = self.changes(), self.stored
+        removed, written = self.changes()
+        stored = self.stored
         replaced = {*removed, *filter(stored.__contains__, written)} if self._original is stored else stored
         before = sum(len(name) + len(stored[name]) for name in replaced)
         return sum(len(name) + len(data) for name, data in written.items()) - before

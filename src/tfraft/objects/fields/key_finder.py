@@ -49,7 +49,10 @@ class KeyFinder:
     """Finds the entries of one field among its `entries`. `open_index` returns the index of that field."""
 
     def __init__(self, codec: KeyCodec, entries: FieldEntries, open_index: Callable[[], ChangedHash]) -> None:
-        self._codec, self._entries, self._names, self._open_index = codec, entries, entries.data, open_index
+        self._codec = codec
+        self._entries = entries
+        self._names = entries.data
+        self._open_index = open_index
         self._is_checked = not codec.has_records
         if codec.is_plain or codec.is_text:
             self.find = codec.name_of  # type: ignore[method-assign]  # Such keys have only one name.
@@ -98,7 +101,8 @@ class KeyFinder:
 
     def _check_first(self) -> None:
         """If a record in the keys has changed its attributes, stored keys would seem to be missing."""
-        first, is_found = next(iter(self._names), b""), True
+        first = next(iter(self._names), b"")
+        is_found = True
         with suppress(TypeMismatch):  # There may be none, and during a migration, the old entries may have any type.
             key = self._codec.key_of(first)
             is_found = self._lookup(key, self._codec.name_of(key) + mark_in(first)) is not None

@@ -39,7 +39,8 @@ class PendingWrites:
     def add(self, writes: Writes) -> None:
         """Add the writes of a call: HSET, HDEL and DEL for hashes, and SET for other keys."""
         for words in writes:
-            name, key = words[0], words[1]
+            name = words[0]
+            key = words[1]
             if name == b"SET":
                 self._strings[key] = words
                 continue

@@ -48,7 +48,9 @@ class ObjectState:
     _taken: Taken | None = None
 
     def __init__(self, database: Keyspace, declared: ObjectType, *, is_query: bool = False) -> None:
-        self._database, self._declared, self._is_query = database, declared, is_query
+        self._database = database
+        self._declared = declared
+        self._is_query = is_query
         self._key = PREFIX + declared.name.encode()
         self._hashes: dict[bytes, ChangedHash] = {}
         """Those that are only for this code: layouts, indexes and groups."""
@@ -133,7 +135,8 @@ class ObjectState:
         for name in vars(self.instance):
             if name != "_backing" and not is_cached(self._declared.cls, name):
                 raise self._declared.cls._no_field(name)
-        used, needs_notes = [self._values], False
+        used = [self._values]
+        needs_notes = False
         for field, collection in self._collections.items():
             if collection.value is not collection.view:
                 self._replace(field, collection)
@@ -210,7 +213,8 @@ class ObjectState:
         return self._collections[field]
 
     def _open(self, field: DeclaredField, entries: FieldEntries, *, is_checked: bool) -> _Collection:
-        layouts, name = self._hashes.get(b"", self._values.data.stored), field.layout_name
+        layouts = self._hashes.get(b"", self._values.data.stored)
+        name = field.layout_name
         layout = decode_layout(layouts[name]) if name in layouts else None
         has_entries = bool(entries.data)
         if is_checked and has_entries and not fits(field, entries.data, layout):
@@ -305,7 +309,8 @@ class ObjectState:
     def _take_assigned(self, field: DeclaredField, used: _Collection) -> Any:
         if used.view:
             raise CommandError(f"{field.title} was assigned while it still has its old data: take these first")
-        value, used.value = used.value, used.view
+        value = used.value
+        used.value = used.view
         return value
 
     # --- The end of the call ---

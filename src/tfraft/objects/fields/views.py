@@ -101,7 +101,11 @@ class StoredMapping(_View, MutableMapping[Any, Any]):
     def __init__(
         self, entries: FieldEntries, finder: KeyFinder, keys: KeyCodec, values: ValueCodec, empty: Any
     ) -> None:
-        self._entries, self._finder, self._keys, self._values, self._empty = entries, finder, keys, values, empty
+        self._entries = entries
+        self._finder = finder
+        self._keys = keys
+        self._values = values
+        self._empty = empty
 
     def __len__(self) -> int:
         return len(self._entries.data)
@@ -160,11 +164,16 @@ class StoredMapping(_View, MutableMapping[Any, Any]):
             return False
         return self.copy() == (other.copy() if isinstance(other, _View) else other)
 
-    __or__, __ror__ = _with_copy(operator.or_), _reflected("or")
+    __or__ = _with_copy(operator.or_)
+    __ror__ = _reflected("or")
     # These are for a Counter. The copy of any other mapping raises TypeError.
-    __add__, __sub__, __and__ = _with_copy(operator.add), _with_copy(operator.sub), _with_copy(operator.and_)
-    __lt__, __le__ = _with_copy(operator.lt), _with_copy(operator.le)
-    __gt__, __ge__ = _with_copy(operator.gt), _with_copy(operator.ge)
+    __add__ = _with_copy(operator.add)
+    __sub__ = _with_copy(operator.sub)
+    __and__ = _with_copy(operator.and_)
+    __lt__ = _with_copy(operator.lt)
+    __le__ = _with_copy(operator.le)
+    __gt__ = _with_copy(operator.gt)
+    __ge__ = _with_copy(operator.ge)
     __iadd__, __isub__, __iand__ = map(_on_copy, (operator.iadd, operator.isub, operator.iand))
 
     def __pos__(self) -> Any:
@@ -305,15 +314,18 @@ class _Part:
 
 
 class _Keys(_Part, KeysView[Any]):
-    _method, _read = "keys", StoredMapping._key_of
+    _method = "keys"
+    _read = StoredMapping._key_of
 
 
 class _Values(_Part, ValuesView[Any]):
-    _method, _read = "values", StoredMapping._value_of
+    _method = "values"
+    _read = StoredMapping._value_of
 
 
 class _Items(_Part, ItemsView[Any, Any]):
-    _method, _read = "items", StoredMapping._item_of
+    _method = "items"
+    _read = StoredMapping._item_of
 
     def __contains__(self, item: object) -> bool:
         return isinstance(item, tuple) and len(item) == 2 and item[1:] == (self._mapping.get(item[0], MISSING),)
@@ -356,11 +368,17 @@ class StoredSet(_View, MutableSet[Any]):
     def __and__(self, other: Any) -> Any:
         return _common(self, other) & other
 
-    __or__, __sub__, __xor__ = _with_copy(operator.or_), _with_copy(operator.sub), _with_copy(operator.xor)
-    __ror__, __rxor__ = _reflected("or"), _reflected("xor")
-    __rand__, __rsub__ = _reflected("and", _common), _reflected("sub", _common)
-    __ior__, __isub__ = _in_place("update"), _in_place("difference_update")
-    __iand__, __ixor__ = _in_place("intersection_update"), _in_place("symmetric_difference_update")
+    __or__ = _with_copy(operator.or_)
+    __sub__ = _with_copy(operator.sub)
+    __xor__ = _with_copy(operator.xor)
+    __ror__ = _reflected("or")
+    __rxor__ = _reflected("xor")
+    __rand__ = _reflected("and", _common)
+    __rsub__ = _reflected("sub", _common)
+    __ior__ = _in_place("update")
+    __isub__ = _in_place("difference_update")
+    __iand__ = _in_place("intersection_update")
+    __ixor__ = _in_place("symmetric_difference_update")
 
     def __getattr__(self, name: str) -> Any:
         """The remaining methods of a set do not change it."""
@@ -429,7 +447,8 @@ class StoredSequence(_View, MutableSequence[Any]):
     _empty: Any = []  # noqa: RUF012 -- it is never changed
 
     def __init__(self, entries: FieldEntries, values: ValueCodec) -> None:
-        self._entries, self._values = entries, values
+        self._entries = entries
+        self._values = values
         self._start = len(entries.data)
         self._tail: list[Any] = []
 
@@ -468,9 +487,12 @@ class StoredSequence(_View, MutableSequence[Any]):
     def __eq__(self, other: object) -> bool:
         return isinstance(other, list) and len(self) == len(other) and self[:] == other[:]
 
-    __lt__, __le__ = _with_copy(operator.lt), _with_copy(operator.le)
-    __gt__, __ge__ = _with_copy(operator.gt), _with_copy(operator.ge)
-    __add__, __radd__ = _with_copy(operator.add), _reflected("add")
+    __lt__ = _with_copy(operator.lt)
+    __le__ = _with_copy(operator.le)
+    __gt__ = _with_copy(operator.gt)
+    __ge__ = _with_copy(operator.ge)
+    __add__ = _with_copy(operator.add)
+    __radd__ = _reflected("add")
     __mul__ = __rmul__ = _with_copy(operator.mul)
 
     def __imul__(self, times: int) -> Self:  # type: ignore[misc]
@@ -499,7 +521,8 @@ class StoredSequence(_View, MutableSequence[Any]):
 
     def clear(self) -> None:
         self._entries.clear()
-        self._start, self._tail = 0, []
+        self._start = 0
+        self._tail = []
 
     def copy(self) -> list[Any]:
         return [*map(self._item_at, range(len(self)))]

@@ -279,7 +279,8 @@ def restored(read: Any, form: Form | None) -> Any:
         case "zone", datetime() | time():
             return read.replace(tzinfo=ZoneInfo(form.detail[0]), fold=form.detail[1])
         case "offset", datetime() | time():
-            (name, fold), offset = form.detail, read.utcoffset()
+            name, fold = form.detail
+            offset = read.utcoffset()
             return read.replace(tzinfo=None if offset is None else timezone(offset, *filter(None, [name])), fold=fold)
         case "model", _ if (kind := kind_of(read.__class__)) and kind.assigned_names:
             kind.assigned_names(read).intersection_update(map(kind.name_for, form.detail))

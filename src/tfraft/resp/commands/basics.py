@@ -40,7 +40,8 @@ def select(client: ClientState, args: list[bytes]) -> bytes:
         transaction.is_aborted = True
         return TOO_LARGE
     try:
-        transaction.database, reply = _database(client, args[1]), replies.OK
+        transaction.database = _database(client, args[1])
+        reply = replies.OK
     except CommandFailed as failure:  # As in Redis, the error is part of the reply to EXEC.
         reply = failure.reply
     transaction.commands.append(QueuedCommand(answer=lambda: reply))

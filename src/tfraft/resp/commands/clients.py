@@ -75,8 +75,11 @@ def _join_in_steps(
 
 def _line(client: ClientState, args: Sequence[bytes] = ()) -> str:
     """The line for one connection; `args` is the command that it is executing."""
-    now_s, identity, transaction = client.server.loop.time(), client.identity, client.transaction
-    unsent_bytes, queued_bytes = client.replies.unsent_bytes, transaction.size_bytes if transaction else 0
+    now_s = client.server.loop.time()
+    identity = client.identity
+    transaction = client.transaction
+    unsent_bytes = client.replies.unsent_bytes
+    queued_bytes = transaction.size_bytes if transaction else 0
     fields = {
         "id": identity.connection_id,
         "addr": identity.address,

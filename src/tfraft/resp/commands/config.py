@@ -258,7 +258,8 @@ class ConfigChange:
     def keep(self) -> None:
         """Apply the new settings."""
         limits = self._limits
-        self._server.limits, self._server.remembered = limits, self._remembered
+        self._server.limits = limits
+        self._server.remembered = self._remembered
         self._server.gateway.slow_log.configure(limits.slow_command_us, limits.max_slow_commands, limits.spike_ms)
         self._server.tracked.trim(limits.max_tracked_keys)
         if self._max_memory_bytes is not None and self._server.gateway.limit_memory is not None:

@@ -147,7 +147,8 @@ def _entries_of_store(commands: Iterable[Command]) -> list[CommandDocs]:
             entries.append(entry)
     for first, members in families.items():
         summary = f"A container for {members[0].group} commands."
-        flags, categories = (), ("@slow",)
+        flags = ()
+        categories = ("@slow",)
         entries.append(
             CommandDocs(first, -2, flags, (0, 0, 0), categories, summary, members[0].group, first, tuple(members))
         )
@@ -155,7 +156,8 @@ def _entries_of_store(commands: Iterable[Command]) -> list[CommandDocs]:
 
 
 def _entry_of(declared: Command | ConnectionCommand) -> CommandDocs:
-    words, keys = declared.min_args + 1, declared.keys
+    words = declared.min_args + 1
+    keys = declared.keys
     # If the position of the keys depends on the arguments, clients have to use COMMAND GETKEYS.
     positions = (0, 0, 0) if keys is None or keys.are_counted or keys.after else (keys.first, keys.last, keys.step)
     members = declared.subcommands.values() if isinstance(declared, ConnectionCommand) else ()

@@ -37,7 +37,8 @@ def percentile_us(times: Histogram, percent: float) -> int:
 @command("LATENCY HISTOGRAM [command …]", arity=-2, flags="admin noscript loading stale", rank=Rank.READ)
 def histogram(client: ClientState, args: list[bytes]) -> bytes:
     """Return for each command how many calls took up to so many microseconds, estimated from a sample."""
-    statistics, asked = client.server.statistics, {word.decode(errors="replace").lower() for word in args[2:]}
+    statistics = client.server.statistics
+    asked = {word.decode(errors="replace").lower() for word in args[2:]}
     return replies.named(
         {
             shown.encode(): _histogram(statistics.times[name], max(statistics.calls.get(name, 0), 1))

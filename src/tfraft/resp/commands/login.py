@@ -35,7 +35,8 @@ def _login_of_auth(args: list[bytes]) -> Login | None:
 
 def _login_of_hello(args: list[bytes]) -> Login | None:
     """As in Redis, only the last AUTH option counts."""
-    login, at = None, 2
+    login = None
+    at = 2
     while at + 1 < len(args):
         is_auth = args[at].upper() == b"AUTH" and at + 2 < len(args)
         login = _login(args[at + 1], args[at + 2]) if is_auth else login
@@ -90,7 +91,8 @@ def _name_in(words: list[bytes]) -> bytes | None:
     name: bytes | None = None
     at = 0
     while at < len(words):
-        option, left = words[at].upper(), len(words) - at - 1
+        option = words[at].upper()
+        left = len(words) - at - 1
         if option == b"AUTH" and left >= 2:
             at += 3
         elif option == b"SETNAME" and left >= 1:

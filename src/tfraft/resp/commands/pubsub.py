@@ -214,7 +214,8 @@ def _numsub(client: ClientState, args: list[bytes], kind: SubscriptionKind) -> D
 
 def _everywhere(client: ClientState, query: list[bytes], shown: Callable[[list[PeerReply]], bytes]) -> DelayedReply:
     """The reply created from the answers of all servers. In a transaction, it does not wait for the other servers."""
-    server, queue = client.server, client.replies
+    server = client.server
+    queue = client.replies
 
     def send(on_replies: Callable[[list[PeerReply]], None]) -> None:
         def on_arrival(peer_replies: list[PeerReply]) -> None:

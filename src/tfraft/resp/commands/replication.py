@@ -44,7 +44,8 @@ def _wait(
         raise NotAnInteger
     if not _INTEGER.fullmatch(args[2]):
         raise CommandFailed(b"ERR timeout is not an integer or out of range")
-    wanted, timeout_ms = int(args[1]), int(args[2])
+    wanted = int(args[1])
+    timeout_ms = int(args[2])
     if timeout_ms < 0:
         raise CommandFailed(b"ERR timeout is negative")
     if client.replies.has_failed_write:
@@ -68,7 +69,8 @@ def waitaof(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
         raise CommandFailed(b"ERR value is out of range, value must between 0 and 1")
     if args[1] == b"1" and not client.server.durable:
         raise CommandFailed(b"ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.")
-    gateway, index = client.server.gateway, client.server.gateway.answered_index
+    gateway = client.server.gateway
+    index = client.server.gateway.answered_index
 
     def is_saved() -> bool:
         return client.server.durable and not client.replies.has_failed_write and gateway.has_on_disk(index)

@@ -230,7 +230,8 @@ class LeaderWatch:
             before = self._address or self._own_address  # Without the leader's address, this server has named itself.
             words = (self._server.advertised.master, *_host_and_port(before), *_host_and_port(address))
             self._server.subscribers.publish(SubscriptionKind.CHANNEL, SWITCHED, " ".join(words).encode())
-        self._leader, self._address = leader, address
+        self._leader = leader
+        self._address = address
 
 
 def _host_and_port(address: str) -> tuple[str, str]:

@@ -103,7 +103,8 @@ def run(client: ClientState, args: list[bytes]) -> Result:
         return found
     mark = b""
     if client.tracking is not None:
-        tracked, reads = client.server.tracked, client.tracking.wants_reads
+        tracked = client.server.tracked
+        reads = client.tracking.wants_reads
         mark = tracked.mark(client, writes=found.is_write(words), reads=reads and "runs_lua" in found.flags)
         tracked.add(client, keys_read_by(found, words) if reads else ())
     encoded = codec.encode(args_for_store(found, words, client.in_resp2, client.database))

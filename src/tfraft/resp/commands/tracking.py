@@ -85,7 +85,9 @@ def tracking(client: ClientState, args: list[bytes]) -> bytes:
 
 
 def _parse(client: ClientState, words: list[bytes]) -> _Options:
-    redirect, flags, prefixes = 0, set(), []
+    redirect = 0
+    flags = set()
+    prefixes = []
     rest = iter(words)
     for word in rest:
         option = word.upper()
@@ -108,8 +110,10 @@ def _parse(client: ClientState, words: list[bytes]) -> _Options:
 
 
 def _enable(client: ClientState, options: _Options) -> bytes:
-    flags, before = options.flags, client.tracking
-    is_broadcast, choice = b"BCAST" in flags, b"".join(flags & {OPT_IN, OPT_OUT})
+    flags = options.flags
+    before = client.tracking
+    is_broadcast = b"BCAST" in flags
+    choice = b"".join(flags & {OPT_IN, OPT_OUT})
     if options.prefixes and not is_broadcast:
         raise CommandFailed(_PREFIX_WITHOUT_BCAST)
     if before is not None and before.is_broadcast is not is_broadcast:
@@ -144,7 +148,8 @@ def _check_overlap(prefixes: Sequence[bytes], existing: Sequence[bytes]) -> None
 @command("CLIENT TRACKINGINFO", arity=2, flags="noscript loading stale", rank=Rank.READ)
 def trackinginfo(client: ClientState, args: list[bytes]) -> bytes:
     """Return the options of tracking."""
-    options, flags = client.tracking, [b"off"]
+    options = client.tracking
+    flags = [b"off"]
     if options is not None:
         caching = b"caching-yes" if options.choice == OPT_IN else b"caching-no"
         flags = [b"on", b"bcast" * options.is_broadcast, options.choice.lower(), caching * options.is_chosen]

@@ -72,7 +72,8 @@ def exec_(client: ClientState, args: list[bytes]) -> Result:
 
 def execute(client: ClientState, request: ClientRequest) -> Result:
     """Execute the transaction of `client`, in the session of `request` if it has one."""
-    transaction, watch_failed = client.transaction, client.watch_failed
+    transaction = client.transaction
+    watch_failed = client.watch_failed
     watched = [(key, version_in(database, version)) for (database, key), version in client.watched.items()]
     if transaction is None:
         raise CommandFailed(b"ERR EXEC without MULTI")
@@ -82,7 +83,8 @@ def execute(client: ClientState, request: ClientRequest) -> Result:
         raise CommandFailed(_ABORTED)
     mark = b""
     if client.tracking is not None:
-        tracked, reads = client.server.tracked, client.tracking.wants_reads
+        tracked = client.server.tracked
+        reads = client.tracking.wants_reads
         tracked.add(client, transaction.read_keys if reads else ())
         writes = transaction.may_write or not transaction.only_reads
         mark = tracked.mark(client, writes=writes, reads=reads and transaction.has_script)
@@ -133,7 +135,8 @@ def _reply(client: ClientState, transaction: QueuedTransaction, nil: bytes, repl
 
 def _with_lost_replies(reply: bytes) -> bytes:
     """Replace each reply that was too large with an error that says that the transaction was executed."""
-    parts, at = [], reply.index(b"\n") + 1
+    parts = []
+    at = reply.index(b"\n") + 1
     while at < len(reply):
         part = reply[at : (at := end_of_reply(reply, at))]
         parts.append(_LOST if part == replies.TOO_LARGE else part)

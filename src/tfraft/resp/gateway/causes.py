@@ -20,7 +20,8 @@ def cause_at(node: RaftNode, reason: str, *, is_unanswered: bool, lacks_session:
 
     `is_unanswered` says that this request, or one before it, was sent and has got no answer."""
     raft = node.raft.state
-    leader, detail = raft.leader_id, f": {reason}" if reason else ""
+    leader = raft.leader_id
+    detail = f": {reason}" if reason else ""
     if leader is None or node.lag.is_behind:
         return cut_off(raft.server_id, leader)
     if leader_is_busy(raft):

@@ -257,7 +257,8 @@ class NodeGateway:
     @property
     def is_out_of_memory(self) -> bool:
         """See `Gateway`. A learner that is full does not make the leader refuse anything."""
-        shortage, raft = self._service.limits.shortage, self._node.raft.state
+        shortage = self._service.limits.shortage
+        raft = self._node.raft.state
         return shortage is not None and shortage.resource == "memory" and raft.server_id in raft.configuration.ids
 
     def hold_log_time(self, is_held: bool) -> None:

@@ -105,12 +105,14 @@ class ForwardedBatch:
 
     def is_arriving(self) -> bool:
         """Whether a part of a large answer or request has crossed the connection to `peer` since the last call."""
-        before, self.partial_reads = self.partial_reads, partial_reads_of(self.peer)
+        before = self.partial_reads
+        self.partial_reads = partial_reads_of(self.peer)
         return self.partial_reads != before
 
     def take(self) -> list[PendingRequest]:
         """Remove and return the requests, including those that were taken back."""
-        requests, self.requests = self.requests, []
+        requests = self.requests
+        self.requests = []
         return requests
 
 
@@ -201,7 +203,8 @@ class LeaderQueue:
         unanswered = [pending for _, pending in self._waiting]
         unanswered += [pending for pending in self._local if pending.state is RequestState.LOCAL]
         unanswered += [pending for batch in self._in_flight.values() for pending in batch.take()]
-        self._waiting, self._local = [], deque()
+        self._waiting = []
+        self._local = deque()
         for pending in unanswered:
             if pending.state is not RequestState.ANSWERED:
                 pending.fail(shutting_down(self._node.server_id))
@@ -273,7 +276,9 @@ class LeaderQueue:
     def _execute_locally(self, pending: PendingRequest, now: float) -> bool:
         """Execute `pending` on this node. Returns False, without any effect, if it does not lead, or if the request has
         to wait for earlier ones or for the session."""
-        has_local, session, term = self._has_local(), self._session, self._raft.current_term
+        has_local = self._has_local()
+        session = self._session
+        term = self._raft.current_term
         if self._raft.role is not Role.LEADER and not self._local_only:
             return False
         if self._ordered and (self._in_flight or (has_local and self._local_term != term)):
@@ -294,7 +299,8 @@ class LeaderQueue:
         return pending.without_session() if self._session is None else self._session.request_for(pending)
 
     def _schedule_check(self, now: float) -> None:
-        due, self._checked_index = min(self._local[0].ends_at, now + CHECK_INTERVAL_S), self._raft.commit_index
+        due = min(self._local[0].ends_at, now + CHECK_INTERVAL_S)
+        self._checked_index = self._raft.commit_index
         self._timeout_timer = self._loop.call_at(due, self._check_timeouts, due)
 
     def _check_timeouts(self, due: float) -> None:
@@ -341,7 +347,8 @@ class LeaderQueue:
 
     def _may_continue_chain(self, now: float) -> bool:
         """Whether a batch may follow those in flight. If it is only too early, set a timer."""
-        chain, raft = self._chain, self._raft
+        chain = self._chain
+        raft = self._raft
         if chain is None or (chain.leader, chain.term) != (raft.leader_id, raft.current_term):
             return False
         if self._session is None or self._session.must_pause:
@@ -366,7 +373,8 @@ class LeaderQueue:
             self._chain = self._new_chain(leader)
         batch: list[PendingRequest] = []
         requests: list[ClientCall] = []
-        session, size = self._session, 0
+        session = self._session
+        size = 0
         while self._waiting and len(batch) < BATCH_REQUESTS:
             size += size_of(self._waiting[0][1].request)
             is_full = size > BATCH_BYTES or (session is not None and session.must_pause)
@@ -400,7 +408,8 @@ class LeaderQueue:
     async def _forward(self, batch: ForwardedBatch, whole: ClientBatch, address: str) -> None:
         # Over gRPC a single request takes 0.2 ms less than a batch of one.
         alone = len(whole.requests) == 1 and not whole.chain
-        request, sent_at = whole.requests[0] if alone else whole, self._loop.time()
+        request = whole.requests[0] if alone else whole
+        sent_at = self._loop.time()
         answer = self._version.objection(whole.requests)  # A leader of version 1 or 2 would not check them.
         if answer is None:
             batch.peer = peer = self._peers.connection_to(batch.leader, address)
@@ -429,7 +438,9 @@ class LeaderQueue:
     def _check_forwarded(self, due: float) -> None:
         """Give up the batches whose leader was replaced, or has not answered in time."""
         self._forwarded_timer = None
-        now, raft, timeouts = self._loop.time(), self._raft, self._timeouts
+        now = self._loop.time()
+        raft = self._raft
+        timeouts = self._timeouts
         for task, batch in list(self._in_flight.items()):
             is_replaced = raft.leader_id is not None and raft.current_term != batch.term
             if is_replaced and all(pending.may_retry for pending in batch.requests):
@@ -504,7 +515,8 @@ class LeaderQueue:
 
     def _may_retry_in_session(self, pending: PendingRequest, answer: Answer) -> bool:
         """Whether a request may have been refused because of the session of this node, and is to be sent again."""
-        session, request = self._session, pending.in_session
+        session = self._session
+        request = pending.in_session
         if session is None or request is None:
             return False
         if answer.status is AnswerStatus.SESSION_EXPIRED:
@@ -519,7 +531,8 @@ class LeaderQueue:
         pending.reason = answer.reason
         pending.state = RequestState.WAITING
         heappush(self._waiting, (pending.number, pending))
-        self._must_wait, self._chain = True, None
+        self._must_wait = True
+        self._chain = None
         self._schedule_retry()
 
 

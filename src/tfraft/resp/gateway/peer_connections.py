@@ -20,6 +20,7 @@ class PeerConnections:
 
     async def close(self) -> None:
         """Close all connections. The outcome of requests in flight is unknown."""
-        peers, self._peers = list(self._peers.values()), {}
+        peers = list(self._peers.values())
+        self._peers = {}
         for peer in peers:
             await peer.close()

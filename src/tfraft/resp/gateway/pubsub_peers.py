@@ -189,7 +189,8 @@ class PeerQueryQueue:
 
     def _release_callers(self) -> None:
         """Give the waiting callers empty replies now; their queries are still sent."""
-        waiting, self._waiting = self._waiting, [(query, _ignore) for query, _ in self._waiting]
+        waiting = self._waiting
+        self._waiting = [(query, _ignore) for query, _ in self._waiting]
         for _, on_reply in waiting:
             on_reply([])
 
@@ -199,7 +200,8 @@ class PeerQueryQueue:
         while count < len(self._waiting) and (not count or size + len(self._waiting[count][0]) <= BATCH_BYTES):
             size += len(self._waiting[count][0])
             count += 1
-        batch, self._waiting = self._waiting[:count], self._waiting[count:]
+        batch = self._waiting[:count]
+        self._waiting = self._waiting[count:]
         self._waiting_bytes -= size
         return batch
 

@@ -40,7 +40,8 @@ class ReadBatcher:
 
     def read(self, query: bytes, on_answer: OnAnswer) -> None:
         """Answer `query`. See `Gateway`."""
-        raft, batches = self._raft, self._batches
+        raft = self._raft
+        batches = self._batches
         if self._is_gathering or (raft.reads_waiting and batches and raft.reads_waiting[-1] is batches[-1]):
             reads = batches[-1].reads
             self._were_several = True
@@ -55,7 +56,8 @@ class ReadBatcher:
             batch.reads.append((query, on_answer))
             batches.append(batch)
             if self._were_several:
-                self._were_several, self._is_gathering = False, True
+                self._were_several = False
+                self._is_gathering = True
                 self._loop.call_soon(self._send_when_complete, batch, 0, self._loop.time() + GATHER_S)
             else:
                 self._node.read(batch)

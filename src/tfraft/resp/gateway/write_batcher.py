@@ -232,7 +232,8 @@ def _ignore(answer: Answer) -> None:
 
 def _blank(commands: list[bytes], requests: list[BatchedRequest], is_withdrawn: Callable[[OnAnswer], bool]) -> bool:
     """Replace the commands of the requests that are withdrawn. Returns whether there are any."""
-    at, has_changed = 0, False
+    at = 0
+    has_changed = False
     for count, on_answer, _, _ in requests:
         if is_withdrawn(on_answer):
             commands[at : at + count] = [_NO_EFFECT] * count

@@ -227,7 +227,8 @@ class WriteSession:
     def request_for(self, pending: PendingRequest) -> ClientCall:
         """The request to send for `pending`. A write that does not come from a session gets a number in this one, and
         keeps it when it is sent again."""
-        request, sent = pending.request, pending.in_session
+        request = pending.request
+        sent = pending.in_session
         if type(request) is not ClientRequest or request.client_id:
             return request
         if sent is not None and sent.client_id == self._client_id:
@@ -279,7 +280,8 @@ class WriteSession:
     def abandon(self) -> None:
         """Let the next write open another session, unless this one has unanswered requests."""
         if not self._unanswered:
-            self._client_id, self.must_pause = 0, True
+            self._client_id = 0
+            self.must_pause = True
 
     def _open(self) -> None:
         if not self._is_opening:

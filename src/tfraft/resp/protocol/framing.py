@@ -205,7 +205,8 @@ def _word_at(line: bytes, at: int) -> tuple[bytes, int] | None:
     it."""
     word = b""
     if plain := _PLAIN.match(line, at):
-        word, at = plain[0], plain.end()
+        word = plain[0]
+        at = plain.end()
     if at == len(line) or line[at] in _SPACE:
         return word, at
     is_double = line[at] == ord('"')

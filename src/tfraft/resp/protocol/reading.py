@@ -78,7 +78,8 @@ class RequestReader:
                 case [b"*2", b"$3", b"GET", key_length, key, b""] if key_length == _LENGTH_OF[len(key)]:
                     return [[b"GET", key]]
             words = lines[2::2]
-            count, lengths = len(words), list(map(_LENGTH_OF.__getitem__, map(len, words)))
+            count = len(words)
+            lengths = list(map(_LENGTH_OF.__getitem__, map(len, words)))
             is_whole = len(lines) == 2 * count + 2 and not lines[-1]
             if is_whole and count and lines[0] == _HEADER_OF[count] and lines[1:-1:2] == lengths:
                 return [words]
@@ -91,7 +92,8 @@ class RequestReader:
 
     def _alike_requests_in(self, data: bytes) -> list[list[bytes]]:
         """The requests, if `data` is exactly several with the same few, short arguments. Otherwise, an empty list."""
-        count, lines = _COUNT_IN.get(data[:_FIRST_WORD_AT], 0), data.split(b"\r\n")
+        count = _COUNT_IN.get(data[:_FIRST_WORD_AT], 0)
+        lines = data.split(b"\r\n")
         step = 2 * count + 1
         if count and not lines.pop() and lines[::step].count(lines[0]) * step == len(lines) > step:
             del lines[::step]
@@ -103,7 +105,8 @@ class RequestReader:
 
     def _only_request_in(self, data: bytes) -> list[bytes]:
         """The request, if `data` is exactly one with few arguments. Otherwise, an empty list."""
-        words, at = [], _FIRST_WORD_AT
+        words = []
+        at = _FIRST_WORD_AT
         for _ in range(_COUNT_IN.get(data[:at], 0)):
             if (header := _BULK_HEADER(data, at)) is None:
                 return []

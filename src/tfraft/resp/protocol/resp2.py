@@ -68,7 +68,8 @@ def _part_at(reply: bytes, at: int) -> tuple[bytes, int]:
     """The RESP2 form of the value or aggregate header at `at`, and the position of its end."""
     line_end = reply.index(b"\r\n", at)
     end = line_end + 2
-    kind, text = reply[at], reply[at + 1 : line_end]
+    kind = reply[at]
+    text = reply[at + 1 : line_end]
     match chr(kind):
         case "$":
             end += int(text) + 2
@@ -86,7 +87,8 @@ def _part_at(reply: bytes, at: int) -> tuple[bytes, int]:
         case "," | "(":
             return _bulk(text), end
         case "=":
-            start, end = end + _FORMAT_BYTES, end + int(text) + 2
+            start = end + _FORMAT_BYTES
+            end = end + int(text) + 2
             return _bulk(reply[start : end - 2]), end
         case _:
             return reply[at:end], end

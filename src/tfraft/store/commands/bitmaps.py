@@ -51,7 +51,8 @@ def setbit(database: Database, args: list[bytes]) -> bytes:
     if args[3] not in (b"0", b"1"):
         raise CommandFailed(b"ERR bit is not an integer or out of range")
     value = string_at(database, args[1]) or b""
-    place, mask = offset // 8, 0x80 >> offset % 8
+    place = offset // 8
+    mask = 0x80 >> offset % 8
     changed = bytearray(value.ljust(place + 1, b"\0"))
     before = bool(changed[place] & mask)
     changed[place] = changed[place] | mask if args[3] == b"1" else changed[place] & ~mask
@@ -137,7 +138,8 @@ def _bounds(value: bytes, start: int, last: int, unit: int) -> tuple[int, int]:
 def _part(value: bytes, start: int, last: int) -> tuple[int, int]:
     """The bits of a range as an integer, and their number."""
     width = max(last + 1 - start, 0)
-    first_byte, end_byte = start // 8, last // 8 + 1
+    first_byte = start // 8
+    end_byte = last // 8 + 1
     bits = int.from_bytes(value[first_byte:end_byte], "big") >> (8 * end_byte - 1 - last)
     return bits & ((1 << width) - 1), width
 
@@ -154,7 +156,9 @@ def _part(value: bytes, start: int, last: int) -> tuple[int, int]:
 )
 def bitop(database: Database, args: list[bytes]) -> bytes:
     """Store the result of a bitwise operation on strings. Returns its length."""
-    operation, destination, sources = args[1].upper(), args[2], args[3:]
+    operation = args[1].upper()
+    destination = args[2]
+    sources = args[3:]
     if operation not in _OPERATIONS and operation not in _NEW_OPERATIONS and operation != b"NOT":
         raise BadSyntax
     if operation in (b"DIFF", b"DIFF1", b"ANDOR") and len(sources) < 2:
@@ -168,7 +172,8 @@ def bitop(database: Database, args: list[bytes]) -> bytes:
         return replies.integer(0)
     # Beyond three times, only the parity of a repetition matters. Short values come first, which is cheapest.
     counts = Counter(values[1:])
-    first, numbers = int.from_bytes(values[0], "little"), {value: int.from_bytes(value, "little") for value in counts}
+    first = int.from_bytes(values[0], "little")
+    numbers = {value: int.from_bytes(value, "little") for value in counts}
     others = [
         numbers[value] for value in sorted(counts, key=len) for _ in range(min(counts[value], 2 + counts[value] % 2))
     ]
@@ -300,7 +305,8 @@ def bitfield_ro(database: Database, args: list[bytes]) -> bytes:
 
 def _execute(operation: _Operation, data: bytearray) -> int | None:
     """Execute an operation and return its result; None if the number did not fit, and nothing was written."""
-    field, number = operation.field, operation.number
+    field = operation.field
+    number = operation.number
     before = field.read(data)
     if operation.name == b"GET":
         return before

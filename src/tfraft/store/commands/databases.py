@@ -44,7 +44,8 @@ def _flush(databases: Iterable[Database], args: list[bytes]) -> bytes:
 @command("MOVE key database", since=2, arity=3, flags="write fast", access="RW access update", example="greeting 1")
 def move(database: Database, args: list[bytes]) -> bytes:
     """Move a key to another database. Returns 1 if it was moved, 0 if it does not exist or exists there."""
-    key, target = args[1], database.shared.database(parse_database(args[2]))
+    key = args[1]
+    target = database.shared.database(parse_database(args[2]))
     if target is database:
         raise CommandFailed(SAME_OBJECT)
     if database.get(key) is None or target.get(key) is not None:
@@ -69,7 +70,8 @@ def swapdb(database: Database, args: list[bytes]) -> bytes:
         number = parse_integer(text)
         if number is None or not -(1 << 31) <= number < 1 << 31:
             raise CommandFailed(b"ERR invalid %b DB index" % which)
-    one, other = parse_database(args[1]), parse_database(args[2])
+    one = parse_database(args[1])
+    other = parse_database(args[2])
     if one != other:
         database.shared.swap(one, other)
     return replies.OK

@@ -48,6 +48,7 @@ def tf_read(database: Database, args: list[bytes]) -> bytes:
 def tf_config(database: Database, args: list[bytes]) -> bytes:
     """Store settings for all servers, such as notify-keyspace-events."""
     shared = database.shared
-    shared.settings, shared.is_extended = shared.settings | dict(zip(args[1::2], args[2::2], strict=True)), True
+    shared.settings = shared.settings | dict(zip(args[1::2], args[2::2], strict=True))
+    shared.is_extended = True
     shared.feed.on_configured()
     return replies.OK

@@ -75,7 +75,8 @@ def function_load(database: Database, args: list[bytes]) -> bytes:
 )
 def function_list(database: Database, args: list[bytes]) -> bytes:
     """Return the libraries and their functions."""
-    pattern, with_code = None, False
+    pattern = None
+    with_code = False
     words = iter(args[2:])
     for word in words:
         if word.upper() == b"WITHCODE" and not with_code:
@@ -84,7 +85,8 @@ def function_list(database: Database, args: list[bytes]) -> bytes:
             raise CommandFailed(b"ERR Unknown argument " + word)
         elif (pattern := next(words, None)) is None:
             raise CommandFailed(b"ERR library name argument was not given")
-    glob, libraries = compile_glob(b"*" if pattern is None else pattern.lower()), database.shared.libraries.by_name
+    glob = compile_glob(b"*" if pattern is None else pattern.lower())
+    libraries = database.shared.libraries.by_name
     return replies.array([_library(one, with_code) for name, one in libraries.items() if glob.matches(name.lower())])
 
 
@@ -175,5 +177,6 @@ def tf_libraries(database: Database, args: list[bytes]) -> bytes:
     shared = database.shared
     libraries = Libraries() if args[1] == FLUSH else shared.libraries
     libraries.add(added, may_replace=args[1] == REPLACE)
-    shared.libraries, shared.is_extended = libraries, True
+    shared.libraries = libraries
+    shared.is_extended = True
     return replies.OK

@@ -36,7 +36,8 @@ _STORING: Final = frozenset((b"STORE", b"STOREDIST"))
 
 
 def _parse_position(longitude_text: bytes, latitude_text: bytes) -> Position:
-    longitude, latitude = to_double(longitude_text), to_double(latitude_text)
+    longitude = to_double(longitude_text)
+    latitude = to_double(latitude_text)
     if abs(longitude) > MAX_LONGITUDE or abs(latitude) > MAX_LATITUDE:
         raise CommandFailed(b"ERR invalid longitude,latitude pair %f,%f" % (longitude, latitude))
     return longitude, latitude
@@ -293,7 +294,8 @@ class _Search:
                     raise CommandFailed(b"ERR COUNT must be > 0")
                 return 1
             case b"STORE" | b"STOREDIST" if values and option in self.accepts and not self.accepts & _FROM_AND_BY:
-                self.destination, self.stores_distances = values[0], option == b"STOREDIST"
+                self.destination = values[0]
+                self.stores_distances = option == b"STOREDIST"
                 return 1
             case b"STOREDIST" if option in self.accepts and self.accepts & _FROM_AND_BY:
                 self.stores_distances = True

@@ -331,7 +331,8 @@ def hsetex(database: Database, args: list[bytes]) -> bytes:
     """Set fields of a hash with a time to live. Returns 0 if a condition is not met, else 1."""
     request = _parse(args, _OF_HSETEX, words_per_field=2)
     deadline_ms = _deadline_in(request, database, args)
-    names, values = request.words[::2], request.words[1::2]
+    names = request.words[::2]
+    values = request.words[1::2]
     fields = hash_for_change(database, args[1], names)
     exist = [name in fields for name in names]
     if (b"FNX" in request.options and any(exist)) or (b"FXX" in request.options and not all(exist)):

@@ -259,7 +259,8 @@ def hrandfield(database: Database, args: list[bytes]) -> bytes:
 )
 def hscan(database: Database, args: list[bytes]) -> bytes:
     """Iterate over the fields of a hash. Start with cursor 0, and continue until it is 0 again."""
-    cursor, fields = parse_cursor(database, args[2]), hash_at(database, args[1])
+    cursor = parse_cursor(database, args[2])
+    fields = hash_at(database, args[1])
     return scan_members(database, args, cursor, fields, partial(_with_values, fields), takes_novalues=True)
 
 

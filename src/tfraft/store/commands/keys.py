@@ -129,7 +129,9 @@ def move_key(database: Database, old: bytes, target: Database, new: bytes) -> No
 def copy(database: Database, args: list[bytes]) -> bytes:
     """Copy a value to another key. Returns 0 if that key exists and REPLACE is not given, else 1."""
     _, source, destination, *options = args
-    replaces, target, words = False, database, iter(options)
+    replaces = False
+    target = database
+    words = iter(options)
     for word in words:
         if word.upper() == b"REPLACE":
             replaces = True

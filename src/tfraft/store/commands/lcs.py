@@ -110,7 +110,9 @@ def _range(start: int, length: int) -> bytes:
 def common_runs(a: bytes, b: bytes) -> Iterator[CommonRun]:
     """The runs of the same longest common subsequence as in Redis, starting with the last one."""
     stops = _stops(a, b)
-    end_a, end_b, length = len(a), len(b), 0
+    end_a = len(a)
+    end_b = len(b)
+    length = 0
     while end_a and (stop := (stops[end_a - 1] & ((1 << end_b) - 1)).bit_length()):
         if length and stop < end_b:
             yield CommonRun(start_a=end_a, start_b=end_b, length=length)

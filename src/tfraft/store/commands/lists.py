@@ -101,7 +101,8 @@ def rpushx(database: Database, args: list[bytes]) -> bytes:
 
 def _push(database: Database, key: bytes, items: list[bytes], at_left: bool) -> int:
     """Add items one after another at one end of a list, which is created if necessary. Returns the new length."""
-    value, event = database.for_change(key), b"lpush" if at_left else b"rpush"
+    value = database.for_change(key)
+    event = b"lpush" if at_left else b"rpush"
     if value is None:
         database.create(key, ListValue(items[::-1] if at_left else items), event)
         return len(items)
@@ -289,7 +290,8 @@ def _index(value: ListValue, word: bytes) -> int | None:
 @command("LRANGE list start stop", since=2, arity=4, flags="readonly", example="tasks 0 -1")
 def lrange(database: Database, args: list[bytes]) -> bytes:
     """Return the items of a list from one index to another. Negative indexes count from the end."""
-    start, stop = to_integer(args[2]), to_integer(args[3])
+    start = to_integer(args[2])
+    stop = to_integer(args[3])
     value = _list_at(database, args[1])
     start, end = _limits(start, stop, len(value))
     return replies.bulks(list(islice(value.items.items_from(start), end - start)))
@@ -298,7 +300,8 @@ def lrange(database: Database, args: list[bytes]) -> bytes:
 @command("LTRIM list start stop", since=2, arity=4, flags="write", access="RW delete", example="tasks 0 99")
 def ltrim(database: Database, args: list[bytes]) -> bytes:
     """Remove all items of a list but those from one index to another."""
-    start, stop = to_integer(args[2]), to_integer(args[3])
+    start = to_integer(args[2])
+    stop = to_integer(args[3])
     key = args[1]
     present = _list_at(database, key)
     _trim_unconfirmed(database, key, start, stop, len(present))
@@ -315,7 +318,8 @@ def ltrim(database: Database, args: list[bytes]) -> bytes:
 
 def _trim_unconfirmed(database: Database, key: bytes, start: int, stop: int, length: int) -> None:
     """Forget the unconfirmed items that LTRIM would remove if they were still in the list (see `deliveries`)."""
-    deliveries, place = database.shared.deliveries, (database.number, key)
+    deliveries = database.shared.deliveries
+    place = (database.number, key)
     if place in deliveries.holders:
         taken = [items for _, items in deliveries.items_at(place)]
         left, right = (
@@ -373,7 +377,8 @@ def lrem(database: Database, args: list[bytes]) -> bytes:
     it is 0. Returns their number."""
     _, key, number, item = args
     count = _to_count_from_either_end(database, number)
-    value, most = _list_for_change(database, key), abs(count) or MAX_INTEGER
+    value = _list_for_change(database, key)
+    most = abs(count) or MAX_INTEGER
     removed = value.items.remove(item, most, count < 0)
     if removed:
         _put_back(database, key, value, b"lrem")
@@ -521,7 +526,8 @@ def _pop_any(database: Database, args: list[bytes], at_left: bool) -> bytes:
 )
 def blmove(database: Database, args: list[bytes]) -> bytes:
     """The same as LMOVE, but waits for an item, as in BLPOP."""
-    from_left, to_left = _is_left(args[3]), _is_left(args[4])
+    from_left = _is_left(args[3])
+    to_left = _is_left(args[4])
     check_timeout(database, args[5])
     return _move(database, args[1], args[2], from_left, to_left)
 

@@ -91,7 +91,8 @@ def tf_block(database: Database, args: list[bytes]) -> bytes:
 @command("TF.UNBLOCK ticket", since=SERVED_WAITERS_SINCE, arity=2, flags="write", keys=None)
 def tf_unblock(database: Database, args: list[bytes]) -> bytes:
     """End a wait. Returns the reply if the ticket was served, and otherwise nil."""
-    shared, ticket = database.shared, args[1]
+    shared = database.shared
+    ticket = args[1]
     shared.waiters.remove(ticket)
     return _hand_out(shared, ticket) if ticket in shared.deliveries.by_ticket else replies.NIL
 
@@ -140,7 +141,8 @@ def serve(shared: Shared) -> None:
 
 def _serve_queue(shared: Shared, place: Place, awaited: bytes, known_replies: dict[int, bytes]) -> Iterable[bytes]:
     """`known_replies` has an earlier reply of each length. The readers of a stream share one: they may be many."""
-    database, key = shared.database(place[0]), place[1]
+    database = shared.database(place[0])
+    key = place[1]
     is_of_group = awaited.startswith(awaited_in(b""))  # The readers of a group get an error if it is gone.
     for ticket in shared.waiters.tickets_at(place, awaited):
         value = database.get(key)

@@ -193,9 +193,11 @@ def _number(weight: bytes | None) -> float:
 
 
 def _store(database: Database, key: bytes, items: list[bytes]) -> bytes:
-    has_replaced, feed = database.remove(key, b"" if items else b"del"), database.shared.feed
+    has_replaced = database.remove(key, b"" if items else b"del")
+    feed = database.shared.feed
     if items:
-        notes_new_keys, feed.notes_new_keys = feed.notes_new_keys, feed.notes_new_keys and not has_replaced
+        notes_new_keys = feed.notes_new_keys
+        feed.notes_new_keys = feed.notes_new_keys and not has_replaced
         database.create(key, ListValue(items), b"sortstore")
         feed.notes_new_keys = notes_new_keys
     return replies.integer(len(items))

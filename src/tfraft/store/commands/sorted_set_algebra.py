@@ -232,7 +232,8 @@ def _parse(database: Database, args: list[bytes], start: int, *allowed: bytes) -
 
 def _parse_options(words: list[bytes], sets: list[tuple[Scores, float]], allowed: tuple[bytes, ...]) -> Operands:
     aggregate: Aggregate = _sum
-    with_scores, limit = False, 0
+    with_scores = False
+    limit = 0
     place = 0
     while place < len(words):
         option = words[place].upper()

@@ -175,7 +175,8 @@ def _remove(database: Database, key: bytes, ranks_in: Ranks, event: bytes) -> by
 
 def _remove_unconfirmed(database: Database, key: bytes, value: SortedSetValue, ranks_in: Ranks) -> None:
     """Forget the unconfirmed members that would be in the range if they were still in the set (see `deliveries`)."""
-    deliveries, place = database.shared.deliveries, (database.number, key)
+    deliveries = database.shared.deliveries
+    place = (database.number, key)
     if place in deliveries.holders:
         taken = [items for _, items in deliveries.items_at(place)]
         places = [(items.scores[member], member) for items in taken if items.scores for member in items.members]
@@ -223,14 +224,17 @@ def _parse_options(
 
     If `is_fixed`, the name of the command determines the kind of range and its direction. If `stores`, there is no
     WITHSCORES."""
-    with_scores, offset, count = False, 0, -1
+    with_scores = False
+    offset = 0
+    count = -1
     place = 0
     while place < len(words):
         match words[place].upper():
             case b"WITHSCORES" if not stores:
                 with_scores = True
             case b"LIMIT" if place + 2 < len(words):
-                offset, count = to_integer(words[place + 1]), to_integer(words[place + 2])
+                offset = to_integer(words[place + 1])
+                count = to_integer(words[place + 2])
                 place += 2
             case b"REV" if not is_fixed and not is_reversed:
                 is_reversed = True
@@ -266,22 +270,26 @@ def _find(database: Database, key: bytes, first: bytes, last: bytes, options: _O
 
 def _by_rank(first: bytes, last: bytes) -> Ranks:
     """From rank `first` to `last`, inclusive. Negative ranks count from the end."""
-    start, end = to_integer(first), to_integer(last)
+    start = to_integer(first)
+    end = to_integer(last)
     return lambda value: range(len(value))[start : end + 1 or None]
 
 
 def _by_reversed_rank(first: bytes, last: bytes) -> Ranks:
     """Like `_by_rank`, with the highest score first."""
-    start, end = to_integer(first), to_integer(last)
+    start = to_integer(first)
+    end = to_integer(last)
     return lambda value: range(len(value))[::-1][start : end + 1 or None]
 
 
 def _by_score(low: bytes, high: bytes) -> Ranks:
     """Scores from `low` to `high`, both inclusive unless they start with a parenthesis."""
-    minimum, maximum = parse_limit(low.removeprefix(b"(")), parse_limit(high.removeprefix(b"("))
+    minimum = parse_limit(low.removeprefix(b"("))
+    maximum = parse_limit(high.removeprefix(b"("))
     if minimum is None or maximum is None:
         raise CommandFailed(b"ERR min or max is not a float")
-    leaves_out_minimum, leaves_out_maximum = low.startswith(b"("), high.startswith(b"(")
+    leaves_out_minimum = low.startswith(b"(")
+    leaves_out_maximum = high.startswith(b"(")
     return lambda value: range(
         _count_below(value, minimum, leaves_out_minimum), _count_below(value, maximum, not leaves_out_maximum)
     )
@@ -292,7 +300,8 @@ def _by_member(low: bytes, high: bytes) -> Ranks:
 
     Both limits start with a bracket if they are inclusive, and with a parenthesis if not. `-` is before and `+` after
     all members. As in Redis, the result is only meaningful if all scores are equal."""
-    start, end = _parse_member(low, is_start=True), _parse_member(high, is_start=False)
+    start = _parse_member(low, is_start=True)
+    end = _parse_member(high, is_start=False)
     return lambda value: range(start(value), end(value))
 
 

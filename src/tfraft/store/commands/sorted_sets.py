@@ -147,7 +147,8 @@ def _add(database: Database, args: list[bytes], options: set[bytes]) -> bytes:
         options.add(word)
         start += 1
     _check_options(options, len(args) - start)
-    scores, members = [*map(to_double, args[start::2])], args[start + 1 :: 2]
+    scores = [*map(to_double, args[start::2])]
+    members = args[start + 1 :: 2]
     value = sorted_set_for_change(database, args[1])
     if b"XX" not in options:
         _forget_unconfirmed(database, args[1], members)
@@ -316,7 +317,8 @@ def _several_of(database: Database, value: SortedSetValue, count: int) -> list[P
 )
 def zscan(database: Database, args: list[bytes]) -> bytes:
     """Iterate over the members and scores of a sorted set. Start with cursor 0, and continue until it is 0 again."""
-    cursor, value = parse_cursor(database, args[2]), sorted_set_at(database, args[1])
+    cursor = parse_cursor(database, args[2])
+    value = sorted_set_at(database, args[1])
     is_listed = value.encoding() == b"listpack"
     as_text = redis70.double_format(database) if is_listed else b"%.17g".__mod__
 

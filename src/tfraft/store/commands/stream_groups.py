@@ -91,7 +91,8 @@ def xgroup_create(database: Database, args: list[bytes]) -> bytes:
 
 def _parse_options(args: list[bytes], may_create: bool) -> tuple[bool, int]:
     """Whether there is MKSTREAM, and the number after ENTRIESREAD."""
-    creates, entries_read = False, UNKNOWN
+    creates = False
+    entries_read = UNKNOWN
     place = 5
     while place < len(args):
         name = args[place].upper()
@@ -259,12 +260,16 @@ def xpending(database: Database, args: list[bytes]) -> bytes:
         return _summary(group_at(database, args[1], args[2]), in_resp2=is_twin(args))
     if not 6 <= len(args) <= 9:
         raise BadSyntax
-    min_idle_ms, rest = 0, args[3:]
+    min_idle_ms = 0
+    rest = args[3:]
     if rest[0].upper() == b"IDLE":
-        min_idle_ms, rest = to_integer(rest[1]), rest[2:]
+        min_idle_ms = to_integer(rest[1])
+        rest = rest[2:]
         if len(rest) < 3:
             raise BadSyntax
-    count, start, end = to_integer(rest[2]), parse_start(rest[0]), parse_end(rest[1])
+    count = to_integer(rest[2])
+    start = parse_start(rest[0])
+    end = parse_end(rest[1])
     group = group_at(database, args[1], args[2])
     delivered = group.pending_between(start, end) if len(rest) < 4 else group.all_pending_of(rest[3], start, end)
     if min_idle_ms:
@@ -347,11 +352,14 @@ def xclaim(database: Database, args: list[bytes]) -> bytes:
 
 
 def _parse_claim(consumer: bytes, min_idle_ms: int, options: list[bytes], now_ms: int) -> _Claim:
-    delivered_ms, deliveries, last_id = now_ms, -1, 0
+    delivered_ms = now_ms
+    deliveries = -1
+    last_id = 0
     is_forced = only_ids = False
     place = 0
     while place < len(options):
-        name, words = options[place].upper(), options[place + 1 : place + 2]
+        name = options[place].upper()
+        words = options[place + 1 : place + 2]
         if name == b"FORCE":
             is_forced = True
         elif name == b"JUSTID":
@@ -413,7 +421,8 @@ def xautoclaim(database: Database, args: list[bytes]) -> bytes:
 
 def _parse_count(options: list[bytes]) -> tuple[int, bool]:
     """The maximum number of entries, and whether there is JUSTID."""
-    count, only_ids = _USUAL_COUNT, False
+    count = _USUAL_COUNT
+    only_ids = False
     place = 0
     while place < len(options):
         name = options[place].upper()

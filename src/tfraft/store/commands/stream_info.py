@@ -32,7 +32,8 @@ def xinfo_stream(database: Database, args: list[bytes]) -> bytes:
     value = existing_stream(database, args[2])
     options = args[3:]
     if not options:
-        first, last = value.entries_between(0, MAX_ID, 1), value.entries_backwards(0, MAX_ID, 1)
+        first = value.entries_between(0, MAX_ID, 1)
+        last = value.entries_backwards(0, MAX_ID, 1)
         return replies.named(
             {
                 **_about(value),

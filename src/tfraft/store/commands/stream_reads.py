@@ -54,7 +54,8 @@ class StreamRead:
 
 def _parse_read(args: list[bytes], is_in_group: bool, as_redis70: bool = False) -> StreamRead:
     count = timeout_ms = group = None
-    consumer, needs_acknowledgement = b"", True
+    consumer = b""
+    needs_acknowledgement = True
     words = iter(args[1:])
     for word in words:
         match word.upper(), length_hint(words):
@@ -75,7 +76,8 @@ def _parse_read(args: list[bytes], is_in_group: bool, as_redis70: bool = False) 
                         b"ERR The %b option is only supported by XREADGROUP. You called XREAD instead." % name
                     )
                 if name == b"GROUP":
-                    group, consumer = next(words), next(words)
+                    group = next(words)
+                    consumer = next(words)
                 else:
                     needs_acknowledgement = False
             case _:
@@ -160,7 +162,8 @@ def xreadgroup(database: Database, args: list[bytes]) -> bytes:
 
 def _read(database: Database, args: list[bytes], is_in_group: bool) -> bytes:
     """The entries after the given IDs, or nil if there are none."""
-    wanted, in_resp2 = _parse_read(args, is_in_group, redis70.applies(database)), is_twin(args)
+    wanted = _parse_read(args, is_in_group, redis70.applies(database))
+    in_resp2 = is_twin(args)
     check_end(database, wanted.timeout_ms or 0)
     starts = [_start(database, key, word, wanted.group) for key, word in zip(wanted.keys, wanted.ids, strict=True)]
     found: list[tuple[bytes, bytes]] = []

@@ -106,7 +106,8 @@ class _TrimmingOptions:
 
     def read(self, args: Sequence[bytes], place: int) -> int:
         """Read the option at `place`. Returns the place after it, or the same place if it is another option."""
-        name, left = args[place].upper(), len(args) - place - 1
+        name = args[place].upper()
+        left = len(args) - place - 1
         if left and name in (b"MAXLEN", b"MINID"):
             return self._read_strategy(args, name, place + 1)
         if not left or name != b"LIMIT":
@@ -135,7 +136,8 @@ class _TrimmingOptions:
 
     def result(self, *, is_required: bool) -> _Trimming | None:
         """What the options say; None if there were none."""
-        trimming, limit = self._trimming, self._limit
+        trimming = self._trimming
+        limit = self._limit
         if trimming is None and limit:
             raise CommandFailed(b"ERR syntax error, LIMIT cannot be used without specifying a trimming strategy")
         if trimming is None and is_required:
@@ -255,7 +257,8 @@ def _parse_addition(args: Sequence[bytes]) -> _Addition:
             may_create = False
             end += 1
         place = end
-    entry_id, has_sequence = None, True
+    entry_id = None
+    has_sequence = True
     if place < len(args) and args[place] != b"*":
         time, _, sequence = args[place].partition(b"-")
         has_sequence = sequence != b"*"
@@ -404,7 +407,8 @@ def xsetid(database: Database, args: list[bytes]) -> bytes:
     present = existing_stream(database, args[1])
     if last_id < present.max_deleted_id and not redis70.applies(database):
         raise CommandFailed(b"ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
-    entries, length = present.entries, len(present.entries)
+    entries = present.entries
+    length = len(present.entries)
     if length and last_id < entries[length - 1][0]:
         raise CommandFailed(b"ERR The ID specified in XSETID is smaller than the target stream top item")
     if added is not None and added < length:

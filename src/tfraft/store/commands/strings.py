@@ -380,8 +380,10 @@ def _add_within_bounds(before: bytes, options: Options) -> tuple[bytes | None, b
     is_float = b"BYFLOAT" in options
     parse: Callable[[bytes], int] = to_long_double if is_float else to_integer
     lowest, highest = (b"-inf", b"inf") if is_float else (b"%d" % MIN_INTEGER, b"%d" % MAX_INTEGER)
-    number, increment = parse(before), parse(options.get(b"BYFLOAT", options.get(b"BYINT", b"1")))
-    lower, upper = parse(options.get(b"LBOUND", lowest)), parse(options.get(b"UBOUND", highest))
+    number = parse(before)
+    increment = parse(options.get(b"BYFLOAT", options.get(b"BYINT", b"1")))
+    lower = parse(options.get(b"LBOUND", lowest))
+    upper = parse(options.get(b"UBOUND", highest))
     if lower > upper:
         raise CommandFailed(b"ERR LBOUND is greater than UBOUND")
     total = float_sum(LongDouble(number), LongDouble(increment)) if is_float else number + increment
@@ -430,7 +432,8 @@ def setrange(database: Database, args: list[bytes]) -> bytes:
     """Overwrite a part of a string. Returns its length.
 
     A gap before the part is filled with zero bytes."""
-    offset, part = to_integer(args[2]), args[3]
+    offset = to_integer(args[2])
+    part = args[3]
     if offset < 0:
         raise CommandFailed(b"ERR offset is out of range")
     value = string_at(database, args[1]) or b""
@@ -449,7 +452,8 @@ def _check_length(length: int) -> None:
 @command("GETRANGE key start end", since=1, arity=4, flags="readonly", example="greeting 0 4")
 def getrange(database: Database, args: list[bytes]) -> bytes:
     """Return a part of a string. Negative offsets count from the end."""
-    start, last = to_integer(args[2]), to_integer(args[3])
+    start = to_integer(args[2])
+    last = to_integer(args[3])
     value = string_at(database, args[1]) or b""
     if last < start < 0:
         return replies.bulk(b"")  # Both would be moved to the first byte, and include it.

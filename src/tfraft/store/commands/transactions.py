@@ -113,7 +113,9 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
 
     Nearly all writes of a busy cluster pass through here, on every server. Common commands avoid all other calls."""
     answers = []
-    left, version, ready = MAX_EACH_BYTES, database.shared.version, database.shared.waiters.ready
+    left = MAX_EACH_BYTES
+    version = database.shared.version
+    ready = database.shared.waiters.ready
     find, feed = COMMANDS.get, database.shared.feed  # Saves 2 % of a pipelined write.
     database.executed += len(args) - 2  # The TF.EACH itself was counted as one.
     commands = _decode_each(args[1:])

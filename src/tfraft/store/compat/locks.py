@@ -28,10 +28,12 @@ Operation = Callable[[Database, Sequence[bytes], bytes, int], int]
 @command("TF.LOCK operation numkeys key [key …] token [milliseconds]", since=1, arity=-5, flags="write", keys=None)
 def tf_lock(database: Database, args: list[bytes]) -> bytes:
     """Release, extend or reacquire a lock, as the scripts of client libraries do."""
-    name, count = args[1], parse_integer(args[2])
+    name = args[1]
+    count = parse_integer(args[2])
     if name not in _OPERATIONS or count is None or not 0 < count < len(args) - 3:
         raise CommandFailed(b"ERR TF.LOCK takes what to do, how many keys, the keys, a token and a time")
-    keys, (token, *times) = args[3 : 3 + count], args[3 + count :]
+    keys = args[3 : 3 + count]
+    token, *times = args[3 + count :]
     duration_ms = to_integer(times[0]) if times else 0
     if any(not isinstance(database.get(key) or b"", bytes) for key in keys):
         raise WrongType

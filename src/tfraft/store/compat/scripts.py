@@ -156,7 +156,8 @@ class Interpreter:
     def compile(self, name: bytes, text: bytes) -> CompiledScript:
         """Compile the script whose SHA-1 is `name`. Raises CommandFailed if it is not valid."""
         flags, code = parse_shebang(text, may_be_empty=False)
-        runtime, may_unpack = self._kept_runtime(), _MAY_UNPACK_RANGE.search(code) is not None
+        runtime = self._kept_runtime()
+        may_unpack = _MAY_UNPACK_RANGE.search(code) is not None
         try:
             try:
                 self.scripts[name] = script = CompiledScript(name, text, flags, runtime.compile(code), may_unpack)
@@ -183,7 +184,8 @@ class Interpreter:
     def _run(
         self, script: CompiledScript, key_count: int, arguments: list[bytes], database: Database, may_write: bool
     ) -> bytes:
-        calls, runtime = self._calls, self._runtime or self._kept_runtime()
+        calls = self._calls
+        runtime = self._runtime or self._kept_runtime()
         calls.begin(database, may_write)
         try:
             if script.function is None:
@@ -197,7 +199,8 @@ class Interpreter:
             self._forget_all()
             result = None if calls.failure else self._run_again(script, key_count, arguments)
         if calls.failure is not None:
-            failure, calls.failure = calls.failure, None
+            failure = calls.failure
+            calls.failure = None
             raise failure
         return reply_of(script.name, result)
 

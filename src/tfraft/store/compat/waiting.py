@@ -29,7 +29,8 @@ CONFIRMED_WITHIN_MS: Final = 10_000
 )
 def tf_wait(database: Database, args: list[bytes]) -> bytes:
     """Execute a command, and queue a ticket if the client has to wait."""
-    words, ticket = args[1:-1], args[-1]
+    words = args[1:-1]
+    ticket = args[-1]
     inner = registry.resolve(words, database.shared.version)
     if isinstance(inner, bytes):
         return inner

@@ -103,7 +103,8 @@ class PayloadReader:
                 return b"%d" % self.number(1 << self.byte() - 0xC0, is_signed=True)
             case b"\xc3":
                 self.byte()
-                compressed_bytes, expanded_bytes = self.length(), self.length()
+                compressed_bytes = self.length()
+                expanded_bytes = self.length()
                 self.expand_by(expanded_bytes)
                 if expanded_bytes > MAX_VALUE_BYTES:
                     raise BadFormat("too large")
@@ -113,8 +114,11 @@ class PayloadReader:
 
     def strings(self, per_item: int = 1) -> list[bytes]:
         """Strings after the number of items."""
-        count, texts = self.length() * per_item, []
-        data, place, end = self._data, self._place, len(self._data)
+        count = self.length() * per_item
+        texts = []
+        data = self._data
+        place = self._place
+        end = len(self._data)
         for _ in range(count):
             if place < end and (size := data[place]) < _SHORT:  # Without calls, this is four times faster.
                 texts.append(data[place + 1 : (place := place + 1 + size)])
@@ -128,7 +132,9 @@ class PayloadReader:
 
 def _expanded(data: bytes, size: int) -> bytes:
     """Data in the format of LZF: literal bytes, and references to what came before."""
-    text, place, end = bytearray(), 0, len(data)
+    text = bytearray()
+    place = 0
+    end = len(data)
     while place < end and len(text) <= size:
         code = data[place]
         if code < 32:

@@ -18,7 +18,10 @@ _PADDED_SIZES: Final = {(1 << 7 * count) - 1: b"\0" + b"\xff" * count for count 
 
 def read_listpack(reader: PayloadReader) -> list[bytes]:
     """The items of the next string, a listpack: size · number of items · items, each followed by its size · end."""
-    data, is_strict, items, place = reader.string(), reader.is_strict, [], _LISTPACK_HEADER_BYTES
+    data = reader.string()
+    is_strict = reader.is_strict
+    items = []
+    place = _LISTPACK_HEADER_BYTES
     try:
         while (code := data[place]) != _END:
             if 0x80 <= code < 0xC0:  # A short string, which is the most common item.
@@ -88,7 +91,8 @@ def _as_listpack_item(item: bytes | int) -> bytes:
 def read_ziplist(reader: PayloadReader) -> list[bytes]:
     """The items of the next string, a ziplist: the predecessor of listpacks, until Redis 6."""
     data = reader.string()
-    block, items = PayloadReader(data), []
+    block = PayloadReader(data)
+    items = []
     size_bytes, _, count = unpack("<IIH", block.take(10))
     while (before := block.byte()) != _END:
         if before == 0xFE:

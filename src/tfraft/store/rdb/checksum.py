@@ -23,7 +23,8 @@ def checksum(data: bytes) -> int:
     for block_bytes in _BLOCK_BYTES:
         if len(data) > 2 * _DEGREE * block_bytes:
             data = _remainder(data, block_bytes)
-    table, number = _table(), 0
+    table = _table()
+    number = 0
     for byte in data:
         number = table[(number ^ byte) & 255] ^ number >> 8
     return number
@@ -34,7 +35,8 @@ def _remainder(data: bytes, block_bytes: int) -> bytes:
     first = len(data) % block_bytes - block_bytes  # Zeros at the beginning do not change the checksum.
     starts = range(first, len(data), block_bytes)
     earlier = itemgetter(*(-distance for distance in _DISTANCES))
-    quotient, remainder = [0] * _DEGREE, []
+    quotient = [0] * _DEGREE
+    remainder = []
     for place, start in enumerate(starts):
         digit = reduce(xor, earlier(quotient), int.from_bytes(data[max(start, 0) : start + block_bytes]))
         if place >= len(starts) - _DEGREE:

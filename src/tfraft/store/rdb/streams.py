@@ -35,7 +35,8 @@ def stream(value: StreamValue) -> bytes:
     """The type and the content of a stream, in the oldest format that holds all of it."""
     groups = value.groups.values()
     has_active_times = any(group.active_ms(name) != ms for group in groups for name, ms in group.consumers.items())
-    nodes, start = [], 0
+    nodes = []
+    start = 0
     while entries := value.entries_between(start, MAX_ID, _NODE_ENTRIES):
         nodes.append(string(entries[0][0].to_bytes(_ID_BYTES)) + listpack(_node(entries)))
         start = entries[-1][0] + 1
@@ -58,7 +59,8 @@ def _signed(number: int) -> int:
 
 def _node(entries: list[Entry]) -> list[bytes | int]:
     fields = [cast(list[bytes], replies.parse(encoded)) for _, encoded in entries]
-    node_id, names = entries[0][0], fields[0][::2]
+    node_id = entries[0][0]
+    names = fields[0][::2]
     items: list[bytes | int] = [len(entries), 0, len(names), *names, 0]
     for (entry_id, _), words in zip(entries, fields, strict=True):
         difference = _signed(time_of(entry_id) - time_of(node_id)), _signed(entry_id - node_id)
@@ -87,14 +89,16 @@ def read_stream(kind: int, reader: PayloadReader) -> StreamValue:
         for entry_id, words in _read_node(reader):
             reader.check(entry_id > value.last_id, "entries in the wrong order")
             value.append(entry_id, replies.bulks(words))
-    count, last_id = reader.length(), _read_id(reader)
+    count = reader.length()
+    last_id = _read_id(reader)
     reader.check(count == len(value.entries) and last_id >= value.last_id, "the wrong length or last ID")
     value.last_id = last_id
     if kind >= WITH_COUNTERS:
         _, value.max_deleted_id, value.entries_added = _read_id(reader), _read_id(reader), reader.length()
         reader.check(count <= value.entries_added <= MAX_INTEGER, "the wrong number of added entries")
     for _ in range(reader.length()):
-        name, last_id = reader.string(), _read_id(reader)
+        name = reader.string()
+        last_id = _read_id(reader)
         entries_read = _signed(reader.length()) if kind >= WITH_COUNTERS else value.entries_read_up_to(last_id)
         reader.check(name not in value.groups and entries_read >= UNKNOWN, "an invalid group")
         value.add_group(name, ConsumerGroup(last_id, entries_read))
@@ -111,14 +115,16 @@ def _read_id(reader: PayloadReader) -> int:
 
 def _read_node(reader: PayloadReader) -> Iterator[tuple[int, list[bytes]]]:
     """The IDs and the fields of the entries that are not deleted."""
-    packed_id, items = reader.string(), iter(read_listpack(reader))
+    packed_id = reader.string()
+    items = iter(read_listpack(reader))
 
     def take(count: int) -> list[bytes]:
         if len(taken := list(islice(items, min(count, MAX_INTEGER)))) != count:
             raise BadFormat("an incomplete node")
         return taken
 
-    node_id, (left, deleted, name_count) = int.from_bytes(packed_id), map(int, take(3))
+    node_id = int.from_bytes(packed_id)
+    left, deleted, name_count = map(int, take(3))
     names = take(name_count)
     reader.check(len(packed_id) == _ID_BYTES and take(1) == [b"0"], "an invalid node")
     for _ in range(left + deleted):
@@ -142,7 +148,8 @@ def _read_consumers(kind: int, reader: PayloadReader, group: ConsumerGroup) -> N
     deliveries = [(reader.take(_ID_BYTES), reader.time(), reader.length()) for _ in range(reader.length())]
     owners: list[tuple[bytes, bytes]] = []
     for _ in range(reader.length()):
-        name, seen_ms = reader.string(), reader.time()
+        name = reader.string()
+        seen_ms = reader.time()
         reader.check(name not in group.consumers, "a consumer twice")
         group.consumers[name] = seen_ms
         if kind >= WITH_ACTIVE_TIMES and (active_ms := reader.time()) != seen_ms:

@@ -103,7 +103,9 @@ def in_outermost_function(instructions: Sequence[int], is_outermost: bool) -> It
     with_globals: set[int] = set()  # The registers that have a global variable, or a field of one.
     is_operand = False  # If the operand C of SETLIST is 0, the next word is a number, and not an instruction.
     for word in instructions:
-        opcode, target, source = word & _OPCODES, word >> 6 & 0xFF, word >> 23
+        opcode = word & _OPCODES
+        target = word >> 6 & 0xFF
+        source = word >> 23
         yield _without_tail_call(word) if (is_outermost or target in with_globals) and not is_operand else word
         if opcode == _GET_GLOBAL:
             with_globals.add(target)

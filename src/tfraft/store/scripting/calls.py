@@ -95,7 +95,8 @@ class ScriptCalls:
         Otherwise, it is None. Lua then gets the reply from the function `reply`, or False if there is no memory left
         for it."""
         if self._arguments:
-            arguments, self._arguments = self._arguments + arguments, ()
+            arguments = self._arguments + arguments
+            self._arguments = ()
         try:
             reply = self._execute([*arguments])
             if len(reply) > _SHORT_BYTES:

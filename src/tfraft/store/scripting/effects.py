@@ -55,7 +55,8 @@ class ScriptEffects:
         self.size_bytes += len(command)
         # Its random choices must not depend on the script's other ones, which only the leader makes.
         first = database.shared.first
-        draws, first.draws = first.draws, 0
+        draws = first.draws
+        first.draws = 0
         try:
             reply = run(database, words)
         except CommandFailed as failure:
@@ -107,7 +108,9 @@ def apply_effects(database: Database, args: list[bytes]) -> bytes:
     if writes is None:
         raise CommandFailed(b"ERR the effects of a script must be commands")
     first = database.shared.first
-    checksum, draws, version = 0, first.draws, first.shared.version
+    checksum = 0
+    draws = first.draws
+    version = first.shared.version
     for words in writes:
         first.draws = 0
         try:

@@ -36,7 +36,8 @@ class Interrupts:
         """Use the interpreter `lua` of the extension module at `path`, unless that hides the functions of Lua.
 
         Its hook must be set, to run every `interval` instructions."""
-        self._api, self._interval = ctypes.PyDLL(path), interval
+        self._api = ctypes.PyDLL(path)
+        self._interval = interval
         if hasattr(self._api, "lua_sethook"):
             self._api.lua_gethook.restype = _ADDRESS
             self._main = [(self._find_main_thread(lua), lua)]

@@ -83,9 +83,11 @@ class ScriptRunner(ScriptCalls):
         `shortage` is the error for commands that add data, if there is no room for them."""
         self.sha = self.text = b""
         self._database, self._effects, self._shortage, self._added_bytes = database, ScriptEffects(), shortage, 0
-        self._deadline, self._timeout = self.clock() + self.limits.time_s, ""
+        self._deadline = self.clock() + self.limits.time_s
+        self._timeout = ""
         draws = database.shared.first.draws
-        self._is_running, self._has_written = True, False
+        self._is_running = True
+        self._has_written = False
         try:
             reply = self._reply_to(args)
             if self.failure is not None:
@@ -164,11 +166,13 @@ class ScriptRunner(ScriptCalls):
         call, library, flags = parse_function_call(self._database.shared.libraries, args)
         if library.name not in self._libraries or self._libraries[library.name][0] != library.code:
             self._load_library(library.name, library.code)
-        self.sha, self.text = call.sha, library.code
+        self.sha = call.sha
+        self.text = library.code
         return self._start(call, flags, self._libraries[library.name][1][call.sha], args[3:])
 
     def _load_library(self, name: bytes, code: bytes) -> Library:
-        self.sha, self.text = name, code
+        self.sha = name
+        self.text = code
         functions = self._started_runtime().load_library(code)
         self._libraries[name] = code, {function.name: script for function, script in functions}
         return Library(name, code, [function for function, _ in functions])
@@ -178,11 +182,13 @@ class ScriptRunner(ScriptCalls):
     def _started_runtime(self) -> Runtime:
         if not self._has_runtime:
             self.runtime = self._RUNTIME(self.limits.memory_bytes, self.functions() | {"must_stop": self._must_stop})
-            self._has_runtime, self._interrupts = True, self.runtime.interrupts
+            self._has_runtime = True
+            self._interrupts = self.runtime.interrupts
         return self.runtime
 
     def _compile(self, sha: bytes, text: bytes) -> tuple[Flags, LuaFunction]:
-        self.sha, self.text = sha, text
+        self.sha = sha
+        self.text = text
         if sha not in self._compiled:
             flags, code = parse_shebang(text)
             self._compiled[sha] = flags, self._started_runtime().compile(code)
@@ -190,7 +196,9 @@ class ScriptRunner(ScriptCalls):
 
     def _free_memory(self) -> None:
         """Release the draft. Close the interpreter if a script was interrupted, or the next would lack memory."""
-        was_interrupted, self.failure, self._reply = self.failure is not None, None, False
+        was_interrupted = self.failure is not None
+        self.failure = None
+        self._reply = False
         del self._database, self._effects
         if not self._has_runtime:
             return

@@ -216,7 +216,8 @@ def _set_up(
     """Load the libraries, which fill the table `shared`. Returns the functions to run, compile and load scripts, to add
     arguments, and to collect garbage."""
     load_library, collect = lua.execute(_LOADER)
-    host_table, limits_table = _table(lua, host), _table(lua, limits)
+    host_table = _table(lua, host)
+    limits_table = _table(lua, limits)
 
     def library(name: str) -> Any:
         return load_library(_library(name), shared, host_table, limits_table)

@@ -82,7 +82,8 @@ def divide(members: Iterable[T], size: Callable[[T], int]) -> Iterator[list[T]]:
     for member in members:
         if part_bytes >= PART_BYTES:
             yield part
-            part, part_bytes = [], 0
+            part = []
+            part_bytes = 0
         part.append(member)
         part_bytes += size(member)
     if part:

@@ -69,7 +69,8 @@ class Chunks(Generic[T]):
         """A copy that can be changed independently."""
         copy: Chunks[T] = Chunks()
         copy._chunks += self._chunks
-        copy.size, copy._ends = self.size, self._ends
+        copy.size = self.size
+        copy._ends = self._ends
         self._owner = object()  # From now on, neither of them owns the chunks that they share.
         return copy
 
@@ -148,13 +149,15 @@ class Chunks(Generic[T]):
         Whole chunks are removed without looking at their items."""
         if start >= end:
             return []
-        (first, first_place), (last, last_place) = self._locate(start), self._locate(end - 1)
+        first, first_place = self._locate(start)
+        last, last_place = self._locate(end - 1)
         if first == last:
             chunk = self._own(first)
             removed: list[list[T]] = [chunk[first_place : last_place + 1]]
             del chunk[first_place : last_place + 1]
         else:
-            head, tail = self._own(first), self._own(last)
+            head = self._own(first)
+            tail = self._own(last)
             removed = [head[first_place:], *self._chunks[first + 1 : last], tail[: last_place + 1]]
             del head[first_place:], tail[: last_place + 1]
             del self._chunks[first + 1 : last]
@@ -182,7 +185,8 @@ class Chunks(Generic[T]):
         """Remove the first items that are equal to `item`, or the last ones if `from_end`, but at most `most`.
 
         `most` must be positive. Returns how many were removed."""
-        left, chunks = most, self._chunks
+        left = most
+        chunks = self._chunks
         for number in range(len(chunks) - 1, -1, -1) if from_end else range(len(chunks)):
             found = chunks[number].count(item)
             if found == 1:  # As for the ID of a job. Several times as fast.

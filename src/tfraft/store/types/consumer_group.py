@@ -154,7 +154,8 @@ class ConsumerGroup:
             left = sorted(pending for pending in found if pending is not None)
         else:
             left = [pending for pending in self.pending if pending[1] != consumer]
-        old, self.pending = self.pending, Chunks(left)
+        old = self.pending
+        self.pending = Chunks(left)
         return chain(release(removed), old.dissolve())
 
     def dissolve(self) -> Iterator[None]:

@@ -66,7 +66,8 @@ def position_of(score: float) -> Position:
     """The centre of the cell with this score."""
     digits = f"{int(score) & _ALL_BITS if isfinite(score) else 1 << 63:064b}"
     west, south, east, north = _edges((int(digits[::2], 2), int(digits[1::2], 2)), STEPS)
-    longitude, latitude = (west + east) / 2, (south + north) / 2
+    longitude = (west + east) / 2
+    latitude = (south + north) / 2
     return (
         min(max(longitude, -MAX_LONGITUDE), MAX_LONGITUDE),
         min(max(latitude, -MAX_LATITUDE), MAX_LATITUDE),
@@ -84,7 +85,8 @@ def distance_m(start: Position, end: Position) -> float:
     sine = sin((end[0] * _RADIANS - start[0] * _RADIANS) / 2)
     if sine == 0:
         return _latitude_distance_m(start, end)
-    start_latitude, end_latitude = start[1] * _RADIANS, end[1] * _RADIANS
+    start_latitude = start[1] * _RADIANS
+    end_latitude = end[1] * _RADIANS
     other_sine = sin((end_latitude - start_latitude) / 2)
     square = other_sine * other_sine + cos(start_latitude) * cos(end_latitude) * sine * sine
     return 2.0 * _EARTH_RADIUS_M * asin(min(sqrt(square), 1.0))
@@ -97,7 +99,8 @@ def outside_of(area: Area) -> Callable[[Position], bool]:
     pass, and `distance_m` decides about them in the same way on all machines."""
     limit_m = area.unit_m * (area.radius if area.is_circle else (area.width + area.height) / 2)
     limit = math.sin(min(limit_m / _EARTH_RADIUS_M, pi) / 2) ** 2 * (1 + 1e-9) + 1e-20
-    longitude, latitude = area.centre[0] * _RADIANS, area.centre[1] * _RADIANS
+    longitude = area.centre[0] * _RADIANS
+    latitude = area.centre[1] * _RADIANS
     cosine = math.cos(latitude)
 
     def is_outside(position: Position) -> bool:
@@ -190,7 +193,8 @@ def _cell_of(position: Position, steps: int, max_latitude: float = MAX_LATITUDE)
 
 
 def _edges(cell: Cell, steps: int) -> Edges:
-    (column, row), size = cell, 1 << steps
+    column, row = cell
+    size = 1 << steps
     return (
         column / size * 2 * MAX_LONGITUDE - MAX_LONGITUDE,
         row / size * 2 * MAX_LATITUDE - MAX_LATITUDE,

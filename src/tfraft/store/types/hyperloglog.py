@@ -101,7 +101,9 @@ def estimate(registers: bytes) -> int:
 def _sigma(share: float) -> float:
     if share == 1:
         return inf
-    total, before, factor = share, -1.0, 1.0
+    total = share
+    before = -1.0
+    factor = 1.0
     while total != before:
         share *= share
         before = total
@@ -113,7 +115,9 @@ def _sigma(share: float) -> float:
 def _tau(share: float) -> float:
     if share in (0, 1):
         return 0.0
-    total, before, factor = 1 - share, -1.0, 1.0
+    total = 1 - share
+    before = -1.0
+    factor = 1.0
     while total != before:
         share = sqrt(share)
         before = total

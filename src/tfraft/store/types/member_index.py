@@ -42,7 +42,8 @@ class MemberIndex:
         parts = self._parts
         for name in names:
             parts[crc32(name) >> SHIFT].append(name)
-        self._size, self._is_sorted = sum(map(len, parts)), bytearray(PARTS)
+        self._size = sum(map(len, parts))
+        self._is_sorted = bytearray(PARTS)
 
     def update(self, members: Container[bytes]) -> None:
         """Add or remove the `doubtful` names, depending on whether they are `members` now."""
@@ -63,7 +64,9 @@ class MemberIndex:
     def copy(self, *, is_draft: bool = False) -> "MemberIndex":
         """A copy that can be changed independently. If it `is_draft`, it is valid only until this one changes."""
         copy = MemberIndex.__new__(MemberIndex)
-        copy._parts, copy._size, copy.doubtful = untracked(self._parts.copy()), self._size, self.doubtful
+        copy._parts = untracked(self._parts.copy())
+        copy._size = self._size
+        copy.doubtful = self.doubtful
         copy._is_owned, copy._is_sorted = bytearray(PARTS), self._is_sorted.copy()
         if not is_draft:
             self._is_owned = bytearray(PARTS)

@@ -28,7 +28,8 @@ class Moment:
         self.deadlines: DeadlinesByField | None = None
         """The deadlines of fields, if the value can have any."""
         if isinstance(value, ExpiringHashValue):
-            self.deadlines, value.deadlines = value.deadlines, value.deadlines.successor()
+            self.deadlines = value.deadlines
+            value.deadlines = value.deadlines.successor()
 
     def note(self, names: Iterable[bytes]) -> None:
         """Store the current values of these members. Must be called before each change."""

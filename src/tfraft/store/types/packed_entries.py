@@ -31,7 +31,8 @@ class PackedEntries(Sequence[tuple[int, bytes]]):
     def __getitem__(self, place: Any) -> Any:
         """The entry at `place`, which is no slice."""
         place %= len(self)
-        start, data = self._starts[place], self._data
+        start = self._starts[place]
+        data = self._data
         return int.from_bytes(data[start : start + ID_BYTES]), data[start + ID_BYTES : self._starts[place + 1]]
 
     def __iter__(self) -> Iterator[tuple[int, bytes]]:

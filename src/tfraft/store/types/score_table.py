@@ -77,8 +77,10 @@ class ScoreTable(Mapping[bytes, float]):
     def copy(self) -> "ScoreTable":
         """A copy that can be changed independently."""
         copy = ScoreTable()
-        copy._parts[:], copy._size = self._parts, self._size
-        copy._owned, self._owned = bytearray(len(self._parts)), bytearray(len(self._parts))
+        copy._parts[:] = self._parts
+        copy._size = self._size
+        copy._owned = bytearray(len(self._parts))
+        self._owned = bytearray(len(self._parts))
         return copy
 
     def between(self, first: int, end: int) -> Iterable[bytes]:
@@ -108,4 +110,5 @@ class ScoreTable(Mapping[bytes, float]):
         parts: list[dict[bytes, float]] = [untracked({}) for _ in range(PARTS)]
         for member, score in self._parts[0].items():
             parts[crc32(member) >> SHIFT][member] = score
-        self._parts[:], self._owned = parts, bytearray(b"\1" * PARTS)
+        self._parts[:] = parts
+        self._owned = bytearray(b"\1" * PARTS)

@@ -36,7 +36,8 @@ class _Tables:
     __slots__ = ("order", "scores")
 
     def __init__(self, scores: ScoreTable, order: Chunks[Place]) -> None:
-        self.scores, self.order = scores, order
+        self.scores = scores
+        self.order = order
 
     @classmethod
     def of(cls, places: list[Place]) -> "_Tables":
@@ -147,7 +148,8 @@ class SortedSetValue(ChunkedValue):
             return iter(())
         removed = members.order.delete(start, end)
         if end - start > len(members.order):
-            old, members.scores = members.scores, ScoreTable({member: score for score, member in members.order})
+            old = members.scores
+            members.scores = ScoreTable({member: score for score, member in members.order})
         else:
             old = ScoreTable()
             for chunk in removed:
@@ -156,7 +158,8 @@ class SortedSetValue(ChunkedValue):
         return chain(old.dissolve(), release(removed))
 
     def copy(self) -> Self:
-        copy, members = type(self)(), self._members
+        copy = type(self)()
+        members = self._members
         copy._members = members if isinstance(members, bytes) else members.copy()
         copy._packed_count = self._packed_count
         return copy

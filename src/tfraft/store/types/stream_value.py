@@ -125,7 +125,8 @@ class StreamValue(ChunkedValue):
             if self._can_count_on(group) and group.last_id >= self.first_id:
                 group.entries_read += len(entries) - place
                 break
-            group.entries_read, group.last_id = self._entries_read_at(entry_id), entry_id
+            group.entries_read = self._entries_read_at(entry_id)
+            group.last_id = entry_id
         group.last_id = entries[-1][0]
 
     # --- The methods of `ChunkedValue` ---
@@ -133,7 +134,9 @@ class StreamValue(ChunkedValue):
     def copy(self) -> Self:
         copy = type(self)()
         copy.entries = self.entries.copy()
-        copy.last_id, copy.max_deleted_id, copy.entries_added = self.last_id, self.max_deleted_id, self.entries_added
+        copy.last_id = self.last_id
+        copy.max_deleted_id = self.max_deleted_id
+        copy.entries_added = self.entries_added
         for name, group in self.groups.items():
             copy.add_group(name, group.copy())
         return copy

@@ -16,7 +16,8 @@ async def state_at(address: str) -> tuple[int, str]:
     """The index of the last entry that the node at this address has applied, and a digest of its complete state.
 
     Raises Unavailable."""
-    admin, sessions = AdminClient(address), Sessions(Store())
+    admin = AdminClient(address)
+    sessions = Sessions(Store())
     try:
         parts = [part async for part in admin.backup()]
     finally:

@@ -140,7 +140,8 @@ class ChaosSessionClient(ChaosClient):
         else:
             opened = await self._send(connection, packed("SESSION", "OPEN"))
             if opened.execution is Execution.DONE:
-                self._session, self._sequence_num = opened.reply, 0
+                self._session = opened.reply
+                self._sequence_num = 0
             await self._pause_after(opened)
 
     async def _attempt(self, connection: RedisConnection, pending: PendingWrite) -> None:

@@ -63,7 +63,8 @@ async def is_repaired(cluster: ChaosCluster, server_id: ServerId) -> bool:
     async def is_decided() -> bool:
         if not cluster.servers[server_id].is_running:
             return True
-        status, leader = await cluster.status(server_id), await cluster.leader()
+        status = await cluster.status(server_id)
+        leader = await cluster.leader()
         return status is not None and not status.repairing and leader is not None and server_id in leader.voters
 
     await wait_until(is_decided, TIMEOUT_S, lambda: f"{server_id} to be repaired")

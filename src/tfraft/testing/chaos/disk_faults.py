@@ -31,7 +31,8 @@ DISK_FAILED: Final = 1
 
 async def crash(cluster: ChaosCluster, rng: Random) -> str:
     """Kill a server while it changes a file."""
-    victim, syscall = random_server(cluster, rng), rng.choice(FILE_SYSCALLS)
+    victim = random_server(cluster, rng)
+    syscall = rng.choice(FILE_SYSCALLS)
     description = f"{names_of(cluster, [victim])} at a {syscall}"
     await tamper_until_exit(cluster, victim, syscall, f"signal=KILL:when={rng.randint(1, MAX_CALLS_AHEAD)}")
     await cluster.servers[victim].kill()
@@ -41,7 +42,8 @@ async def crash(cluster: ChaosCluster, rng: Random) -> str:
 
 async def fail(cluster: ChaosCluster, rng: Random) -> str:
     """Make a file operation fail once: the server must exit, and report the reason (§3.8)."""
-    victim, syscall = random_server(cluster, rng), rng.choice(FILE_SYSCALLS)
+    victim = random_server(cluster, rng)
+    syscall = rng.choice(FILE_SYSCALLS)
     error = rng.choice(("EIO", "ENOSPC"))
     description = f"{names_of(cluster, [victim])}: {error} from {syscall}"
     await tamper_until_exit(cluster, victim, syscall, f"error={error}:when={rng.randint(1, MAX_CALLS_AHEAD)}")
@@ -67,7 +69,8 @@ async def restart_after_disk_error(cluster: ChaosCluster, victim: ServerId) -> N
 
 async def slow(cluster: ChaosCluster, rng: Random) -> str:
     """Delay each sync of a server."""
-    victim, delay_ms = random_server(cluster, rng), rng.choice(DELAYS_MS)
+    victim = random_server(cluster, rng)
+    delay_ms = rng.choice(DELAYS_MS)
     description = f"{names_of(cluster, [victim])} by {delay_ms} ms"
     async with syscall_fault(cluster.servers[victim].pid, "fdatasync", f"delay_exit={delay_ms}ms"):
         await wait_random_duration(rng)

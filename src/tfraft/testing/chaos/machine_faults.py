@@ -74,7 +74,8 @@ async def memory(cluster: ChaosCluster, rng: Random) -> str:
 
 async def limit_resource(cluster: ChaosCluster, rng: Random, victim: ServerId, resource_id: int, limit: int) -> str:
     """Limit a resource of a server for a while."""
-    description, pid = names_of(cluster, [victim]), cluster.servers[victim].pid
+    description = names_of(cluster, [victim])
+    pid = cluster.servers[victim].pid
     soft, hard = resource.prlimit(pid, resource_id)
     resource.prlimit(pid, resource_id, (limit, hard))
     await wait_random_duration(rng)

@@ -51,7 +51,8 @@ async def cut_link(cluster: ChaosCluster, rng: Random) -> str:
 
 async def delay(cluster: ChaosCluster, rng: Random) -> str:
     """Delay everything that is sent to and from one server."""
-    victim, delay_s = random_server(cluster, rng), rng.choice(DELAYS_S)
+    victim = random_server(cluster, rng)
+    delay_s = rng.choice(DELAYS_S)
     for other in cluster.servers:
         cluster.links.between(victim, other).delay_s = cluster.links.between(other, victim).delay_s = delay_s
     return await repair_after_random_duration(cluster, rng, f"{names_of(cluster, [victim])} by {1000 * delay_s:.0f} ms")

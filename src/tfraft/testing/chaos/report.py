@@ -27,7 +27,8 @@ def lines_of(result: ChaosResult, skipped: Mapping[str, str]) -> list[str]:
 
 def summary_rows(result: ChaosResult) -> list[tuple[str, str]]:
     """The measured figures with their names."""
-    plan, gap = result.plan, result.longest_gap
+    plan = result.plan
+    gap = result.longest_gap
     writes = sum(count for name, count in result.answered.items() if name not in READS)
     recovery = "never" if result.recovery_s is None else f"{result.recovery_s:.2f} s after all faults were repaired"
     return [
@@ -68,7 +69,8 @@ def during(result: ChaosResult) -> str:
 
 def document_of(result: ChaosResult, skipped: Mapping[str, str]) -> dict[str, Any]:
     """All figures as JSON. Names of times end in their unit; times count from the beginning of the load."""
-    plan, gap = result.plan, result.longest_gap
+    plan = result.plan
+    gap = result.longest_gap
     return {
         "nodes": plan.nodes,
         "clients": plan.clients,

@@ -108,7 +108,8 @@ class NetworkContract:
         async def scenario() -> None:
             received = Recorder(answer=lambda _: ANSWERS[0])
             server = await started(self, received)
-            peer, other = self.connect("n2", server.address), self.connect("n2", server.address)
+            peer = self.connect("n2", server.address)
+            other = self.connect("n2", server.address)
             peer.send(heartbeat(1))
             await received.until(lambda: received.messages)
             await peer.close()

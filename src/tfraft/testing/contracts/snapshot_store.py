@@ -171,7 +171,8 @@ class SnapshotStoreContract:
 
     def test_a_local_snapshot_and_one_of_a_leader_can_be_written_concurrently(self, new_store: NewStore) -> None:
         async def use(store: SnapshotStore) -> list[Snapshot | TfRaftError]:
-            own, leaders = store.create(base_at(9)), store.create(base_at(9))
+            own = store.create(base_at(9))
+            leaders = store.create(base_at(9))
             await write(own, b"a")
             await write(leaders, b"x")
             await write(own, b"b")

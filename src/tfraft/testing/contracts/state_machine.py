@@ -40,7 +40,8 @@ class StateMachineContract:
         """Restore `pieces` after `earlier` commands, and compare with the state after `count` commands."""
         machine = self._after(earlier)
         machine.restore(pieces)
-        restored, original = self._future(machine, count), self._future(self._after(count), count)
+        restored = self._future(machine, count)
+        original = self._future(self._after(count), count)
         assert restored == original, f"the snapshot after {count} commands"
 
     def test_the_queries_show_an_effect_of_the_commands(self) -> None:

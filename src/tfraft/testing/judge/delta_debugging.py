@@ -18,7 +18,8 @@ def minimize(items: tuple[T, ...], is_sufficient: Callable[[tuple[T, ...]], bool
         rests = (items[:start] + items[start + size :] for start in range(0, len(items), size))
         fewer = next((rest for rest in rests if is_sufficient(rest)), None)
         if fewer is not None:
-            items, parts = fewer, max(parts - 1, 2)
+            items = fewer
+            parts = max(parts - 1, 2)
         elif parts >= len(items):
             break
         else:

@@ -51,7 +51,8 @@ class Explanation:
 
 def explain(impossible: ImpossibleReply) -> Explanation:
     """Find the explanation for an impossible reply."""
-    operation, counterexample = impossible.operation, find_counterexample(impossible)
+    operation = impossible.operation
+    counterexample = find_counterexample(impossible)
     others = [one for one in counterexample if one is not operation]
     alternatives = list(islice(possible_replies(impossible), MAX_ALTERNATIVES))
     return Explanation(operation, counterexample, linearize(others), alternatives)
@@ -70,7 +71,8 @@ def linearize(operations: Sequence[Operation]) -> Linearization:
 
 def possible_replies(impossible: ImpossibleReply) -> Iterator[Reply]:
     """Other possible replies to the operation; none if it consists of several commands."""
-    operation, history = impossible.operation, impossible.history
+    operation = impossible.operation
+    history = impossible.history
     steps = CommandSteps(history)
     own, *more = steps.of(operation)
     if more:

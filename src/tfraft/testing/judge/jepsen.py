@@ -95,7 +95,8 @@ def events_in(text: str) -> Iterator[Event]:
     for logged in _LOG_LINE.findall(text):
         process, type_, name, value = (next(values_in(part), None) for part in logged)
         if (type_, name) == (":fail", ":cas"):  # Another value: errors are :info.
-            type_, value = ":ok", False
+            type_ = ":ok"
+            value = False
         yield {":process": process, ":type": type_, ":f": name, ":value": value}
     if _LOG_LINE.search(text):
         return
@@ -156,7 +157,8 @@ def _operation(
     completed: list[Part] | None = None,
     now: float = inf,
 ) -> Operation:
-    commands, replies = [], []
+    commands = []
+    replies = []
     for (name, key, value), (_, _, result) in zip(invoked, completed or invoked, strict=True):
         (command, *args), reply = conversions[name](value, result)
         commands.append((command, key, *args))

@@ -85,7 +85,8 @@ def is_possible(operations: Sequence[Operation], steps: int) -> bool | None:
 
 def known_after(transitions: Collection[Transition], answered: Sequence[Transition]) -> list[Operation]:
     """The history as known just after these responses: without later responses and invocations."""
-    known, now = set(answered), answered[-1].returned_at
+    known = set(answered)
+    now = answered[-1].returned_at
     return [
         transition.operation
         if transition in known

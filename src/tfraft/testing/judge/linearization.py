@@ -12,11 +12,13 @@ Linearization = list[tuple[float, Operation]]
 
 def linearization_of(search: OrderSearch) -> Linearization:
     """A time for each operation up to the last explained response, except for those that need not have happened."""
-    trail, taken = search.trail, []
+    trail = search.trail
+    taken = []
     while trail is not None:
         trail, number, transition = trail
         taken.append((number, transition))
-    linearization, now = [], float("-inf")
+    linearization = []
+    now = float("-inf")
     for transition in _in_order(search, taken[::-1]):
         now = max(now, transition.operation.invoked_at)
         linearization.append((now, transition.operation))
@@ -28,7 +30,8 @@ def _in_order(search: OrderSearch, taken: list[tuple[int, Transition]]) -> Itera
     seen = {transition for _, transition in taken}
     search_state = search.beginning
     for response in search.responses[: search.explained]:
-        before, search_state = search_state, response.begin(search_state)
+        before = search_state
+        search_state = response.begin(search_state)
         yield from (read for read in response.reads if read.optional_bit & search_state.freedom & ~before.freedom)
         for number, transition in taken:
             if number == response.number:

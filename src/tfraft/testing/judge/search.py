@@ -46,7 +46,8 @@ class OrderSearch:
                 continue
             explained = len(ways) - 1
             if explained > self.explained:
-                self.explained, self.trail = explained, search_state.trail
+                self.explained = explained
+                self.trail = search_state.trail
             if explained == len(self.responses):
                 return True
             ways.append(self._explanations(explained, search_state))

@@ -94,7 +94,9 @@ def laid_out(
     rows: list[tuple[str, int]] = []
     bars = []
     for number in sorted(range(len(operations)), key=lambda number: columns[invocations[number]]):
-        one, start, end = operations[number], columns[invocations[number]], columns[responses[number]]
+        one = operations[number]
+        start = columns[invocations[number]]
+        end = columns[responses[number]]
         row = next((row for row, (name, free) in enumerate(rows) if name == one.client and free < start), len(rows))
         rows[row : row + 1] = [(one.client, end)]
         linearization_point = taken.get(id(one))
@@ -117,7 +119,9 @@ def positions_of(bars: Iterable[TimelineBar], columns: int) -> list[float]:
 
 
 def _drawn(bar: TimelineBar, positions: Sequence[float], is_impossible: bool) -> str:
-    one, left, top = bar.operation, positions[bar.start], bar.row * _ROW + 2
+    one = bar.operation
+    left = positions[bar.start]
+    top = bar.row * _ROW + 2
     is_read = all(COMMANDS[words[0]].reads for words in one.commands)
     css_classes = ["bad" if is_impossible else "b" if is_read else "a", *([] if one.has_returned else ["open"])]
     until = f"{one.returned_at:.6f} s" if one.has_returned else "unknown"
@@ -143,7 +147,8 @@ def _svg(width: float, height: int, parts: Iterable[str], label: str) -> str:
 
 def page_of(name: str, explanation: Explanation, history: Sequence[Operation]) -> str:
     """The page for a history file. `history` has all known operations on the same keys up to the impossible answer."""
-    operation, counterexample = explanation.operation, explanation.counterexample
+    operation = explanation.operation
+    counterexample = explanation.counterexample
     parts = [
         f"<h1>{escape(safe(name))} is not linearizable</h1>",
         f'<p class="bad">{escape(safe(explanation.sentence))}.</p>',

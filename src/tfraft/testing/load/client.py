@@ -124,7 +124,8 @@ class LoadConnection(asyncio.Protocol):
         now_s = perf_counter()
         counts = self._load.counts
         interval = counts.at(now_s)
-        next_reply, next_request = self._reader.gets, self._pending.popleft
+        next_reply = self._reader.gets
+        next_request = self._pending.popleft
         answered = errors = 0
         while (reply := next_reply()) is not _NOTHING:
             due_s, is_read = next_request()
@@ -144,7 +145,8 @@ class LoadConnection(asyncio.Protocol):
 
     def _fill(self) -> None:
         """Send the requests that are due, up to the limit of the pipeline."""
-        load, pending = self._load, self._pending
+        load = self._load
+        pending = self._pending
         capacity = load.pipeline - len(pending)
         if not self._is_open or capacity <= 0:
             return

@@ -78,7 +78,8 @@ class OpenLoop:
         """See `RequestSchedule`."""
         if now_s >= self._stopped_s:
             return []
-        first, self._taken = self._taken, max(self._taken, min(self._taken + capacity, self._due(now_s)))
+        first = self._taken
+        self._taken = max(self._taken, min(self._taken + capacity, self._due(now_s)))
         return [self._began_s + number / self._rate for number in range(first, self._taken)]
 
     def wait(self, wake: Callable[[], None]) -> None:

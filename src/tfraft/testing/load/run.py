@@ -108,7 +108,8 @@ async def _measure(
     clients = [LoadClient(load, plan.addresses, number) for number in range(plan.clients)]
     progress.begin("connecting", plan.clients)
     await _run_until(interrupts.first, _connect(clients))
-    began_at_s, began_s = time(), perf_counter()
+    began_at_s = time()
+    began_s = perf_counter()
     schedule.start(began_s)
     counts.start(began_s)
     tasks = [asyncio.create_task(client.run()) for client in clients]
@@ -121,7 +122,8 @@ async def _measure(
         await _run_until(interrupts.second, _wait_for_last_answers(clients))
     finally:
         await _cancel(tasks)
-    ended_s, lost_connections = max(stopped_s, counts.last_s), counts.lost_connections
+    ended_s = max(stopped_s, counts.last_s)
+    lost_connections = counts.lost_connections
     for client in clients:
         client.end(UNANSWERED, ended_s)
     elapsed_s = max(ended_s - began_s, _TICK_S)
@@ -156,7 +158,8 @@ async def _show(progress: ProgressDisplay, plan: LoadPlan, counts: LoadCounts) -
     while True:
         now_s = perf_counter()
         before.append((now_s, counts.requests))
-        (then_s, then), many = before[0], counts.requests
+        then_s, then = before[0]
+        many = counts.requests
         errors = f" · {counts.errors.total():,} errors" if counts.errors else ""
         rate = (many - then) / (now_s - then_s) if now_s > then_s else 0
         progress.show(min(now_s - counts.began_s, plan.duration_s), f"{rate:,.0f}/s · {many:,} requests{errors}")
@@ -212,7 +215,8 @@ def _progress_counter(progress: ProgressDisplay) -> Callable[[int], None]:
 
 async def _run_until(event: asyncio.Event, work: Coroutine[Any, Any, None]) -> None:
     """Run `work` until it ends, or cancel it when `event` is set. Raises its exceptions."""
-    task, ending = asyncio.create_task(work), asyncio.create_task(event.wait())
+    task = asyncio.create_task(work)
+    ending = asyncio.create_task(event.wait())
     try:
         await asyncio.wait([task, ending], return_when=asyncio.FIRST_COMPLETED)
     finally:

@@ -45,7 +45,8 @@ def steps_of(reads: LatencyHistogram, writes: LatencyHistogram) -> list[Histogra
 
 def intervals_of(result: LoadResult) -> list[Interval]:
     """The intervals of the load up to its end, including empty ones."""
-    width, elapsed_s = result.counts.width_s, result.elapsed_s
+    width = result.counts.width_s
+    elapsed_s = result.elapsed_s
     interval_counts = result.counts.until(result.counts.began_s + elapsed_s)
     intervals = [
         Interval(number * width, min(width, elapsed_s - number * width), counts)
@@ -53,7 +54,8 @@ def intervals_of(result: LoadResult) -> list[Interval]:
     ]
     if len(intervals) > 1 and intervals[-1].seconds < width / 2:
         # Such a short interval gives no meaningful rate, so it is merged with the one before.
-        last, before = intervals.pop(), intervals.pop()
+        last = intervals.pop()
+        before = intervals.pop()
         together = IntervalCounts()
         together.add(before.counts)
         together.add(last.counts)
@@ -63,8 +65,10 @@ def intervals_of(result: LoadResult) -> list[Interval]:
 
 def document_of(result: LoadResult) -> dict[str, Any]:
     """All results as JSON. Names of times end in their unit; a missing value is null."""
-    counts, elapsed_s = result.counts, result.elapsed_s
-    reads, writes = counts.reads(), counts.writes()
+    counts = result.counts
+    elapsed_s = result.elapsed_s
+    reads = counts.reads()
+    writes = counts.writes()
     return {
         "plan": _plan_of(result.plan),
         "elapsed_s": round(elapsed_s, 6),
@@ -101,7 +105,8 @@ def _plan_of(plan: LoadPlan) -> dict[str, Any]:
 
 
 def _interval(interval: Interval) -> dict[str, Any]:
-    counts, seconds = interval.counts, interval.seconds
+    counts = interval.counts
+    seconds = interval.seconds
     return {
         "at_s": round(interval.at_s, 6),
         "seconds": round(seconds, 6),

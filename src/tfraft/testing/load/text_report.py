@@ -18,7 +18,8 @@ _UNITS: Final = ((1_000_000, "s"), (1000, "ms"), (1, "µs"))
 
 def lines_of(result: LoadResult, style: Style) -> list[str]:
     """The complete answer, line by line."""
-    reads, writes = result.counts.reads(), result.counts.writes()
+    reads = result.counts.reads()
+    writes = result.counts.writes()
     lines = [style("dim", headline(result.plan)), ""]
     lines += _table(result, reads, writes, style)
     lines += [style("yellow", line) for line in remarks(result)]
@@ -70,7 +71,8 @@ def _unit_of(us: float) -> tuple[int, str]:
 
 
 def _table(result: LoadResult, reads: LatencyHistogram, writes: LatencyHistogram, style: Style) -> list[str]:
-    counts, elapsed_s = result.counts, result.elapsed_s
+    counts = result.counts
+    elapsed_s = result.elapsed_s
     lines = _aligned([HEADS, *rows_of(result, reads, writes)])
     errors = [style("red", f"  {safe(word)}  {count:,}") for word, count in counts.errors.most_common()]
     whole = f"{counts.successes:,} answered in {elapsed_s:.2f} s: {counts.successes / elapsed_s:,.0f}/s"

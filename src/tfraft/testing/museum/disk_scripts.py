@@ -36,7 +36,8 @@ class DiskScript:
 
     def play(self, story: list[StoryLine] | None = None, trace: Trace | None = None) -> Violation | None:
         """Run the script, and return the violation, if any. The trace contains only text, as there are no nodes."""
-        trace, sentence = trace or Trace(), (self.actions.__doc__ or "").strip()
+        trace = trace or Trace()
+        sentence = (self.actions.__doc__ or "").strip()
         trace.begin(0, [], float)
         trace.note(0.0, sentence, "Tell")
         if story is not None:
@@ -126,5 +127,6 @@ def a_bit_flips() -> None:
         except TfRaftError:
             continue  # The damage was detected.
         if saved != STATES[DONE]:
-            where, due = f"a bit flips at byte {offset} of {path.name}", ends_at(STATES[DONE])
+            where = f"a bit flips at byte {offset} of {path.name}"
+            due = ends_at(STATES[DONE])
             raise Violation("damage is detected", f"{where}, and the log {ends_at(saved)}, where it {due}")

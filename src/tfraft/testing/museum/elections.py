@@ -286,7 +286,8 @@ def a_pre_vote_goes_to_any_log(raft: RaftState, request: PreVote) -> None:
 def a_pre_vote_is_given_while_a_leader_is_heard(raft: RaftState, request: PreVote) -> None:
     """A server that receives heartbeats needs no other leader. If it grants a pre-vote anyway, any server with a broken
     link to the leader causes an election in the whole cluster."""
-    heard, raft.leader_heard_at = raft.leader_heard_at, float("-inf")
+    heard = raft.leader_heard_at
+    raft.leader_heard_at = float("-inf")
     on_pre_vote(raft, request)
     raft.leader_heard_at = heard
 

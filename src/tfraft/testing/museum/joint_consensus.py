@@ -11,7 +11,8 @@ from tfraft.testing.museum.script import script
 from tfraft.testing.museum.scripted_cluster import ScriptedCluster
 
 chapter = Chapter("Joint consensus")
-exhibit, also = chapter.exhibit, chapter.also
+exhibit = chapter.exhibit
+also = chapter.also
 
 Members = tuple[tuple[ServerId, str], ...]
 
@@ -64,7 +65,8 @@ def the_new_configuration_does_not_wait_for_the_joint_one(raft: RaftState) -> No
     prevent."""
     advance_membership(raft)
     if raft.role is Role.LEADER and raft.configuration.is_joint and raft.has_committed_in_term:
-        token, raft.joint_token = raft.joint_token, None
+        token = raft.joint_token
+        raft.joint_token = None
         membership.append_configuration(raft, raft.configuration.without_old_voters(), token)
 
 

@@ -104,7 +104,8 @@ def writes_that_waited_are_refused_and_done_all_the_same(raft: RaftState) -> Non
     """The transfer fails, and the leader appends the waiting writes to its log. But it also tells the clients to try
     another server. They do, and every write is executed twice."""
     raft.transfer = None
-    delayed, raft.delayed_proposals = raft.delayed_proposals, []
+    delayed = raft.delayed_proposals
+    raft.delayed_proposals = []
     for kind, data, token in delayed:
         raft.append_entry(kind, data)
         raft.settle(token, AnswerStatus.NOT_LEADER)
@@ -115,7 +116,8 @@ def a_transfer_that_is_given_up_is_never_answered(raft: RaftState) -> None:
     """The other server did not take over in time, and the leader continues. The operator who requested the transfer
     never gets a reply."""
     raft.transfer = None
-    delayed, raft.delayed_proposals = raft.delayed_proposals, []
+    delayed = raft.delayed_proposals
+    raft.delayed_proposals = []
     for kind, data, token in delayed:
         raft.proposals[raft.append_entry(kind, data)] = token
 

@@ -27,7 +27,8 @@ from tfraft.testing.museum.exhibit import CLASSIC, Chapter
 from tfraft.testing.simulator.vfs import VirtualFiles
 
 chapter = Chapter("Files, byte by byte")
-exhibit, also = chapter.exhibit, chapter.also
+exhibit = chapter.exhibit
+also = chapter.also
 
 classify_tail = segment_module.classify_tail
 sync_data = VirtualFiles.sync_data
@@ -125,7 +126,8 @@ def files_are_removed_before_it_is_noted(self: LogWriter, base: Base, place: Log
 def replay_brings_back_what_a_snapshot_has_replaced(self: Replay, save: Save) -> None:
     """After trimming, the first file of the log still contains older records. When they are replayed from the
     beginning, they are applied again after a snapshot that already includes them."""
-    self.current_term, self.voted_for = save.current_term, save.voted_for
+    self.current_term = save.current_term
+    self.voted_for = save.voted_for
     if save.base is not None:
         self.base = save.base
         self._cut(0)

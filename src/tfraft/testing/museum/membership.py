@@ -16,7 +16,8 @@ from tfraft.testing.museum.script import script
 from tfraft.testing.museum.scripted_cluster import ScriptedCluster
 
 chapter = Chapter("Membership changes")
-exhibit, also = chapter.exhibit, chapter.also
+exhibit = chapter.exhibit
+also = chapter.also
 
 change_membership = membership.change_membership
 

@@ -220,7 +220,8 @@ class ScriptedCluster:
 
     def heal(self) -> None:
         """End the partition."""
-        parted, self._blocked_links = self._blocked_links, []
+        parted = self._blocked_links
+        self._blocked_links = []
         for link in parted:
             link.unblock()
         if parted:
@@ -290,7 +291,8 @@ class ScriptedCluster:
         return sender
 
     def _execute(self, server: ServerId, operation: ClientOperation) -> ScriptedRequest:
-        sender, request_sent = self._sender(), ScriptedRequest()
+        sender = self._sender()
+        request_sent = ScriptedRequest()
         number = sender.invoke(operation)
 
         def on_answer(answer: Answer) -> None:

@@ -209,7 +209,8 @@ def log_time_waits_for_the_wall_clock(self: LogClock) -> int:
 def sessions_are_not_in_the_snapshot(self: Sessions) -> Generator[bytes, None, None]:
     """The table of sessions is part of the replicated state, like the keys. A server that starts from a snapshot
     without it executes repeated requests that the others recognize."""
-    kept, self._sessions = self._sessions, OrderedDict()
+    kept = self._sessions
+    self._sessions = OrderedDict()
     try:
         yield from snapshot(self)
     finally:

@@ -23,7 +23,8 @@ from tfraft.testing.simulator.snapshots import SimulatedSnapshots
 from tfraft.testing.simulator.violation import Violation
 
 chapter = Chapter("Snapshots")
-exhibit, also = chapter.exhibit, chapter.also
+exhibit = chapter.exhibit
+also = chapter.also
 
 on_install_snapshot = core.on_install_snapshot
 on_snapshot_received = core.on_snapshot_received

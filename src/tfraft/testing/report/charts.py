@@ -82,9 +82,11 @@ def bar_chart(title: str, bars: Sequence[ChartBar], names: Sequence[tuple[str, s
     each = (_RIGHT - _LEFT) / max(len(bars), 1)
     parts = _grid(y, label)
     for number, bar in enumerate(bars):
-        left, below = _LEFT + number * each, 0.0
+        left = _LEFT + number * each
+        below = 0.0
         for css_class, size in bar.parts:
-            top, bottom = y.place(below + size), y.place(below)
+            top = y.place(below + size)
+            bottom = y.place(below)
             below += size
             tip = f"<title>{escape(bar.label)}: {escape(label(size))}</title>"
             place = f'x="{left + each * 0.08:.1f}" y="{top}" width="{each * 0.84:.1f}" height="{bottom - top:.1f}"'
@@ -118,7 +120,8 @@ def round_step(least: float) -> float:
 
 
 def _log_axis(values: Sequence[float]) -> Axis:
-    lowest, highest = min(values, default=1.0), max(values, default=1.0)
+    lowest = min(values, default=1.0)
+    highest = max(values, default=1.0)
     return Axis(max(lowest, 1.0) / 1.3, max(highest, lowest, 1.0) * 1.3, _BOTTOM, _TOP, is_log=True)
 
 
@@ -132,7 +135,8 @@ def _line_shapes(line: ChartLine, x: Axis, y: Axis) -> Iterable[str]:
             left, top = run.pop().split(",")
             yield f'<circle class="{line.css_class}" cx="{left}" cy="{top}" r="2"/>'
         elif run:
-            points, run = " ".join(run), []
+            points = " ".join(run)
+            run = []
             yield f'<polyline class="{line.css_class}" points="{points}"><title>{escape(line.name)}</title></polyline>'
 
 

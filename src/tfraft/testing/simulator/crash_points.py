@@ -93,7 +93,8 @@ class CrashedServer:
 
     def load(self) -> tuple[Saved, Snapshot | None]:
         """The contents of the files. Raises Violation if the snapshot has changed, TfRaftError if files are damaged."""
-        saved, latest = self.state.load(), self.snapshots.load()
+        saved = self.state.load()
+        latest = self.snapshots.load()
         check_consistency(saved, latest)
         if latest is not None and b"".join(self.snapshots.pieces(latest)) != data_of(latest.base):
             raise Violation("a snapshot returns everything that it has stored", f"not the one at {latest.base.index}")
@@ -137,7 +138,8 @@ def run_until_cut(files: VirtualFiles) -> int:
 
 def changes_of_the_run() -> list[tuple[int, str]]:
     """All file operations of the run, in order: the number of the step, and the name, such as `sync_data`."""
-    files, changes = VirtualFiles(), list[tuple[int, str]]()
+    files = VirtualFiles()
+    changes = list[tuple[int, str]]()
     server = CrashedServer(files)
     for number, step in enumerate(RUN):
         files.on_operation = partial(lambda number, change: changes.append((number, change)), number)
@@ -151,7 +153,8 @@ def check_point(steps: int, mode: CrashMode, luck: int = 0) -> None:
     """Crash during this file operation, recover, continue, crash again, and recover once more.
 
     `luck` determines which part of a write remains. Raises Violation if anything confirmed is missing."""
-    files, rng = VirtualFiles(), Random(f"{steps} {mode.name} {luck}")
+    files = VirtualFiles()
+    rng = Random(f"{steps} {mode.name} {luck}")
     files.steps_left = steps
     done = run_until_cut(files)
     files.crash(mode, rng.random)

@@ -150,9 +150,15 @@ class VirtualDisk:
     def lose(self) -> None:
         """Lose all data. The new disk records that this has happened."""
         self.past.append(copy(self))
-        self.current_term, self.voted_for, self.votes = 0, None, {}
-        self.base, self.snapshot, self.snapshot_data = NO_BASE, None, b""
-        self._terms, self._kinds, self._data = array("Q"), bytearray(), []
+        self.current_term = 0
+        self.voted_for = None
+        self.votes = {}
+        self.base = NO_BASE
+        self.snapshot = None
+        self.snapshot_data = b""
+        self._terms = array("Q")
+        self._kinds = bytearray()
+        self._data = []
         self.incarnation += 1
         self._written = self.repairing = True
 

@@ -68,7 +68,9 @@ class Drills:
     """Runs drills in `world` until its time is up."""
 
     def __init__(self, world: World) -> None:
-        self._world, self._loop, self._service = world, world.loop, world.service
+        self._world = world
+        self._loop = world.loop
+        self._service = world.service
         self._draw = world.streams.stream("drills")
         self._number = 0
         self._slow_reads: list[SlowRead] = []
@@ -92,7 +94,8 @@ class Drills:
 
     def _after_lead(self, action: Callable[[], object], lasts_s: float = FAULT_S + REST_S) -> None:
         """Do `action` soon, if possible during a burst of requests, and then start the next drill."""
-        at_s, burst_s = self._loop.now + LEAD_S, self._world.plan.burst_every_s
+        at_s = self._loop.now + LEAD_S
+        burst_s = self._world.plan.burst_every_s
         if burst_s is not None:
             at_s = (at_s // burst_s + 1) * burst_s + between(self._draw, -0.01, 0.02)
         self._loop.call_at(at_s, action)
@@ -231,8 +234,10 @@ class Drills:
     def _delay_confirmation(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
         """Let the confirmation of a delivered job wait, as it does behind slow writes. Its server may also crash."""
         host, crashes = pick(self._draw, ((leader, False), (follower, False), (follower, True)))
-        queue, gateway = b"confirmed late %d" % self._number, host.redis_server.state.gateway
-        write, ends_at = gateway.write, self._loop.now + LATE_S + REST_S
+        queue = b"confirmed late %d" % self._number
+        gateway = host.redis_server.state.gateway
+        write = gateway.write
+        ends_at = self._loop.now + LATE_S + REST_S
 
         def write_late(commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
             if DELIVERED not in commands[0] or self._loop.now >= ends_at:
@@ -260,12 +265,14 @@ class Drills:
 
     def _new_slow_read(self) -> tuple[SlowRead, Words]:
         self._slow_reads.append(read := SlowRead(b"slow %d;" % self._number))
-        plain, script = (b"GET", read.key), (b"EVAL_RO", READ_SCRIPT, b"1", read.key)
+        plain = (b"GET", read.key)
+        script = (b"EVAL_RO", READ_SCRIPT, b"1", read.key)
         return read, pick(self._draw, (plain, script if has_lua() else plain))
 
     def _read_slowly(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
         """Send a read that keeps the leader busy, through a follower or with the Python client."""
-        (_, words), python_client = self._new_slow_read(), self._world.python_client
+        _, words = self._new_slow_read()
+        python_client = self._world.python_client
         if python_client is not None and self._draw() < 0.4:
             self._after_lead(partial(python_client.read_slowly, words), SLOW_S + REST_S)
         else:

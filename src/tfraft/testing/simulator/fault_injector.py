@@ -107,13 +107,15 @@ class FaultInjector:
             return
         kind = pick(draw, TRIGGERED_FAULTS)
         targets = self._side_of(host, draw) if kind is FaultKind.SPLIT else (host.server_id,)
-        delay_s, fault = draw() * TRIGGER_DELAY_S, PlannedFault(kind, targets, self._duration_s(draw))
+        delay_s = draw() * TRIGGER_DELAY_S
+        fault = PlannedFault(kind, targets, self._duration_s(draw))
         if kind in self._plan.allowed:
             self._loop.call_later(delay_s, self.inject, fault)
 
     def on_transfer(self, target: ServerId) -> None:
         """Sometimes freeze the target of a transfer that has just begun, so that its leader delays writes in vain."""
-        plan, draw = self._plan, self._streams.stream("frozen target")
+        plan = self._plan
+        draw = self._streams.stream("frozen target")
         is_allowed = FaultKind.PAUSE in plan.allowed and plan.schedule is None and not plan.has_drills
         if plan.has_whole_servers and is_allowed and draw() < FAILED_TRANSFERS:
             self._loop.call_soon(
@@ -272,7 +274,8 @@ class FaultInjector:
 
     def _links_of(self, fault: PlannedFault) -> Iterable[tuple[ServerId, ServerId]]:
         """The links affected by `fault`, as (source, target)."""
-        first, others = fault.targets[0], [name for name in self._hosts if name not in fault.targets]
+        first = fault.targets[0]
+        others = [name for name in self._hosts if name not in fault.targets]
         match fault.kind:
             case FaultKind.CUT_LINK:
                 return [(fault.targets[0], fault.targets[-1])]

@@ -95,7 +95,8 @@ class VirtualWorker:
             return
         task = self._tasks.popleft()
         if self._disk.failing:
-            self._disk.failing, self._files.failing = False, "any"
+            self._disk.failing = False
+            self._files.failing = "any"
         outcome = task.work()
         self._files.failing = ""
         kind = self._is_done(task.kind, outcome)

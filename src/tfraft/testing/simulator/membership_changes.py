@@ -44,7 +44,8 @@ class RandomChanges:
         return replace(request, configuration_index=max(configuration_index - 1, 0)) if ground < 0.25 else request
 
     def _change(self, configuration: Configuration, leader: ServerId) -> MembershipChange:
-        voters, learners = configuration.ids, [learner for learner, _ in configuration.learners]
+        voters = configuration.ids
+        learners = [learner for learner, _ in configuration.learners]
         kind = self._draw()
         if kind < 0.08:
             member = pick(self._draw, configuration.members)

@@ -75,7 +75,8 @@ def has(plan: Plan, feature: str) -> bool:
 
 def with_whole_servers(plan: Plan) -> Plan:
     """`plan` with Redis ports like those of `tf-raft serve`, and with less of what only takes time."""
-    draw, config = RandomStreams(plan.seed).stream("mix", "servers"), plan.config
+    draw = RandomStreams(plan.seed).stream("mix", "servers")
+    config = plan.config
     heartbeat_s = max(config.heartbeat_interval_s, min(SHORTEST_HEARTBEAT_S, config.election_timeout_s / 2))
     plan = replace(
         plan,

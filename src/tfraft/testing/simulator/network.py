@@ -201,7 +201,8 @@ class SimulatedNetwork:
     def _is_refused(self, source: ServerId, target: ServerId) -> bool:
         if not (self.has_handshakes and self._servers[source].running):
             return False
-        one, other = self._servers[source].versions, self._servers[target].versions
+        one = self._servers[source].versions
+        other = self._servers[target].versions
         return one.excludes(other) or other.excludes(one)
 
     def _reply_callback(self, source: ServerId, life: int, target: ServerId) -> OnReply:

@@ -105,7 +105,8 @@ class MembershipOperator(PeriodicOperator):
         new_host: Callable[[], SimulatedHost],
         coverage: Coverage,
     ) -> None:
-        when, early = streams.stream("operator", "when"), streams.stream("operator", "hurry")
+        when = streams.stream("operator", "when")
+        early = streams.stream("operator", "hurry")
         super().__init__(loop, plan, plan.change_every_s, when, early, request_checker, leader)
         self._what = streams.stream("operator", "what")
         self._second = streams.stream("operator", "twice")

@@ -101,7 +101,8 @@ class RealState:
 
     def load(self) -> Saved | None:
         """The state in the files, which must include everything confirmed."""
-        disk, device = self._disk, self._device
+        disk = self._disk
+        device = self._device
         try:
             saved = self._log.load()
         except CorruptState:
@@ -111,7 +112,8 @@ class RealState:
             saved = self._log.load()
             assert saved is not None, "a log that was set aside is recorded"
             # The only thing that it remembers is its term.
-            disk.current_term, device.is_damaged = saved.current_term, False
+            disk.current_term = saved.current_term
+            device.is_damaged = False
         while disk.read() != saved:
             if not device.under_way:
                 raise Violation(

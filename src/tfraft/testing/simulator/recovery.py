@@ -119,7 +119,8 @@ def recover(world: World) -> None:
             within_s = WRITES_AFTER_SNAPSHOT_S
         if not prober.has_written and world.loop.now > repaired_at + within_s:
             raise Violation("writes succeed after all faults are repaired", f"{fault}, after {within_s:g} s")
-        before, position = position, position_of(world, prober)
+        before = position
+        position = position_of(world, prober)
         if position != before:
             moved_at = world.loop.now
         if world.loop.now - moved_at > patience_s:
@@ -128,7 +129,8 @@ def recover(world: World) -> None:
 
 def run_outage(world: World, kind: FaultKind) -> None:
     """Freeze or crash all servers for `OUTAGE_S`, while the Python client and the Redis clients continue."""
-    loop, draw = world.loop, world.streams.stream("outage")
+    loop = world.loop
+    draw = world.streams.stream("outage")
     loop.run(max(loop.now, world.plan.near_a_burst(loop.now + between(draw, *AROUND_OUTAGE_S), draw)))
     world.record_fault(PlannedFault(kind, tuple(world.hosts), OUTAGE_S))
     for host in world.hosts.values():
@@ -148,7 +150,8 @@ def quorum_is_lost(world: World) -> bool:
     recover` can help."""
     running = [host.raft for host in world.hosts.values() if host.running]
     furthest = max(running, key=lambda raft: (raft.log.last_term, raft.log.last_index))
-    voters, disks = furthest.configuration, world.disks
+    voters = furthest.configuration
+    disks = world.disks
     whole = [voter for voter in voters.ids if voters.speaks(voter, disks[voter].incarnation)]
     return not is_quorum(voters, whole)
 
@@ -201,7 +204,8 @@ def difference(leader: SimulatedHost, host: SimulatedHost) -> str:
         return f"{host.server_id} does not run"
     if host.disk.repairing:
         return f"{host.server_id} has lost its disk, and is not repaired"
-    ours, theirs = ends_of(host.raft), ends_of(leader.raft)
+    ours = ends_of(host.raft)
+    theirs = ends_of(leader.raft)
     return "" if ours == theirs else f"{host.server_id} stands at {ours}, its leader {leader.server_id} at {theirs}"
 
 

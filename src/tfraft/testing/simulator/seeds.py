@@ -91,7 +91,8 @@ def run_plan(plan: Plan, trace: Trace) -> SeedResult:
 @contextmanager
 def without_log_of(logger: Logger) -> Iterator[None]:
     """Drop the lines of `logger` within the block, as they report what the simulator does on purpose."""
-    was_disabled, logger.disabled = logger.disabled, True
+    was_disabled = logger.disabled
+    logger.disabled = True
     try:
         yield
     finally:

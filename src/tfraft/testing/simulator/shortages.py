@@ -93,7 +93,8 @@ class ShortageInjector:
         if log.size_bytes(max(full.raft.last_applied, log.base_index) + 1, log.last_index) <= full.disk.spare_bytes:
             return
         host.service.limits.check()
-        probe, since = pick(self._draw, self._probes), self._short_since[full.server_id]
+        probe = pick(self._draw, self._probes)
+        since = self._short_since[full.server_id]
         facts = f"{full.server_id} lacks {full.disk.lacks}, but {host.server_id} accepts {probe!r}"
 
         def on_answer(answer: Answer) -> None:

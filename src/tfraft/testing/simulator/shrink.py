@@ -100,7 +100,8 @@ class _Search:
         report = run_plan(plan, Trace())
         if report.violation is None or report.violation.rule != self._rule:
             return False
-        self.plan, self.report = plan, report
+        self.plan = plan
+        self.report = report
         return True
 
     def attempt(self, plan: Plan) -> None:

@@ -239,8 +239,10 @@ class SimulatedHost:
 
     def _open(self, run: Run) -> None:
         """Open the disk for this life: the simulated one, or real files on a virtual disk."""
-        survives, save_time = self._stream("survives"), self._time_of("save", self._plan.save_time_s)
-        piece_time, damaged = self._time_of("snapshot", self._plan.save_time_s), self._stream("damaged snapshot")
+        survives = self._stream("survives")
+        save_time = self._time_of("save", self._plan.save_time_s)
+        piece_time = self._time_of("snapshot", self._plan.save_time_s)
+        damaged = self._stream("damaged snapshot")
 
         def is_damaged() -> bool:
             return damaged() < self._plan.damaged_snapshots
@@ -423,7 +425,8 @@ class SimulatedHost:
         self._after_event(self, "resume", ())
         self.paused = False
         self.awake_since = self._loop.now
-        waiting, self._waiting = self._waiting, []
+        waiting = self._waiting
+        self._waiting = []
         for kind, callback, args in waiting:
             self._run(self.life, kind, callback, *args)
 
@@ -507,7 +510,8 @@ class SimulatedShutdown:
 
     def observe(self) -> None:
         """Record since when there is another leader and no open request. Must be called after each event."""
-        host, raft = self._host, self._host.raft
+        host = self._host
+        raft = self._host.raft
         is_followed = raft.role is not Role.LEADER and raft.leader_id is not None
         redis = host.redis_server
         has_clients = redis is not None and (redis.connections or redis.state.blocked_clients.reports.unanswered)

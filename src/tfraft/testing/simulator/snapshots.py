@@ -151,7 +151,8 @@ class SimulatedWriter:
 
     def keep(self) -> Snapshot | TfRaftError:
         """Store the snapshot and return the latest one: this one, unless it is damaged or there is a later one."""
-        disk, made = self._store.disk, Snapshot(self._base, len(self._data), crc32c(self._data))
+        disk = self._store.disk
+        made = Snapshot(self._base, len(self._data), crc32c(self._data))
         if self._expected is not None and self._store.is_damaged():
             return CorruptSnapshot("the simulated snapshot is damaged")
         if self._expected is not None and made != self._expected:

@@ -70,7 +70,8 @@ class SessionExpiryModel:
         if not client_id:
             return ""
         self._end_old_ones(time_ms)
-        is_open, is_found = client_id in self._used_at_ms, outcome.kind is not OutcomeKind.EXPIRED
+        is_open = client_id in self._used_at_ms
+        is_found = outcome.kind is not OutcomeKind.EXPIRED
         if is_open is not is_found:
             return f"at {time_ms} the session {client_id} is {'gone' if is_open else 'still there'}"
         if is_open:
@@ -211,7 +212,8 @@ def holds(kind: EntryKind, data: bytes, request: NodeRequest) -> bool:
     command = CommandEnvelope.decode(data)
     if (command.client_id, command.sequence_num) != (request.client_id, request.client_id and request.sequence_num):
         return False
-    logged, sent = apart(command.command), apart(request.command)
+    logged = apart(command.command)
+    sent = apart(request.command)
     if len(logged) == 1 and calls_in(request.command):
         return b"TF.E" in command.command
     if len(logged) > len(sent) and contains_script(request.command):  # It was cut short.
@@ -300,7 +302,8 @@ class CheckedSessions(Sessions):
         self._restored_index = restored_index
         self._applied = 0
         self._outcome = 0
-        self.query_at, self.query_locally = self._observed_query_at, self._observed_query_locally
+        self.query_at = self._observed_query_at
+        self.query_locally = self._observed_query_locally
 
     def _observed_query_locally(self, query: bytes, now_ms: int) -> bytes:
         self._state_machine_checker.on_query(self._server, query)
@@ -313,7 +316,8 @@ class CheckedSessions(Sessions):
 
     def apply(self, data: bytes) -> Outcome | None:
         """See `Sessions.apply`."""
-        before, log_time = self.store.executed, self.time_ms
+        before = self.store.executed
+        log_time = self.time_ms
         outcome = super().apply(data)
         if outcome is None:
             return None

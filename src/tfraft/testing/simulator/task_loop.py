@@ -91,7 +91,8 @@ class TaskLoop(SimulatedNodeLoop):
             self.run_inside(self._drop_tasks)
 
     def _drop_tasks(self) -> None:
-        tasks, self._tasks = self._tasks, []
+        tasks = self._tasks
+        self._tasks = []
         for task in tasks:
             coroutine = task.get_coro()
             assert inspect.iscoroutine(coroutine)

@@ -66,7 +66,8 @@ class TurnObserver:
 
     def crashes(self, host: SimulatedHost) -> None:
         """Record that the node is about to crash."""
-        raft, coverage = host.raft, self._coverage
+        raft = host.raft
+        coverage = self._coverage
         if raft.role is Role.LEADER:
             coverage[RareState.LEADER_DIES_IN_CHANGE] += raft.configuration_index > raft.commit_index
             coverage[RareState.LEADER_DIES_IN_JOINT] += raft.configuration.is_joint

@@ -170,7 +170,9 @@ class VirtualFiles(LogFiles):
             self.inodes = {path: Inode(inode.after(mode, draw)) for path, inode in names.items()}
             self._names_on_disk = dict(self.inodes)
             self._renamings.clear()
-        self.steps_left, self.failing, self.on_operation = float("inf"), "", None
+        self.steps_left = float("inf")
+        self.failing = ""
+        self.on_operation = None
         self._open.clear()
         self._positions.clear()
         self._locked.clear()

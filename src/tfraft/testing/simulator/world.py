@@ -177,7 +177,8 @@ class World:
             self.clients.append(self.new_redis_client(f"p{number}", RedisProgram))
         for number in range(1, self.plan.queue_clients + 1):
             client = self.new_redis_client(f"q{number}", QueueClient)
-            client.jobs, client.log_time_ms = self.jobs, lambda: self.state_machine_checker.log_time_ms
+            client.jobs = self.jobs
+            client.log_time_ms = lambda: self.state_machine_checker.log_time_ms
             self.clients.append(client)
         if self.plan.has_watch:
             self.watch_client = WatchClient(self.sender("w1", 1.0), self.loop, self.streams, self.known_servers)
@@ -242,9 +243,11 @@ class World:
         environment = self.loop, self.streams, hosts, self._redis_server_of, self.history
         client = kind(name, *environment, self.plan.think_time_s, self.coverage, self.service)
         client.gap_s = self.plan.latency_s if self.plan.overlaps else 0.0
-        client.burst_every_s, client.is_patient = self.plan.burst_every_s, self.plan.has_whole_servers
+        client.burst_every_s = self.plan.burst_every_s
+        client.is_patient = self.plan.has_whole_servers
         client.writes = self.state_machine_checker.writes
-        client.excuses, client.plan = self.excuses, self.plan
+        client.excuses = self.excuses
+        client.plan = self.plan
         return client
 
     def _redis_server_of(self, host: SimulatedHost) -> SimulatedRedisServer | None:
@@ -257,8 +260,10 @@ class World:
                 whole = self.connection(host.server_id, host_at(address)).send
                 return ClientPeer(whole if is_whole else send, self.request_checker.check_awaited, self.coverage)
 
-            loop, ask = host.new_loop(), partial(self.request_checker.send_within_event, host)
-            life, is_whole = f"{host.server_id}.{host.life}", self.plan.has_whole_servers
+            loop = host.new_loop()
+            ask = partial(self.request_checker.send_within_event, host)
+            life = f"{host.server_id}.{host.life}"
+            is_whole = self.plan.has_whole_servers
             server = SimulatedRedisServer(
                 host.node, ask, cast(PeerFactory, connect), loop, self.coverage, life, self.plan
             )

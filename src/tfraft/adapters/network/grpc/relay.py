@@ -21,7 +21,8 @@ class RelayEnd(asyncio.Protocol):
 
     def join(self, other: "RelayEnd") -> None:
         """Connect the two ends."""
-        self._other, other._other = other, self
+        self._other = other
+        other._other = self
 
     def close(self) -> None:
         """Close this side after sending all its data."""

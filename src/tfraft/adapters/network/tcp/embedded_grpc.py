@@ -92,7 +92,8 @@ class EmbeddedGrpcServer:
 
     async def _relay(self, detector: ProtocolDetector, outer: RelayEnd, received: bytes) -> None:
         """Connect to the gRPC server and relay `received`, then everything that follows."""
-        transport, loop = detector.transport, asyncio.get_running_loop()
+        transport = detector.transport
+        loop = asyncio.get_running_loop()
         try:
             # Connected here, because uvloop does not support abstract names.
             with ExitStack() as unless_connected:

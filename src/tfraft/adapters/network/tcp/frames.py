@@ -93,7 +93,8 @@ class FrameReader:
         """The frames completed by `data`. Raises `MalformedMessage` for an invalid length."""
         data = bytes(data)  # The default event loop of Windows may pass a bytearray.
         frames: list[Frame] = []
-        at, end = 0, len(data)
+        at = 0
+        end = len(data)
         if self._missing:
             at = min(self._missing, end)
             self._missing -= at
@@ -114,7 +115,8 @@ class FrameReader:
                 raise MalformedMessage(f"a frame must have 1 to {self.max_frame_bytes} bytes, not {size}")
             after = at + _LENGTH_BYTES + size
             if after > end:
-                self._kind, self._missing = kind, after - end
+                self._kind = kind
+                self._missing = after - end
                 self._body.write(memoryview(data)[at + _HEADER.size :])
                 at = end
                 break

@@ -116,7 +116,8 @@ class TcpLink(asyncio.Protocol):
         """How often a part of a large frame has arrived, or was seen to leave."""
         if self._transport is not None and self.is_open:
             in_system = unacknowledged_bytes(self._transport.get_extra_info("socket"))
-            before, self._backlog_bytes = self._backlog_bytes, self._transport.get_write_buffer_size() + in_system
+            before = self._backlog_bytes
+            self._backlog_bytes = self._transport.get_write_buffer_size() + in_system
             self._parts += _BACKLOG_BYTES < self._backlog_bytes < before
         return self._parts
 
@@ -145,7 +146,8 @@ class TcpLink(asyncio.Protocol):
         stream.write(GREETING + login + frame(FrameKind.HELLO, write_hello(self._claim)))
 
     def data_received(self, data: bytes) -> None:
-        self._has_sent, self._silent_checks = False, 0
+        self._has_sent = False
+        self._silent_checks = 0
         try:
             if not (frames := self._reader.feed(data)):
                 self._parts += 1

@@ -100,7 +100,8 @@ class TcpRequester:
         return identification_in(answer)
 
     async def _ask(self, number: int, body: bytes, timeout_s: float, request: NodeRequest | None = None) -> Answer:
-        loop, link = self._loop, self._link
+        loop = self._loop
+        link = self._link
         answer: asyncio.Future[Answer] = loop.create_future()
         if link is not None and link.is_open:
             link.ask(number, body, answer)
@@ -180,8 +181,10 @@ class TcpRequester:
                 with handed_to_loop(sock):
                     await self._loop.create_connection(lambda: link, sock=sock, **tls)
                 await link.welcomed
-            self._link, self._is_pausing = link, False
-            self.refusal, self.failure = "", None
+            self._link = link
+            self._is_pausing = False
+            self.refusal = ""
+            self.failure = None
             self._on_link_opened()
             if link.is_open:
                 self._send_unsent(link)
@@ -197,14 +200,16 @@ class TcpRequester:
             self.failure = error
             return False
         finally:
-            self._link, self._is_pausing = None, True
+            self._link = None
+            self._is_pausing = True
             self._on_link_ended()
             self._end_unsent()
             link.close()
         return True
 
     def _send_unsent(self, link: TcpLink) -> None:
-        unsent, self._unsent = self._unsent, {}
+        unsent = self._unsent
+        self._unsent = {}
         for number, body in unsent.items():
             link.ask(number, body, self._open[number][0])
 

@@ -130,7 +130,8 @@ class TcpServer(BaseServer):
         """Stop listening and free the address, after sending the answers that are ready."""
         if self._running is None:
             return
-        (listener, grpc), self._running = self._running, None
+        listener, grpc = self._running
+        self._running = None
         self._is_open = False
         listener.close()
         self._announcements.check()  # A server that was removed tells its clients who remains.

@@ -147,7 +147,8 @@ class ProtocolDetector(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         self._received += data
-        greeting, rest = self._received[: len(GREETING)], self._received[len(GREETING) :]
+        greeting = self._received[: len(GREETING)]
+        rest = self._received[len(GREETING) :]
         if greeting == GREETING:
             session = PeerSession(self._context, self, partial(self._on_lost, self))
             self.transport.set_protocol(session)
@@ -227,7 +228,8 @@ class PeerSession(asyncio.Protocol):
 
     def resume_writing(self) -> None:
         self._is_buffer_full = False
-        postponed, self._postponed = self._postponed, []
+        postponed = self._postponed
+        self._postponed = []
         for number, size, request in postponed:
             asyncio.get_running_loop().call_soon(self._read, number, size, request)
         self._pause_or_resume()

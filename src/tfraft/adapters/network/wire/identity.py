@@ -171,7 +171,8 @@ class Identity:
     def identification(self) -> Identification:
         """The answer to an `identify` call."""
         leader_info = self.leader_info()
-        configuration, leader = leader_info.configuration, leader_info.leader_hint
+        configuration = leader_info.configuration
+        leader = leader_info.leader_hint
         members = tuple((member, configuration.address_of(member)) for member in configuration.members)
         address = configuration.address_of(leader)
         return Identification(self.cluster_id, self.server_id, leader, address, members, redis=leader_info.redis)

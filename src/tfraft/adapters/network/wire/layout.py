@@ -56,7 +56,8 @@ class Layout:
                 raise MalformedMessage(f"a flag must be 0 or 1, not {values[position]}")
             values[position] = values[position] == 1
         for position, (path, read) in enumerate(self._reads, self._first_text):
-            start, end = end, end + values[position]
+            start = end
+            end = end + values[position]
             if len(data) < end:
                 raise MalformedMessage(f"{path} has {values[position]} bytes, but only {len(data) - start} follow")
             try:

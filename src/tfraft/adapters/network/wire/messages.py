@@ -68,7 +68,8 @@ def checked(message: M) -> M:
             if not isfinite(time_s) or (time_s == 0 and copysign(1, time_s) < 0):
                 raise MalformedMessage(f"a time must be a finite number of seconds, not {time_s}")
         case InstallSnapshot() if len(message.data) != message.size_bytes:
-            expected, actual = message.size_bytes, len(message.data)
+            expected = message.size_bytes
+            actual = len(message.data)
             raise MalformedMessage(f"a part of a snapshot should have {expected} bytes, but has {actual}")
     return message
 

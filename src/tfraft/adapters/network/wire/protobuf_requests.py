@@ -96,7 +96,8 @@ def write_answers(answer: Answer) -> Iterator[pb.Answers]:
         response_bytes = len(message.response)
         if size and size + response_bytes > _PART_BYTES:
             yield part
-            part, size = pb.Answers(), 0
+            part = pb.Answers()
+            size = 0
         part.answers.append(message)
         size += response_bytes + _ANSWER_BYTES
     yield part

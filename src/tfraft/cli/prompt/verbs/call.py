@@ -82,7 +82,8 @@ def _arguments(method: MethodSignature, words: list[str]) -> bytes:
 
 def _encoded(codec: ValueCodec, typed: object) -> msgspec.Raw:
     """What was typed, read as JSON if that has the type of the parameter, and else as bytes or text."""
-    as_json, as_bytes = _with_each_word(_as_json, typed), _with_each_word(_as_bytes, typed)
+    as_json = _with_each_word(_as_json, typed)
+    as_bytes = _with_each_word(_as_bytes, typed)
     if as_json != typed:
         with suppress(TypeMismatch):
             return _checked(codec, as_json)

@@ -29,7 +29,8 @@ async def changes(context: Context, args: list[str]) -> None:
     prefix = args[0].removesuffix("*")
     position = WatchPosition(pattern_for(None, None, prefix), None, initial=False)
     position.read(await cluster.client.query(position.poll(0), context.timeout_s))
-    end, recent = position.revision, deque[KeyChange](maxlen=_MAX_ROWS)
+    end = position.revision
+    recent = deque[KeyChange](maxlen=_MAX_ROWS)
     position.rewind()
     while position.revision < end:
         recent += position.read(await cluster.client.query(position.poll(0), context.timeout_s))

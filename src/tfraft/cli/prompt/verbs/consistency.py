@@ -41,5 +41,6 @@ def _seconds(text: str) -> float:
     match = _SECONDS.fullmatch(text)
     if match is None:
         raise CommandError(f"{safe(text)} is not a duration. Use seconds or milliseconds, such as 5s or 200ms")
-    number, unit = float(match[1]), (match[2] or "s").lower()
+    number = float(match[1])
+    unit = (match[2] or "s").lower()
     return number / 1000 if unit == "ms" else number

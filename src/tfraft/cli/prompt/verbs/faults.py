@@ -19,7 +19,8 @@ from tfraft.terminal.escapes import safe
 async def partition(context: Context, args: list[str]) -> None:
     """Cut the network between groups of nodes, and say which of them still has a quorum."""
     groups = _groups(context, " ".join(args))
-    leader, term = context.cluster.leader, election_progress.current_term(context)
+    leader = context.cluster.leader
+    term = election_progress.current_term(context)
     with context.watcher.events() as events:
         since_s = election_progress.now_s()
         await context.cluster.partition(groups)
@@ -68,7 +69,8 @@ def _argument_count(fault: LastingFault) -> int:
 
 def _amount(text: str, unit: Unit, fault: LastingFault) -> float:
     """The amount in `text`, in seconds or as a share. Raises CommandError unless it is a number in the unit's range."""
-    text, maximum = text.removesuffix(unit.symbol) or text, unit.maximum * unit.scale
+    text = text.removesuffix(unit.symbol) or text
+    maximum = unit.maximum * unit.scale
     try:
         number = float(text)
     except ValueError:

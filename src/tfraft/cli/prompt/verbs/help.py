@@ -58,12 +58,15 @@ TOPICS: Final = ("cluster", "faults", *_GROUPS, "all")
 
 async def help_(context: Context, args: list[str]) -> None:
     """Show the first screen, a command with an example, the commands of a topic, or a section or term of Raft."""
-    only, lacks = context.cluster.info.only_commands, context.cluster.info.lacks
+    only = context.cluster.info.only_commands
+    lacks = context.cluster.info.lacks
     known: dict[str, Command | Verb] = {one.name: one for one in COMMANDS.values() if not only or one.name in only}
     verbs = {name: verb for name, verb in context.verbs.items() if name.lower() not in lacks}
     known.update(verbs)
     words = " ".join(args)
-    command, topic, sections = known.get(words.upper()), _topic_named(words), sections_of(words)
+    command = known.get(words.upper())
+    topic = _topic_named(words)
+    sections = sections_of(words)
     if not args and only:
         first = {usage: text for usage, text in _FIRST_SCREEN.items() if usage.split()[0] in verbs}
         _list(context, {_brief(known[name].usage): known[name].summary for name in only} | first)

@@ -55,7 +55,8 @@ async def update(context: Context, args: list[str]) -> None:
 async def remove(context: Context, args: list[str]) -> None:
     """Remove a node, then stop it. A leader that removes itself leads until that is committed (§4.2.2)."""
     node = node_named(context, args[0])
-    leader, term = context.cluster.leader, election_progress.current_term(context)
+    leader = context.cluster.leader
+    term = election_progress.current_term(context)
     with context.watcher.events() as events:
         since_s = election_progress.now_s()
         answer = await context.cluster.remove(node.server_id, context.timeout_s)

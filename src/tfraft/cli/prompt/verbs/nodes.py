@@ -68,7 +68,8 @@ async def _start(context: Context, node: Member, done: str, term_before: int | N
     quorum_before = await health.quorum_of(context.cluster)
     term = election_progress.current_term(context)
     with context.watcher.events() as events:
-        since_s, started = election_progress.now_s(), loop.time()
+        since_s = election_progress.now_s()
+        started = loop.time()
         await context.cluster.start_node(node.server_id)
         quorum = await health.quorum_of(context.cluster)
         if quorum.holds and not quorum_before.holds:

@@ -82,7 +82,8 @@ def _table(now: ClusterHealth, goal_index: int) -> Table:
 
 
 def _without_logs(table: Table) -> Table:
-    first, end = _COLUMNS.index("log"), _COLUMNS.index("health")
+    first = _COLUMNS.index("log")
+    end = _COLUMNS.index("health")
     rows = [replace(row, cells=(*row.cells[:first], *row.cells[end:])) for row in table.rows]
     return replace(table, columns=(*table.columns[:first], *table.columns[end:]), rows=rows)
 

@@ -55,7 +55,8 @@ class AssumptionChecker:
                 f"{raft.server_id} counts {index} of term {raft.log.term_at(index)} as durable, but "
                 f"its disk has term {disk.term_at(index)} there and ends at {disk.last_index}",
             )
-        saved, on_disk = (raft.saved_term, raft.saved_vote), (disk.current_term, disk.voted_for)
+        saved = (raft.saved_term, raft.saved_vote)
+        on_disk = (disk.current_term, disk.voted_for)
         is_behind = raft.saved_term < disk.current_term or raft.saved_vote is None
         if raft.saved_term > disk.current_term or (saved != on_disk and not is_behind):
             raise Violation(

@@ -46,8 +46,11 @@ class Excuses:
         network: SimulatedNetwork,
         leader: Callable[[], SimulatedHost | None],
     ) -> None:
-        self._loop, self._plan, self._hosts = loop, plan, hosts
-        self._network, self._leader = network, leader
+        self._loop = loop
+        self._plan = plan
+        self._hosts = hosts
+        self._network = network
+        self._leader = leader
         self._is_on = False
         self._troubled_at = 0.0
         self._committed = 0
@@ -87,7 +90,8 @@ class Excuses:
             self.check(Setback.NO_ANSWER, sent_at, f"{what} takes {took_s:.3f} s")
 
     def _explains(self, setback: Setback, sent_at: float) -> bool:
-        plan, usual = self._plan, RaftConfig()
+        plan = self._plan
+        usual = RaftConfig()
         match setback:
             case Setback.NO_ANSWER:
                 return self._troubled_at > sent_at - AFTERMATH_S or not self._is_healthy()

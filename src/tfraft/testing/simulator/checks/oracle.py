@@ -157,7 +157,8 @@ class Oracle:
                 "a snapshot only contains committed entries",
                 f"{disk.server_id} has one at {base.index} of term {base.term}, committed are {len(committed)}",
             )
-        placed, founded = (base.configuration_index, base.configuration), self.configured[0]
+        placed = (base.configuration_index, base.configuration)
+        founded = self.configured[0]
         unknown = placed == (0, EMPTY) and self.configured_at(base.index) == founded and disk.covered > base.index
         if placed != self.configured_at(base.index) and not unknown:
             raise Violation(
@@ -221,7 +222,8 @@ class Oracle:
 
     def _check_election(self, raft: RaftState) -> None:
         """A new leader has a quorum of votes that are on the voters' disks, including its own (§3.4)."""
-        term, name = raft.current_term, raft.server_id
+        term = raft.current_term
+        name = raft.server_id
         configuration = self.views[name].configurations[-1][1]
         voted = [voter for voter, disk in self._voting(configuration) if disk.votes.get(term) == name]
         if not is_quorum(configuration, voted):
@@ -247,7 +249,8 @@ class Oracle:
 
     def _check_configurations(self, raft: RaftState, view: ServerView) -> None:
         """The last configuration in the log is in use, and each one follows the rules of chapter 4."""
-        log, known = raft.log, view.configurations
+        log = raft.log
+        known = view.configurations
         first = view.last_index + 1
         is_new = log.base_index > view.last_index
         if is_new or log.last_index < view.last_index or log.term_at(view.last_index) != view.last_term:

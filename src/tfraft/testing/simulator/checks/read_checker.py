@@ -164,7 +164,8 @@ class ReadChecker:
 
         An isolated leader does not notice its isolation immediately, and the network delay is unknown: one or two
         election timeouts on slow links, and seconds for late copies."""
-        plan, slowest = self._plan, self._plan.clock_rates[0]
+        plan = self._plan
+        slowest = self._plan.clock_rates[0]
         timeout_s = plan.config.election_timeout_s
         delay_s = plan.latency_s + 7 * plan.jitter_s + 2 * timeout_s + (LATE_COPY_S[1] if plan.zombies else 0.0)
         return (max_staleness_s + ISOLATION_TIMEOUTS * timeout_s) / slowest + delay_s

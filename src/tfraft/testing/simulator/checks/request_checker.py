@@ -91,7 +91,8 @@ class RequestChecker:
 
     def _send_batch(self, host: SimulatedHost, batch: ClientBatch, on_answer: OnAnswer) -> None:
         assert host.node is not None, "events happen only while the node runs"
-        chain, term = (host.server_id, batch.chain), host.raft.current_term
+        chain = (host.server_id, batch.chain)
+        term = host.raft.current_term
         follows = not batch.position or self._chains.get(chain) == (term, batch.position - 1)
 
         def on_one(on_answer: OnAnswer, answer: Answer) -> None:
@@ -110,7 +111,8 @@ class RequestChecker:
 
     def watch_read(self, host: SimulatedHost, query: bytes, on_answer: OnAnswer) -> OnAnswer:
         """Like `on_answer`, for a read that arrives now in a batch. Checks the answer if it comes from this leader."""
-        committed, term = len(self._oracle.invariants.committed), host.raft.current_term
+        committed = len(self._oracle.invariants.committed)
+        term = host.raft.current_term
         pending = CheckedRequest(0, ClientQuery(query), host, host.life, self._time(), committed, term, lambda _: None)
 
         def record_answer(answer: Answer) -> None:
@@ -162,7 +164,8 @@ class RequestChecker:
             self._delayed = [one for one in self._delayed if self._still_delayed(*one)]
         self._check_refused()
         if self._answered:
-            answered, self._answered = self._answered, []
+            answered = self._answered
+            self._answered = []
             for pending, answer in answered:
                 self._check_answer(pending, answer)
                 if pending.host.paused:  # By a slow read.

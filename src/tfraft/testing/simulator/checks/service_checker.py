@@ -39,7 +39,9 @@ class Awaited:
 
     def release(self, now: float) -> None:
         """Record that what it waits for has happened."""
-        self.begins_at, self.wait_s, self.is_released = now, 0.0, True
+        self.begins_at = now
+        self.wait_s = 0.0
+        self.is_released = True
 
 
 class ServiceChecker:
@@ -121,7 +123,8 @@ class ServiceChecker:
         if self._serves_from == inf and now > self._lost_leader_at + ELECTION_TIMEOUTS * self._timeout_s:
             raise Violation("a healthy majority elects a leader", f"there is none since {self._lost_leader_at:.3f} s")
         for awaited in list(self._open):
-            host, since = awaited.host, max(awaited.begins_at, self._serves_from) + awaited.wait_s
+            host = awaited.host
+            since = max(awaited.begins_at, self._serves_from) + awaited.wait_s
             if host is not None and (not host.running or host.life != awaited.life):
                 del self._open[awaited]
             elif self._is_healthy(awaited) and now > since + PROMPT_S:

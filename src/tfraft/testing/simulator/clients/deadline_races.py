@@ -45,7 +45,9 @@ class DeadlineRaces:
     ) -> None:
         self.done: dict[str, int] = {}
         """The number of successful operations by name."""
-        self._new_sender, self._loop, self._leader = new_sender, loop, leader
+        self._new_sender = new_sender
+        self._loop = loop
+        self._leader = leader
         self._draw = streams.stream("races")
         self._operations = 0
         self._is_stopped = False
@@ -64,8 +66,11 @@ class DeadlineRaces:
         if self._draw() < LATE_READS:
             self._read_late(leader)
             return
-        draw, key, send_later = self._draw, pick(self._draw, RACE_KEYS), partial(self._send_later, leader.server_id)
-        value, life_ms = b"race:%d" % self._operations, b"%d" % (1000 * LIFE_S * leader.clock / self._loop.now)
+        draw = self._draw
+        key = pick(self._draw, RACE_KEYS)
+        send_later = partial(self._send_later, leader.server_id)
+        value = b"race:%d" % self._operations
+        life_ms = b"%d" % (1000 * LIFE_S * leader.clock / self._loop.now)
         send_later(0.0, ClientOperation(((b"SET", key, value, b"PX", life_ms),)))
         if draw() < 0.7:
             self._new_sender("early").send(leader.server_id, _EARLY.request(), lambda answer: None)
@@ -92,11 +97,9 @@ class DeadlineRaces:
     def _read_late(self, leader: SimulatedHost) -> None:
         """Read a key just after its deadline."""
         self._operations += 1
-        sender, key, term = (
-            self._new_sender(f"d{self._operations}"),
-            b"late %d" % self._operations,
-            leader.raft.current_term,
-        )
+        sender = self._new_sender(f"d{self._operations}")
+        key = b"late %d" % self._operations
+        term = leader.raft.current_term
         sets = *_EARLY.commands, (b"SET", key, b"1", b"PX", b"%d" % (500 * LIFE_S))
         read = ClientOperation(
             ((b"GET", key),), scripts=pick(self._draw, ((), ((b"EVAL_RO", READ_SCRIPT, b"1", key),)))

@@ -100,7 +100,8 @@ class PythonClient(ABC):
     def __init__(self, name: str, world: Surroundings) -> None:
         self.done: Counter[str] = Counter()
         """The number of successful calls by kind."""
-        self._name, self._world = name, world
+        self._name = name
+        self._world = world
         self._draw = world.streams.stream("python", name)
         self.tasks = TaskLoop(world.loop, 1.0, float, self._run, float)
         self._cluster = ClusterClient(cast(PeerFactory, self._connect), {})

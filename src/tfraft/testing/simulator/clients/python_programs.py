@@ -41,7 +41,8 @@ INTERRUPTED_AFTER_S: Final = 0.01
 ROUND_TRIP_S: Final = 0.1
 """In drills, a call may take this much longer for each further request that it needs."""
 
-_LONG_KEY, _WATCHED_KEY = b"long value", b"incremented"
+_LONG_KEY = b"long value"
+_WATCHED_KEY = b"incremented"
 _SWAP: Final = b"return redis.call('SET', KEYS[1], ARGV[1], 'GET')"
 _WRITE_AND_FAIL: Final = b"redis.call('SET', KEYS[1], ARGV[1]) return redis.error_reply(ARGV[2])"
 _OWN: Final = "(own)"
@@ -95,7 +96,8 @@ class PythonPrograms(PythonClient):
         return _Step(words, token, self._world.history.invoke(self._new_token().decode(), words))
 
     def _short_step(self) -> _Step:
-        key, kind = pick(self._draw, KEYS), self._draw()
+        key = pick(self._draw, KEYS)
+        kind = self._draw()
         if kind < 0.35:
             token = self._new_token()
             return self._in_history((b"SET", key, token), token)
@@ -103,7 +105,8 @@ class PythonPrograms(PythonClient):
 
     def _long_step(self) -> _Step:
         """A write with a long reply, or a script that fails after its write."""
-        token, kind = self._new_token(LONG_BYTES), self._draw()
+        token = self._new_token(LONG_BYTES)
+        kind = self._draw()
         if kind < 0.6 or not has_lua():
             return _Step((b"GETSET", _LONG_KEY, token), token)
         if kind < 0.75:
@@ -116,7 +119,8 @@ class PythonPrograms(PythonClient):
 
     def _method_step(self) -> _Step:
         """A call of the ledger, which is in the history as a command on its total."""
-        draw, kind = self._draw, self._draw()
+        draw = self._draw
+        kind = self._draw()
         if kind < 0.1:
             return _Step(transfer(*OWNERS[:2], 1, fails=True))
         if kind < 0.3:
@@ -158,7 +162,8 @@ class PythonPrograms(PythonClient):
 
     async def _pipelines(self, client: AsyncClient) -> None:
         """Use one pipeline once or twice. After a failure, retry it as a whole, or each of its commands."""
-        draw, timeout_s = self._draw, client.settings.timeout_s
+        draw = self._draw
+        timeout_s = client.settings.timeout_s
         is_retried_whole = draw() < 0.6
         pipeline = client.pipeline(raise_errors=is_retried_whole)
 
@@ -167,7 +172,8 @@ class PythonPrograms(PythonClient):
                 pass
 
         for _ in range(pick(draw, (1, 1, 2))):
-            new_step, sent_at = pick(draw, (self._short_step, self._any_step, self._long_step)), self._world.loop.now
+            new_step = pick(draw, (self._short_step, self._any_step, self._long_step))
+            sent_at = self._world.loop.now
             steps = [new_step() for _ in range(pick(draw, PIPELINE_LENGTHS))]
             self._record_sent(steps)
             queued = [pipeline.execute(*step.words) for step in steps]
@@ -228,7 +234,8 @@ class PythonPrograms(PythonClient):
 
     async def _repeat_with_key(self, client: AsyncClient, step: _Step) -> None:
         """Send a write with the same key once or twice at a time, and then again. All replies must be the same."""
-        key, in_transaction = self._new_token(), self._draw() < 0.3
+        key = self._new_token()
+        in_transaction = self._draw() < 0.3
 
         async def send(client: AsyncClient) -> Any:
             queue = client.transaction(once=key)

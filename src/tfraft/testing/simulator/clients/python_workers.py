@@ -41,7 +41,8 @@ class PythonWorkers(PythonClient):
 
     def check(self, left: Sequence[bytes]) -> None:
         """Raise Violation if a job was lost or doubled. `left` contains those that are still in the queue."""
-        added, found = Counter(filter(self._world.writes.is_executed, self._sent)), Counter([*self._taken, *left])
+        added = Counter(filter(self._world.writes.is_executed, self._sent))
+        found = Counter([*self._taken, *left])
         if lost := list(added - found):
             raise Violation("a living client loses no job", f"{lost} were neither returned nor put back")
         if doubled := list(found - added):
@@ -49,7 +50,8 @@ class PythonWorkers(PythonClient):
 
     async def _work(self) -> None:
         while await self._continues_after(JOB_S):
-            after_s, kind = pick(self._draw, INTERRUPTED_AFTER_S), self._draw()
+            after_s = pick(self._draw, INTERRUPTED_AFTER_S)
+            kind = self._draw()
             may_fail = not self._world.service.is_on  # Drills allow no errors.
             task = self._start(self._take(after_s if may_fail and kind < 0.15 else TIMEOUT_S))
             if kind > 0.85:
@@ -59,7 +61,8 @@ class PythonWorkers(PythonClient):
             await asyncio.wait([task])
 
     async def _take(self, timeout_s: float) -> None:
-        client, wait_s = self._client.with_timeout(timeout_s), pick(self._draw, WAITS_S)
+        client = self._client.with_timeout(timeout_s)
+        wait_s = pick(self._draw, WAITS_S)
         pop = client.blpop if self._draw() < 0.5 else client.brpop
         result = await self._settle("a blocking pop", pop(QUEUE, wait_s), timeout_s, wait_s + 0.5)
         if isinstance(result, tuple):

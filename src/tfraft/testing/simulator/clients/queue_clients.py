@@ -78,7 +78,8 @@ class Jobs:
             raise Violation("a job is taken once", f"{name!r} was taken twice")
         if job.deleted_at < sent_at:
             raise Violation("what was deleted stays deleted", f"{name!r} was taken after its queue was deleted")
-        job.taken_at, job.is_unconfirmed = min(job.taken_at, sent_at), bool if was_gone else is_unconfirmed
+        job.taken_at = min(job.taken_at, sent_at)
+        job.is_unconfirmed = bool if was_gone else is_unconfirmed
 
     def delete(self, sent_at: float, answered_at: float) -> None:
         """Record that a client has deleted the queue DELETED."""
@@ -120,8 +121,11 @@ class Confirmation:
     def __init__(
         self, host: SimulatedHost, life: int, loop: VirtualLoop, log_time_ms: Callable[[], int], sent_ms: int
     ) -> None:
-        self._host, self._life, self._loop = host, life, loop
-        self._log_time_ms, self._sent_ms = log_time_ms, sent_ms
+        self._host = host
+        self._life = life
+        self._loop = loop
+        self._log_time_ms = log_time_ms
+        self._sent_ms = sent_ms
         self._disconnects = not self._has_ended() and host.redis_server.state.limits.disconnect_on_outage
         self._confirmed_ms: int | None = None
         loop.call_later(LOOK_AGAIN_S, self._look)
@@ -192,7 +196,9 @@ class QueueClient(RedisClient):
 
     def _wait(self) -> None:
         """Take a job from any of QUEUES, or from another queue."""
-        timeout, sent_at, sent_ms = pick(self._draw, TIMEOUTS), self._loop.now, self.log_time_ms()
+        timeout = pick(self._draw, TIMEOUTS)
+        sent_at = self._loop.now
+        sent_ms = self.log_time_ms()
         keys = pick(self._draw, (QUEUES, QUEUES[::-1], (AT_MOST_ONCE,), (DELETED,)))
         count = b"%d" % len(keys)
         command: Words = pick(

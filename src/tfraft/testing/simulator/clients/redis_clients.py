@@ -178,7 +178,8 @@ class RedisClient:
             self._protocol = transport.protocol = server.admit(transport)
 
     def _disconnect(self) -> None:
-        protocol, self._protocol = self._protocol, None
+        protocol = self._protocol
+        self._protocol = None
         if protocol is not None and self._host is not None and self._host.life == self._life:
             self._host.call("redis", protocol.connection_lost, None)
 
@@ -221,7 +222,8 @@ class RedisClient:
 
     def _at_server(self, connection: int, action: Callable[[SimulatedTransport], None]) -> None:
         """Do something with the server's end of a connection, unless that has ended."""
-        host, protocol = self._host, self._protocol
+        host = self._host
+        protocol = self._protocol
         if connection == self._connection and host is not None and protocol is not None and host.life == self._life:
             host.call("redis", action, self._transport)
 
@@ -233,7 +235,8 @@ class RedisClient:
         """Process received replies. Empty data mean that the connection was closed."""
         if connection != self._connection or self._protocol is None:
             return
-        step, at = self._step, 0
+        step = self._step
+        at = 0
         if not data:
             self._protocol = None
             if step is not None:
@@ -298,7 +301,8 @@ class RedisClient:
         if self.gap_s and self._draw() < 0.5:  # Each change of their order shows.
             requests = [(b"INCR", COUNTER)] * length
         operations = [self._record_invocation(place, words) for place, words in enumerate(requests)]
-        groups, sent_at = [self._as_sent(words) for words in requests], self._loop.now
+        groups = [self._as_sent(words) for words in requests]
+        sent_at = self._loop.now
         self.writes.record_sent([words[2] for words in requests if words[0] == b"SET"])
 
         def on_replies(received: list[bytes]) -> None:
@@ -329,7 +333,8 @@ class RedisClient:
         return [words]
 
     def _command(self, place: int) -> Words:
-        key, kind = pick(self._draw, KEYS), self._draw()
+        key = pick(self._draw, KEYS)
+        kind = self._draw()
         if kind < 0.2:
             return b"INCR", COUNTER
         return (b"GET", key) if kind < 0.5 else (b"SET", key, self._value(place))
@@ -412,7 +417,8 @@ def check_order(requests: list[Words], received: list[replies.Reply]) -> None:
             continue
         is_wrong = False
         if words[1] == COUNTER and isinstance(reply, bytes | int | None):
-            is_wrong, count = int(reply or 0) < count + (words[0] == b"INCR"), int(reply or 0)
+            is_wrong = int(reply or 0) < count + (words[0] == b"INCR")
+            count = int(reply or 0)
         elif words[0] == b"SET":
             written.setdefault(words[1], []).append(words[2])
         else:

@@ -62,7 +62,8 @@ class Outcomes:
 
     def check(self, actions: list[Action], received: list[bytes]) -> int:
         """Check the replies to a pipeline, of which the last may be missing. Returns how many writes succeeded."""
-        acknowledged, end = [], 0
+        acknowledged = []
+        end = 0
         for action in actions:
             end += len(action.requests)
             reply = received[end - 1] if end <= len(received) else None
@@ -132,7 +133,8 @@ class Outcomes:
 
     def _reply_within_transaction(self, action: Action, reply: bytes | None) -> bytes | None:
         """The reply to the only command of a transaction, or the error of its EXEC."""
-        may_abort, must_abort = self._is_watching or action.attempts > 1, self._must_abort
+        may_abort = self._is_watching or action.attempts > 1
+        must_abort = self._must_abort
         self._is_watching = self._must_abort = False
         if reply is None or reply.startswith(b"-"):
             return reply
@@ -159,7 +161,8 @@ class Outcomes:
         return self._has_small_sessions and b" are stored for the session" in error
 
     def _check_value(self, action: Action, reply: bytes) -> None:
-        latest, nil = self._latest.get(action.database), b"$-1\r\n" if self._in_resp2 else replies.NIL
+        latest = self._latest.get(action.database)
+        nil = b"$-1\r\n" if self._in_resp2 else replies.NIL
         expected = nil if latest is None else replies.bulk(latest)
         if reply != expected and reply not in map(replies.bulk, self._doubtful[action.database]):
             facts = f"{action.requests} in database {action.database} was told {reply!r} instead of {expected!r}"

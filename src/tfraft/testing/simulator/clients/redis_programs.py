@@ -187,7 +187,8 @@ class RedisProgram(RedisClient):
         super()._give_up(step)
 
     def _check(self, received: list[bytes]) -> None:
-        actions, self._open = list(self._open), ()
+        actions = list(self._open)
+        self._open = ()
         self.done["SET"] = self.done.get("SET", 0) + self._outcomes.check(actions, received)
 
     def _is_failure(self, reply: bytes) -> bool:

@@ -204,7 +204,8 @@ class SimulatedTransport:
         """Pass data from the client to the server, as soon as that reads."""
         self._input += data
         if self._input and not self._is_paused and self.protocol is not None:
-            data, self._input = self._input, b""
+            data = self._input
+            self._input = b""
             self.protocol.data_received(data)
 
     def hold_output(self) -> None:
@@ -214,7 +215,8 @@ class SimulatedTransport:
 
     def release_output(self) -> None:
         """The client reads again."""
-        output, self._output = self._output, None
+        output = self._output
+        self._output = None
         if not output:
             return
         self._on_data(output)
@@ -256,7 +258,8 @@ class SimulatedTransport:
     def abort(self) -> None:
         """Close the connection, and discard what the client has not read."""
         if self._output or not self._is_closing:
-            self._is_closing, self._output = True, None
+            self._is_closing = True
+            self._output = None
             self._end()
 
     def _end(self) -> None:

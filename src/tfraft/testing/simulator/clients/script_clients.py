@@ -63,7 +63,8 @@ class ScriptClient(RedisClient):
     def _others(self) -> list[Words]:
         """Commands that change no key of the history."""
         self._requests += 1
-        message, kind = b"%b%b;" % (MESSAGE_START, self._value()), self._draw()
+        message = b"%b%b;" % (MESSAGE_START, self._value())
+        kind = self._draw()
         audit = (b"EVAL", AUDIT_SCRIPT, b"%d" % len(_AUDITED), *_AUDITED)
         if kind < 0.25:
             return [audit]

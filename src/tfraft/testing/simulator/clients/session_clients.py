@@ -62,7 +62,8 @@ class SessionClient(SimulatedClient):
 
     def _registered(self, operation: ClientOperation, answer: Answer) -> None:
         if answer.status is AnswerStatus.OK:
-            self._client_id, self._sequence_num = int(answer.response), 0
+            self._client_id = int(answer.response)
+            self._sequence_num = 0
             self._pause(RETRY_PAUSE_S, partial(self._execute, operation))
         else:
             self._failed(answer.leader_hint, self._next)

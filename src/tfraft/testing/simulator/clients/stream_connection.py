@@ -53,7 +53,8 @@ class StreamConnection:
         self._transmit(self.source, self.target, call, partial(self._deliver, request, call))
 
     def _transmit(self, one: ServerId, other: ServerId, call: _Call, arrive: Callable[[], None]) -> None:
-        link, quality = self.network.link(one, other), self.network.link_quality
+        link = self.network.link(one, other)
+        quality = self.network.link_quality
         if link.blocks:
             self.loop.call_later(RETRANSMISSION_S, self._transmit, one, other, call, arrive)
         elif self.draw() < RESET_SHARE * quality.loss:

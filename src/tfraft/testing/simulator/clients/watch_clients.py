@@ -71,7 +71,9 @@ class WatchClient:
         self, sender: RequestSender, loop: VirtualLoop, streams: RandomStreams, servers: Callable[[], list[ServerId]]
     ) -> None:
         self.watch = CounterWatch()
-        self._sender, self._loop, self._servers = sender, loop, servers
+        self._sender = sender
+        self._loop = loop
+        self._servers = servers
         self._draw = streams.stream("watch", sender.name)
         self._acknowledged = 0
         self._is_stopped = False

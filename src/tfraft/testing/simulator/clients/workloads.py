@@ -140,7 +140,8 @@ def _read_expiring_key(draw: Draw) -> Commands:
 
 def _write_expiring_key(draw: Draw, value: bytes) -> Commands:
     """These keys are never deleted, so a missing key has expired."""
-    lease, life_ms = pick(draw, EXPIRING_KEYS), pick(draw, LIFETIMES_MS)
+    lease = pick(draw, EXPIRING_KEYS)
+    life_ms = pick(draw, LIFETIMES_MS)
     return ((b"SET", lease, value, b"PX", life_ms) if draw() < 0.7 else (b"PEXPIRE", lease, life_ms),)
 
 
@@ -186,7 +187,8 @@ def _as_method(draw: Draw, operation: ClientOperation) -> ClientOperation:
     """Call a method instead of the command; sometimes after others, in a transaction or a batch. One may raise."""
     if operation.is_read:
         return replace(operation, scripts=(TOTAL_MOVED,))
-    accounts, amount = (pick(draw, OWNERS), pick(draw, OWNERS)), int(operation.commands[0][2])
+    accounts = (pick(draw, OWNERS), pick(draw, OWNERS))
+    amount = int(operation.commands[0][2])
     if (kind := draw()) > 0.9:
         return replace(operation, scripts=transfer_of_old_class(amount))
     if kind > 0.85:
