@@ -84,7 +84,7 @@ class _Guard:
         """Return when the guard has ended."""
         with suppress(ConnectionError), self._channel.makefile("rb") as lines:
             for word, *numbers in map(bytes.split, lines):
-                self.reports[word] = [*map(int, numbers)]
+                self.reports[word] = list(map(int, numbers))
 
     async def stop(self, ended: asyncio.Future[object]) -> None:
         """Let the guard stop what is left of the command. Do that here if the guard is killed or frozen."""

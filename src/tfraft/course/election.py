@@ -113,7 +113,7 @@ class Election(CheckedWorld):
                 self.suspects(call, STAYS_CANDIDATE, facts, call.allowed("role"))
             elif server.role == CANDIDATE and server.is_majority(len(voters := self.voters(server))):
                 facts = f"{name} has {len(voters)} of {len(server.servers)} votes in term {term} ({listed(voters)})"
-                is_counted = {*voters} <= {*(server.votes_granted or ())} or not call.wrote("votes_granted")
+                is_counted = set(voters) <= set(server.votes_granted or ()) or not call.wrote("votes_granted")
                 line = call.decided() if is_counted else None
                 self.violates(call, MAJORITY_LEADS, f"{facts}, and does not lead", line)
 
@@ -123,7 +123,7 @@ class Election(CheckedWorld):
         if server.role != FOLLOWER and before.role != LEADER and not isinstance(votes, dict):
             voters = self.voters(server)
             counted = [one for one in votes if isinstance(one, str)]
-            if len(counted) > len(voters) or not {*counted} <= {*voters}:
+            if len(counted) > len(voters) or not set(counted) <= set(voters):
                 facts = (
                     f"{server.server_id} counts the votes of {listed(sorted(counted))} in term {server.current_term}"
                 )

@@ -61,7 +61,7 @@ def members_in(given: Mapping[str, str] | str) -> Mapping[str, str]:
         raise SettingError(
             f"members must map ids to addresses, as in n1=10.0.0.1:7001,n2=…: got {given!r:.200}"
         ) from None
-    if len({*members.values()}) < len(members):
+    if len(set(members.values())) < len(members):
         raise SettingError(f"each member needs an address of its own: got {given!r:.200}")
     return members
 
@@ -90,7 +90,7 @@ class NodeThread:
 
     def __init__(self, settings: ServeSettings, classes: Sequence[type[ReplicatedBase]]) -> None:
         self._settings = settings
-        self._classes = [*map(checked_class, classes)]
+        self._classes = list(map(checked_class, classes))
         self._guards = Guards.of(settings)
         self._thread = threading.Thread(target=self._main, name=f"tf-raft {settings.id}", daemon=True)
         self._process_id = 0

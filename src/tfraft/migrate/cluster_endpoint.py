@@ -39,7 +39,9 @@ class ClusterEndpoint(Endpoint):
         return about.get("raft_leader_addr") in members_of(status).values()  # Older releases report no id.
 
     def send(self, database: int, commands: list[Words], *, writes: bool) -> Replies:
-        encoded = [*map(codec.encode, [in_database(database, words) for words in commands] if database else commands)]
+        encoded = list(
+            map(codec.encode, [in_database(database, words) for words in commands] if database else commands)
+        )
         if writes:
             encoded = [
                 one if len(one) <= SHORT_BYTES else _checked(words, one)

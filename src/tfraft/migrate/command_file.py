@@ -161,7 +161,7 @@ class CommandFile:
         """The commands of the next piece, if all are in RESP as programs write it. Three times faster."""
         piece = self._file.read(_PIECE_BYTES)
         commands = RequestReader(RespLimits()).feed(piece) if piece.startswith(b"*") else []
-        texts = [*map(in_resp, commands)]
+        texts = list(map(in_resp, commands))
         if not piece.startswith(b"".join(texts)):
             commands = []
             texts = []

@@ -79,14 +79,14 @@ def string_part(database: int, values: dict[bytes, bytes], deadlines_ms: dict[by
     def differing(found: list[Any]) -> Sequence[bytes]:
         found_values, *found_ms = found
         if isinstance(found_values, CommandError):
-            return [*values]
+            return list(values)
         keys = [key for key, one in zip(values, found_values, strict=True) if one != values[key]]
         keys += (key for key, ms in zip(deadlines_ms, found_ms, strict=True) if not _is_near(ms, deadlines_ms[key]))
         return [key for key in keys if not is_due(deadlines_ms.get(key, NO_DEADLINE))]
 
     reads = [[b"MGET", *values], *([b"PEXPIRETIME", key] for key in deadlines_ms)]
     size_bytes = sum(map(len, values)) + sum(map(len, values.values()))
-    return KeyPart(database, [*values], size_bytes, writes, reads, differing, True, len(deadlines_ms))
+    return KeyPart(database, list(values), size_bytes, writes, reads, differing, True, len(deadlines_ms))
 
 
 def library_part(name: bytes, code: bytes) -> KeyPart:
@@ -178,7 +178,7 @@ class KeyDivider:
 
     def _scores(self, pairs: list[tuple[bytes, bytes]]) -> KeyPart:
         def is_same(found: list[Any]) -> bool:
-            return None not in found and [*map(float, found)] == [float(score) for score, _ in pairs]
+            return None not in found and list(map(float, found)) == [float(score) for score, _ in pairs]
 
         self._length += len(pairs)
         read = [b"ZMSCORE", self.key, *(member for _, member in pairs)]

@@ -71,7 +71,7 @@ class RedisClusterEndpoint(RedisSide):
         return dict(sorted(total.items()))
 
     def send(self, database: int, commands: list[Words], *, writes: bool) -> Replies:
-        plans = [*map(self._plan, commands)]
+        plans = list(map(self._plan, commands))
         queues: dict[int, list[Words]] = {}
         for steps, _ in plans:
             for number, words in steps:
@@ -131,7 +131,7 @@ class RedisClusterEndpoint(RedisSide):
             if libraries.setdefault(name, library).get(b"library_code") != library.get(b"library_code"):
                 problem = f"the masters of {self.name} have different versions of the function library {quoted(name)}"
                 raise DataError(f"{problem}: load the right one on all of them")
-        return [*libraries.values()]
+        return list(libraries.values())
 
     def _moving(self, server: RedisEndpoint) -> str:
         return f"{self.name} is moving slots to or from {server.name}, or has replaced that master: {_WAIT}"

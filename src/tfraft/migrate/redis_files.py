@@ -84,7 +84,7 @@ def in_directory(source: str) -> RedisFiles | None:
             return None
         manifest = _manifest_in(path) if path.is_dir() else path
         parts = _parts_of(manifest)
-        starts = [*map(_start_of, parts)]
+        starts = list(map(_start_of, parts))
     except OSError as error:
         raise SettingError(f"{error.filename} cannot be read: {error.strerror}") from None
     files = {f"parts/{part.name}": str(part) for part in parts} | {f"parts/appendonly.aof{_MANIFEST}": str(manifest)}

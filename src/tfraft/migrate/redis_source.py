@@ -127,7 +127,7 @@ class RedisSource:
         others = [key for key in keys if key not in values]
         deadlines_ms = {}
         if count is None or count.expiring:
-            for key, deadline_ms in zip([*values], self._ask(database, [b"PEXPIRETIME"], values), strict=True):
+            for key, deadline_ms in zip(list(values), self._ask(database, [b"PEXPIRETIME"], values), strict=True):
                 if isinstance(deadline_ms, CommandError):
                     raise MoveFailed(f"{self._server.name} refuses PEXPIRETIME: {deadline_ms}")
                 if deadline_ms == MISSING:

@@ -261,7 +261,7 @@ class SnapshotTaker:
         """Generate pieces. Write them with those `collected` in earlier turns, or collect them, too."""
         if writer is not self._writer:
             return
-        pieces = [*collected]
+        pieces = list(collected)
         try:
             is_full = self._generate(pieces)
         except Exception as error:

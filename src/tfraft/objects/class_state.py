@@ -122,7 +122,9 @@ def _mutables_of(value: Any, owner: type) -> Iterator[tuple[Any, type | None]]:
     with suppress(RecursionError):
         for one in mutables_in(value):
             mutable = one if isinstance(one, MUTABLE) else getattr(one, "__dict__", one)
-            if not isinstance(mutable, MUTABLE) or any(map(_has_own_equality, {*map(type, direct_parts_of(mutable))})):
+            if not isinstance(mutable, MUTABLE) or any(
+                map(_has_own_equality, set(map(type, direct_parts_of(mutable))))
+            ):
                 mutable = _Contents(mutable)
             is_of_holder = one is value and value is not holder
             yield mutable, type(holder) if is_of_holder else type(one) if hasattr(one, "__dict__") else None

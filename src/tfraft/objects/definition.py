@@ -212,7 +212,7 @@ class MethodSignature:
             for one in self.signature.parameters.values()
         }
         are_usual = all(one.kind is one.POSITIONAL_OR_KEYWORD for one in self.signature.parameters.values())
-        self._positions = [*self.parameters] if are_usual else None
+        self._positions = list(self.parameters) if are_usual else None
         self.plain = PlainArguments.of(self.parameters) if are_usual else None
         result = hints.get("return", Any)
         result = result | None if _is_stub(self.function) else result
@@ -235,7 +235,7 @@ class MethodSignature:
 
     def run(self, instance: ReplicatedBase, arguments: dict[str, Any]) -> Any:
         """Call the function with `named` arguments."""
-        if [*arguments] == self._positions:
+        if list(arguments) == self._positions:
             return self.function(instance, *arguments.values())
         bound = inspect.BoundArguments(self.signature, arguments)
         return self.function(instance, *bound.args, **bound.kwargs)

@@ -150,7 +150,7 @@ class MethodRunner:
             outcome = "error"
         if not is_probe and not reply.startswith(_SENT_AGAIN):
             self._calls[args[1] if args[1] in self.types else b"", outcome] += 1
-        commands = [*map(codec.encode, writes)]
+        commands = list(map(codec.encode, writes))
         if self._effect_bytes is not None and sum(map(len, commands)) > self._effect_bytes:
             first = 0 if call is None else call.writes_of_migration  # A migration has the limit for itself.
             if sum(map(len, commands[first:])) - shape_bytes_in(writes[first:]) > self._effect_bytes:
@@ -197,7 +197,7 @@ class MethodRunner:
 
     def forget_migrations(self, database: Keyspace) -> None:
         """Free the migrations whose work `database` has."""
-        for name, migration in [*self.migrations.items()]:
+        for name, migration in list(self.migrations.items()):
             with suppress(TypeMismatch):
                 if stored_schema(database, name) >= migration.declared.schema:
                     del self.migrations[name]

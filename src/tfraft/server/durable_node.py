@@ -86,7 +86,7 @@ def _check_members(server_id: object, members: object) -> None:
         raise SettingError(f'members must be a dict such as {{"n1": "127.0.0.1:7001"}}, not {described(members)}')
     if not isinstance(server_id, str) or server_id not in members:
         raise SettingError(f"server_id must be one of the members {list(members)}, not {described(server_id)}")
-    if len({*map(_checked_address, members.values())}) < len(members):
+    if len(set(map(_checked_address, members.values()))) < len(members):
         raise SettingError(f"each member needs an address of its own: {dict(members)}")
 
 

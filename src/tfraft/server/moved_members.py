@@ -151,7 +151,7 @@ async def track_moved_members(
         if is_missing:
             queried = {*seeds, *current_addresses.values(), own_address}
         else:
-            queried = {*seeds, own_address} - {*current_addresses.values()} - answered
+            queried = {*seeds, own_address} - set(current_addresses.values()) - answered
         identified = await _identify_all(queried - {own_address}, credentials)
         if own_address in queried:
             identified[own_address] = cluster_id, raft.server_id

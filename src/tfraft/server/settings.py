@@ -351,7 +351,7 @@ class ServeSettings:
     @property
     def other_founders(self) -> tuple[str, ...]:
         """The founders except this server, which may or may not be one."""
-        return tuple(sorted({*self.founders} - {self.address}))
+        return tuple(sorted(set(self.founders) - {self.address}))
 
     @property
     def redis(self) -> str:

@@ -77,7 +77,7 @@ def named(fields: dict[bytes, bytes]) -> bytes:
 
 def integers(numbers: Iterable[int]) -> bytes:
     """An array of integers."""
-    return array([*map(integer, numbers)])
+    return array(list(map(integer, numbers)))
 
 
 def bulks(values: Collection[bytes]) -> bytes:

@@ -46,7 +46,7 @@ def _with_get(args: list[bytes]) -> int:
 
 def _entries_of_one_stream(args: list[bytes]) -> int:
     """An entry may have the size of two values."""
-    words = [*map(bytes.upper, args[4:])]
+    words = list(map(bytes.upper, args[4:]))
     if words[0] != b"COUNT" or b"COUNT" in words[1:] or b"STREAMS" in words[:-3]:
         return ANY_NUMBER
     return 2 * max(0, parse_integer(words[1]) or 0) or ANY_NUMBER

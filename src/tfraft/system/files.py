@@ -161,9 +161,9 @@ def changing(path: Path) -> Iterator[None]:
 def open_descriptors() -> list[int]:
     """The file descriptors of this process, and one that is closed again."""
     try:
-        return [*map(int, os.listdir("/proc/self/fd"))]
+        return list(map(int, os.listdir("/proc/self/fd")))
     except FileNotFoundError:
-        return [*map(int, os.listdir("/dev/fd"))]
+        return list(map(int, os.listdir("/dev/fd")))
 
 
 _FILES_WITHOUT_HARD_LIMIT: Final = (61_440, 24_576, 10_240)

@@ -82,7 +82,7 @@ def decode_joined(bodies: list[bytes]) -> Iterator[tuple[int, Save]]:
 
 def _join(save: Save, bodies: list[bytes], start: int) -> Save:
     """Join `save`, decoded from `bodies[start]`, with the following saves that differ only in index and data."""
-    data = [*save.entries.data]
+    data = list(save.entries.data)
     data_at = len(bodies[start]) - len(data[0])
     unpack = Struct(f"<8sQ{data_at - 20}sI").unpack_from
     term, first_index, rest, _ = unpack(bodies[start])

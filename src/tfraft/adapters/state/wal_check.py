@@ -158,7 +158,7 @@ def _cuts(reader: LogReader) -> tuple[Base, list[tuple[int, int]]]:
     except CorruptLog:
         pass  # It is raised again after the entries before it were yielded.
     lowest = accumulate(reversed(cuts), lambda later, cut: (cut[0], min(cut[1], later[1])))
-    return reader.base, [*lowest][::-1]
+    return reader.base, list(lowest)[::-1]
 
 
 @contextmanager

@@ -53,7 +53,7 @@ def command(credentials: Credentials, connect: Connect = "", data_dir: DataDirs 
     diagnoses = examine(facts)
     print_result(
         {"diagnoses": [asdict(one) for one in diagnoses], "versions": describe_versions(facts)},
-        [*describe(facts, diagnoses)],
+        list(describe(facts, diagnoses)),
         as_json=as_json,
         ok=is_healthy(diagnoses),
     )

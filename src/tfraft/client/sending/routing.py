@@ -237,7 +237,7 @@ class ClusterClient(Router):
                 batch = ClientBatch(tuple(requests))
                 answer, _ = await self._ask(batch, Deadline(CLEAN_UP_S), self.cluster_id, is_idempotent=True)
                 statuses = {one.status for one in own_answers(batch, answer)}
-                is_done = answer.status is _OK and statuses <= {*DEFINITE} - {AnswerStatus.OVERLOADED}
+                is_done = answer.status is _OK and statuses <= set(DEFINITE) - {AnswerStatus.OVERLOADED}
                 if is_done or answer.reason.startswith(REQUIRES_ROLE):
                     return
                 await asyncio.sleep(CLEAN_UP_PAUSE_S)

@@ -44,7 +44,7 @@ def calls_in(command: bytes) -> list[list[bytes]]:
     if len(parts) < 2 or _CALL not in parts[0]:
         return []
     try:
-        calls = [*map(codec.words_in, parts)]
+        calls = list(map(codec.words_in, parts))
     except msgspec.MsgspecError:
         return []
     are_calls = all(map(registry.COMMANDS[_CALL].takes, {len(words) - 1 for words in calls}))
@@ -100,7 +100,7 @@ class CallBatch:
             self.command = codec.encode(self._effects[last].as_command(name, reply))
         else:
             each = (self._effects.get(at, nothing).as_command(name, one) for at, one in enumerate(self._replies))
-            self.command = together([*map(codec.encode, each)])
+            self.command = together(list(map(codec.encode, each)))
         return reply
 
     def _run_some(self, database: Database) -> None:

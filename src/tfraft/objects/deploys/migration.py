@@ -61,7 +61,7 @@ class _Copies:
 
 def _are_same(copy: Any, value: Any) -> bool:
     if isinstance(copy, HashValue) and isinstance(value, HashValue):
-        return [*copy] == [*value] and [*copy.values()] == [*value.values()]
+        return list(copy) == list(value) and list(copy.values()) == list(value.values())
     return copy is value
 
 
@@ -163,7 +163,7 @@ class Migration:
 
 def excess_of(writes: Writes, effect_bytes: int) -> str:
     """Says which limit of one entry these writes exceed, if any."""
-    commands = [*map(codec.encode, writes)]
+    commands = list(map(codec.encode, writes))
     size_bytes = sum(map(len, commands))
     if size_bytes > effect_bytes and size_bytes - shape_bytes_in(writes) > effect_bytes:
         return f"it writes more than {effect_bytes:,} bytes (script_effect_bytes)"

@@ -73,7 +73,7 @@ class Sharing:
         """The groups of the objects that the call leaves in several places, by identity. Raises CommandError.
 
         `mutables` has each object as often as it occurs in the entries that the call has used."""
-        if not self._released and len({*map(id, mutables)}) == len(mutables):
+        if not self._released and len(set(map(id, mutables))) == len(mutables):
             return {}
         self.is_used = True
         occurrences = Counter(map(id, mutables))

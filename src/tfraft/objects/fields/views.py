@@ -408,7 +408,7 @@ class StoredSet(_View, MutableSet[Any]):
 
     def intersection(self, *others: Iterable[Any]) -> set[Any]:
         """As for a set."""
-        sets = [*map(set, others)]
+        sets = list(map(set, others))
         return self._part_for(min(sets, key=len)).intersection(*sets) if sets else self.copy()
 
     def _part_for(self, members: set[Any]) -> set[Any]:
@@ -457,7 +457,7 @@ class StoredSequence(_View, MutableSequence[Any]):
 
     def __getitem__(self, index: Any) -> Any:
         found = self._places(index)
-        return [*map(self._item_at, found)] if isinstance(found, range) else self._item_at(found)
+        return list(map(self._item_at, found)) if isinstance(found, range) else self._item_at(found)
 
     def __setitem__(self, index: Any, value: Any) -> None:
         found = self._places(index, "assignment ")
@@ -525,7 +525,7 @@ class StoredSequence(_View, MutableSequence[Any]):
         self._tail = []
 
     def copy(self) -> list[Any]:
-        return [*map(self._item_at, range(len(self)))]
+        return list(map(self._item_at, range(len(self))))
 
     @property
     def tail(self) -> list[Any]:
@@ -552,6 +552,6 @@ class StoredSequence(_View, MutableSequence[Any]):
 
     def _tail_from(self, place: int) -> list[Any]:
         if place < self._start:
-            self._tail[:0] = [*map(self._item_at, range(place, self._start))]
+            self._tail[:0] = list(map(self._item_at, range(place, self._start)))
             self._start = place
         return self._tail

@@ -87,7 +87,7 @@ class RequestReader:
             return [words]
         requests = self._parse(data)
         are_short = len(data) < len(requests) * SHORT_REQUEST_BYTES
-        self._is_alike = len(requests) > 1 and are_short and len({*map(len, requests)}) == 1
+        self._is_alike = len(requests) > 1 and are_short and len(set(map(len, requests))) == 1
         return requests
 
     def _alike_requests_in(self, data: bytes) -> list[list[bytes]]:
@@ -98,8 +98,11 @@ class RequestReader:
         if count and not lines.pop() and lines[::step].count(lines[0]) * step == len(lines) > step:
             del lines[::step]
             words = lines[1::2]
-            if lines[::2] == [*map(_LENGTH_LINES.get, map(len, words))] and len(data) <= self._limits.max_request_bytes:
-                return [*map(list, zip(*[iter(words)] * count, strict=True))]
+            if (
+                lines[::2] == list(map(_LENGTH_LINES.get, map(len, words)))
+                and len(data) <= self._limits.max_request_bytes
+            ):
+                return list(map(list, zip(*[iter(words)] * count, strict=True)))
         self._is_alike = False
         return []
 

@@ -327,7 +327,7 @@ def _parse_operations(args: list[bytes]) -> list[_Operation]:
     overflow: Overflow = b"WRAP"
     words = iter(args[2:])
     for word in words:
-        match word.upper(), [*islice(words, _ARGUMENTS.get(word.upper(), 0))]:
+        match word.upper(), list(islice(words, _ARGUMENTS.get(word.upper(), 0))):
             case b"OVERFLOW", [kind]:
                 if kind.upper() not in _OVERFLOWS:
                     raise CommandFailed(b"ERR Invalid OVERFLOW type specified")

@@ -94,7 +94,7 @@ def _library(library: Library, with_code: bool) -> bytes:
     fields = {
         b"library_name": replies.bulk(library.name),
         b"engine": replies.bulk(_ENGINE),
-        b"functions": replies.array([*map(_function, library.functions)]),
+        b"functions": replies.array(list(map(_function, library.functions))),
     }
     return replies.named(fields | {b"library_code": replies.bulk(library.code)} if with_code else fields)
 
@@ -171,7 +171,7 @@ def function_help(database: Database, args: list[bytes]) -> bytes:
 def tf_libraries(database: Database, args: list[bytes]) -> bytes:
     """Store libraries whose code the leader has run."""
     try:
-        added = [*map(decode_library, args[2:])]
+        added = list(map(decode_library, args[2:]))
     except msgspec.MsgspecError:
         raise CommandFailed(b"ERR the arguments must be encoded libraries") from None
     shared = database.shared

@@ -255,7 +255,7 @@ def _parse(args: list[bytes], allowed: dict[bytes, bytes], words_per_field: int)
             if words:
                 raise CommandFailed(b"ERR FIELDS keyword specified multiple times")
             count = to_integer(next(rest, b""), b"ERR invalid number of fields", minimum=1)
-            words = [*islice(rest, min(count * words_per_field, len(args)))]
+            words = list(islice(rest, min(count * words_per_field, len(args))))
             if len(words) < count * words_per_field:
                 raise CommandFailed(b"ERR wrong number of arguments")
         elif option not in allowed:

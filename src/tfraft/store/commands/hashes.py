@@ -118,7 +118,7 @@ def hget(database: Database, args: list[bytes]) -> bytes:
 @command("HMGET hash field [field …]", since=1, arity=-3, flags="readonly fast", example="user name born")
 def hmget(database: Database, args: list[bytes]) -> bytes:
     """Return the values of fields of a hash, with nil for missing fields."""
-    return replies.strings([*map(hash_at(database, args[1]).get, args[2:])])
+    return replies.strings(list(map(hash_at(database, args[1]).get, args[2:])))
 
 
 @command("HEXISTS hash field", since=1, arity=3, flags="readonly fast", access="RO", example="user born")
@@ -245,7 +245,7 @@ def hrandfield(database: Database, args: list[bytes]) -> bytes:
     if len(args) == 3:
         return replies.bulks(names)
     if is_twin(args):
-        return replies.bulks([*_with_values(fields, names)])
+        return replies.bulks(list(_with_values(fields, names)))
     return replies.array([replies.bulks((name, fields[name])) for name in names])
 
 

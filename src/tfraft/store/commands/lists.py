@@ -168,9 +168,9 @@ def _take(database: Database, key: bytes, count: int, at_left: bool) -> list[byt
     if count == 1:
         taken = [items.pop_left() if at_left else items.pop()]
     elif at_left:
-        taken = [*chain.from_iterable(items.delete(0, min(count, len(items))))]
+        taken = list(chain.from_iterable(items.delete(0, min(count, len(items)))))
     else:
-        taken = [*chain.from_iterable(items.delete(max(len(items) - count, 0), len(items)))][::-1]
+        taken = list(chain.from_iterable(items.delete(max(len(items) - count, 0), len(items))))[::-1]
     event = b"lpop" if at_left else b"rpop"
     if len(items):
         database.put_back(key, present, event)

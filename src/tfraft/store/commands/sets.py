@@ -216,13 +216,13 @@ def difference(sets: list[SetValue]) -> Iterator[bytes]:
 
 def _shallow(names: Iterator[bytes], depth: int) -> Iterator[bytes]:
     """The same names. Deeply nested filters would overflow the stack of C."""
-    return names if depth % 100 else iter([*names])
+    return names if depth % 100 else iter(list(names))
 
 
 @command("SUNION set [set …]", since=1, arity=-2, flags="readonly", keys=ALL_KEYS, example="colours palette")
 def sunion(database: Database, args: list[bytes]) -> bytes:
     """Return the union of sets."""
-    return _set_reply([*union(_sets_at(database, args[1:]))])
+    return _set_reply(list(union(_sets_at(database, args[1:]))))
 
 
 @command(
@@ -257,7 +257,7 @@ def sunioncard(database: Database, args: list[bytes]) -> bytes:
 @command("SINTER set [set …]", since=1, arity=-2, flags="readonly", keys=ALL_KEYS, example="every colours")
 def sinter(database: Database, args: list[bytes]) -> bytes:
     """Return the intersection of sets."""
-    return _set_reply([*intersection(_sets_at(database, args[1:]))])
+    return _set_reply(list(intersection(_sets_at(database, args[1:]))))
 
 
 @command(
@@ -290,7 +290,7 @@ def sintercard(database: Database, args: list[bytes]) -> bytes:
 @command("SDIFF set [set …]", since=1, arity=-2, flags="readonly", keys=ALL_KEYS, example="every palette")
 def sdiff(database: Database, args: list[bytes]) -> bytes:
     """Return the members of the first set that are in none of the others."""
-    return _set_reply([*difference(_sets_at(database, args[1:]))])
+    return _set_reply(list(difference(_sets_at(database, args[1:]))))
 
 
 @command(

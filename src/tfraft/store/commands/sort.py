@@ -99,7 +99,7 @@ def _sort(database: Database, args: list[bytes], may_store: bool) -> bytes:
     elif options.destination is not None or is_twin(args):
         members.sort(reverse=options.is_descending)  # As in Redis, whose sets have no order of their own.
     members = members[start:end]
-    results: list[bytes | None] = [*members]
+    results: list[bytes | None] = list(members)
     if options.patterns:
         results = [_look_up(database, pattern, member) for member in members for pattern in options.patterns]
     if options.destination is not None:
@@ -120,7 +120,7 @@ def _parse_options(words: list[bytes], may_store: bool) -> _Options:
             flag, value = _FLAGS[name]
             flags[flag] = value
             continue
-        arguments = [*islice(rest, 2 if name == b"LIMIT" else 1)]
+        arguments = list(islice(rest, 2 if name == b"LIMIT" else 1))
         match name, arguments:
             case b"LIMIT", [first, second]:
                 limits = [to_integer(first), to_integer(second)]
@@ -172,7 +172,7 @@ def _look_up(database: Database, pattern: bytes, member: bytes) -> bytes | None:
 
 
 def _sorted(database: Database, members: list[bytes], options: _Options) -> list[bytes]:
-    weights: list[bytes | None] = [*members]
+    weights: list[bytes | None] = list(members)
     if options.by is not None:
         weights = [_look_up(database, options.by, member) for member in members]
     if options.is_alpha:

@@ -147,7 +147,7 @@ def _add(database: Database, args: list[bytes], options: set[bytes]) -> bytes:
         options.add(word)
         start += 1
     _check_options(options, len(args) - start)
-    scores = [*map(to_double, args[start::2])]
+    scores = list(map(to_double, args[start::2]))
     members = args[start + 1 :: 2]
     value = sorted_set_for_change(database, args[1])
     if b"XX" not in options:

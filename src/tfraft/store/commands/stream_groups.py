@@ -242,7 +242,7 @@ def xack(database: Database, args: list[bytes]) -> bytes:
     present = stream_at(database, key)
     if present is None or name not in present.groups:
         return replies.integer(0)
-    ids = [*map(to_id, words)]
+    ids = list(map(to_id, words))
     return replies.integer(sum(map(stream_for_change(database, key).groups[name].acknowledge, ids)))
 
 

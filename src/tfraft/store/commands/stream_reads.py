@@ -68,8 +68,8 @@ def _parse_read(args: list[bytes], is_in_group: bool, as_redis70: bool = False) 
                     raise CommandFailed(redis70.UNBALANCED if as_redis70 else _UNBALANCED[is_in_group])
                 if is_in_group and group is None:
                     raise CommandFailed(b"ERR Missing GROUP option for XREADGROUP")
-                keys = [*islice(words, left // 2)]
-                return StreamRead(keys, [*words], count, timeout_ms, group, consumer, needs_acknowledgement)
+                keys = list(islice(words, left // 2))
+                return StreamRead(keys, list(words), count, timeout_ms, group, consumer, needs_acknowledgement)
             case name, left if (name == b"GROUP" and left >= 2) or name == b"NOACK":
                 if not is_in_group:
                     raise CommandFailed(

@@ -338,7 +338,7 @@ def xdel(database: Database, args: list[bytes]) -> bytes:
     """Delete entries from a stream. Returns the number of deleted entries."""
     if stream_at(database, args[1]) is None:
         return replies.integer(0)
-    ids = [*map(to_id, args[2:])]
+    ids = list(map(to_id, args[2:]))
     deleted = 0
     value = stream_for_change(database, args[1])
     for entry_id in ids:

@@ -160,7 +160,7 @@ def _execute_as_sets(database: Database, encoded: list[bytes], commands: list[li
     # A waiter must be served directly after the command that replaces its stream.
     if len(commands) < _MANY or database.number or shared.waiters.queues or not shared.feed.takes_sets:
         return False
-    if {*map(len, commands)} != {3}:
+    if set(map(len, commands)) != {3}:
         return False
     names, keys, values = zip(*commands, strict=True)
     if names.count(b"SET") < len(names) or max(map(len, values)) >= LARGE_BYTES:

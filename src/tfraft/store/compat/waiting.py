@@ -61,7 +61,7 @@ def _note_taken(database: Database, ticket: bytes, words: list[bytes], reply: by
 def put_back_late(shared: Shared, time_ms: int) -> None:
     """Put back what was not confirmed in time. The earliest deadline comes first."""
     put_back_taken(
-        shared, [*takewhile(lambda ticket: shared.old_taken[ticket].deadline_ms <= time_ms, shared.old_taken)]
+        shared, list(takewhile(lambda ticket: shared.old_taken[ticket].deadline_ms <= time_ms, shared.old_taken))
     )
 
 

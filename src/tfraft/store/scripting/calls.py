@@ -98,7 +98,7 @@ class ScriptCalls:
             arguments = self._arguments + arguments
             self._arguments = ()
         try:
-            reply = self._execute([*arguments])
+            reply = self._execute(list(arguments))
             if len(reply) > _SHORT_BYTES:
                 self._check_size(len(reply))
         except BaseException as error:

@@ -94,7 +94,7 @@ def _writes_in(commands: list[bytes]) -> Iterable[list[bytes]] | None:
             deque(compressed.commands_in(commands[0]), maxlen=0)
             return compressed.commands_in(commands[0])
         commands = short
-    writes = [*map(codec.words_in, commands)]
+    writes = list(map(codec.words_in, commands))
     return writes if all(writes) else None
 
 

@@ -199,7 +199,7 @@ class SortedSetValue(ChunkedValue):
 
 def _take(places: list[Place], member: bytes) -> float | None:
     """Remove a member from `places`, and return its score; None if it is not there."""
-    members = [*map(_member_of, places)]
+    members = list(map(_member_of, places))
     return places.pop(members.index(member))[0] if member in members else None
 
 

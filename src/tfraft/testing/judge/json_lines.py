@@ -69,11 +69,11 @@ def line_of(operation: Operation) -> HistoryLine:
     is_single = len(commands) == 1
     reply: JsonReply | list[JsonReply | list[JsonReply]] | msgspec.UnsetType = msgspec.UNSET
     if len(replies) == len(commands):
-        reply = replies if not is_single else [*replies[0]] if isinstance(replies[0], list) else replies[0]
+        reply = replies if not is_single else list(replies[0]) if isinstance(replies[0], list) else replies[0]
     return HistoryLine(
         client=operation.client,
         keys=[_word(key) for key in keys],
-        command=[*commands[0]] if is_single else [*commands],
+        command=list(commands[0]) if is_single else list(commands),
         invoked_at=operation.invoked_at,
         returned_at=operation.returned_at if operation.has_returned else None,
         outcome="ok" if operation.has_returned else "unknown",

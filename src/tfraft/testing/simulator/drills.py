@@ -204,7 +204,7 @@ class Drills:
             self._ask(leader, [b"TF.OWNER", lock, b"0", b"0", _FOR_LONG_MS], Consistency.LINEARIZABLE),
         )
         changes = [b"RPUSH", queue, b"job"], [b"SET", key, b"1"], [b"TF.ACQUIRE", lock, b"owner", b"1500", b""]
-        request = ClientRequest(codec.encode(transaction([], [*map(codec.encode, changes)])))
+        request = ClientRequest(codec.encode(transaction([], list(map(codec.encode, changes)))))
 
         def on_answer(answer: Answer) -> None:
             for awaited in filter(None, (client.awaited, *others)) if answer.status is AnswerStatus.OK else ():

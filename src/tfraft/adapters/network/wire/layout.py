@@ -40,7 +40,7 @@ class Layout:
     def write(self, message: Message) -> bytes:
         """Encode `message`."""
         values = self._get(message)
-        texts = [*map(call, self._writes, values[self._first_text :])]
+        texts = list(map(call, self._writes, values[self._first_text :]))
         header = self._header.pack(self._first_byte, *values[: self._first_text], *map(len, texts))
         entries = columns(self._get_entries(message)) if self._get_entries else ()
         return b"".join((header, *texts, *entries))

@@ -107,7 +107,7 @@ def _is_about(command: Command | Verb, topic: str) -> bool:
 
 
 def _list(context: Context, summaries: Mapping[str, str]) -> None:
-    context.output.table(Table(("type", "what it does"), [*map(TableRow, summaries.items())], long="what it does"))
+    context.output.table(Table(("type", "what it does"), list(map(TableRow, summaries.items())), long="what it does"))
 
 
 def _brief(usage: str) -> str:

@@ -103,7 +103,7 @@ class ClientOperation:
         return (as_recorded(reply),) * len(self.commands)
 
     def _parsed(self, response: bytes) -> replies.Reply:
-        return [*map(replies.parse, replies_in(response))] if self.is_batch else replies.parse(response)
+        return list(map(replies.parse, replies_in(response))) if self.is_batch else replies.parse(response)
 
 
 def is_shortage(reply: replies.Reply) -> bool:
