@@ -18,7 +18,7 @@ from time import perf_counter
 from bench.tables import show, summary
 from tfraft import Event, EventKind, GrpcCluster, MemoryCluster, TcpCluster
 from tfraft.client.sending.routing import ClusterClient
-from tfraft.server.transports import client_of
+from tfraft.server.config.transports import client_of
 
 Write = Callable[[list[bytes]], Awaitable[bytes]]
 Processes = TcpCluster | GrpcCluster

@@ -19,7 +19,7 @@ from statistics import mean
 from bench.tables import show
 from tfraft import MemoryCluster, TcpCluster
 from tfraft.adapters.network.grpc.admin import AdminClient
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 
 VALUE_BYTES = 100
 CALLERS = 64

@@ -17,7 +17,7 @@ from tfraft.errors import SettingError
 from tfraft.security.passwords import hash_password
 from tfraft.security.rank import Rank
 from tfraft.security.users import User, read_users, write_users
-from tfraft.server.setting_sources import from_file
+from tfraft.server.config.setting_sources import from_file
 from tfraft.testing.judge.history_files import read_history
 from tfraft.testing.simulator.plan import draw_plan
 from tfraft.testing.simulator.replays import FORMAT, SavedFailure, read_replay

@@ -7,7 +7,7 @@ from tfraft.cli.commands.museum import seeds_text
 from tfraft.dashboard.metrics import METRICS, PREFIX
 from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.commands.registry import CONNECTION_COMMANDS
-from tfraft.server.settings import SETTINGS
+from tfraft.server.config.settings import SETTINGS
 from tfraft.store.command import Command, Group
 from tfraft.store.registry import COMMANDS
 from tfraft.testing.museum.bug_search import known

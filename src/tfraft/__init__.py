@@ -84,8 +84,8 @@ if TYPE_CHECKING:
         WatchedKeyChanged,
     )
     from tfraft.node.node import RaftNode
+    from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus
     from tfraft.node.settings import NodeSettings
-    from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus
     from tfraft.objects.definition import OldData, command, query
     from tfraft.objects.values.markers import NotRenamedFrom, StoredAs
     from tfraft.ports import (
@@ -103,9 +103,9 @@ if TYPE_CHECKING:
         StateMachine,
         StateManager,
     )
+    from tfraft.server.config.transports import peer_factory
     from tfraft.server.durable_node import start_node
     from tfraft.server.node_storage import STORE_CODEC
-    from tfraft.server.transports import peer_factory
     from tfraft.store.store import Store
 
 __all__ = [
@@ -300,7 +300,7 @@ _MODULES = {
     ],
     "tfraft.node.node": ["RaftNode"],
     "tfraft.node.settings": ["NodeSettings"],
-    "tfraft.node.status": ["Event", "EventKind", "LogEntry", "NodeStatus"],
+    "tfraft.node.reporting.status": ["Event", "EventKind", "LogEntry", "NodeStatus"],
     "tfraft.objects.definition": ["OldData", "command", "query"],
     "tfraft.objects.values.markers": ["NotRenamedFrom", "StoredAs"],
     "tfraft.ports": [
@@ -320,7 +320,7 @@ _MODULES = {
     ],
     "tfraft.server.durable_node": ["start_node"],
     "tfraft.server.node_storage": ["STORE_CODEC"],
-    "tfraft.server.transports": ["peer_factory"],
+    "tfraft.server.config.transports": ["peer_factory"],
     "tfraft.store.store": ["Store"],
 }
 _MODULE_OF = {name: module for module, names in _MODULES.items() for name in names}

@@ -26,10 +26,10 @@ from tfraft.core.config import IN_PROCESS
 from tfraft.core.configuration import Configuration
 from tfraft.core.requests import AnswerStatus, ClientRequest, RegisterClient
 from tfraft.errors import CorruptState, DataError, DataLocked, SettingError, StorageFailed, TfRaftError, Unavailable
+from tfraft.server.health.survey import Survey
 from tfraft.server.node_host import HostSettings, start_node
 from tfraft.server.node_storage import StateKind, create_storage
 from tfraft.server.server_directory import SERVER_FILE, ServerDirectory, ServerFile
-from tfraft.server.survey import Survey
 from tfraft.store import codec
 
 

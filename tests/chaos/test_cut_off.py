@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from tests.resp.resp_lab import Client, requests
-from tfraft.server.addresses import host_of, port_of
+from tfraft.server.config.addresses import host_of, port_of
 from tfraft.testing.chaos.chaos_cluster import TIMEOUT_S, ChaosCluster, wait_until
 
 pytestmark = pytest.mark.process

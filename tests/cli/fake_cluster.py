@@ -23,7 +23,7 @@ from tfraft.core.requests import (
     UpdateServer,
 )
 from tfraft.errors import SettingError
-from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, PeerStatus
+from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus, PeerStatus
 from tfraft.store import Store, codec
 from tfraft.trace.step import Network
 from tfraft.trace.traced_raft import OnStep

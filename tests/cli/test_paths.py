@@ -14,7 +14,7 @@ from tfraft.cli.commands.restore import next_steps
 from tfraft.cli.main import main
 from tfraft.cli.prompt import banner
 from tfraft.clusters.cluster import ClusterInfo
-from tfraft.server.setting_sources import read_settings
+from tfraft.server.config.setting_sources import read_settings
 
 __all__ = ["restored_logging"]
 

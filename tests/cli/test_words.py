@@ -10,8 +10,8 @@ from tests.support.systems import needs_unix
 from tfraft.cli import plain_arguments
 from tfraft.cli.app import app
 from tfraft.cli.main import main
-from tfraft.server.addresses import addresses_in
-from tfraft.server.setting_sources import read_settings
+from tfraft.server.config.addresses import addresses_in
+from tfraft.server.config.setting_sources import read_settings
 
 __all__ = ["restored_logging"]
 

@@ -6,7 +6,7 @@ import pytest
 
 from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.health import ClusterHealth, quorum_in
-from tfraft.node.status import PeerStatus
+from tfraft.node.reporting.status import PeerStatus
 from tfraft.trace.step import Network
 
 WELL = {"current_term": 1, "last_index": 1, "is_behind": False, "leader_id": "a", "catching_up": False}

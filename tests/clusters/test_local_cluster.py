@@ -10,7 +10,7 @@ from tests.support.recorder import run_virtually
 from tfraft.clusters.cluster import NodeState
 from tfraft.core.requests import AnswerStatus, RemoveServer
 from tfraft.errors import CommandError, OutcomeUnknown, SettingError, Unavailable
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 from tfraft.store.replies import Simple, parse
 
 

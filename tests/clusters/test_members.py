@@ -9,7 +9,7 @@ from tests.support.recorder import run_virtually
 from tfraft.clusters.cluster import NodeState
 from tfraft.core.requests import AnswerStatus, RemoveServer, UpdateServer
 from tfraft.errors import SettingError
-from tfraft.node.status import Event, EventKind, NodeStatus
+from tfraft.node.reporting.status import Event, EventKind, NodeStatus
 
 
 def names(cluster: AnyCluster) -> list[str]:

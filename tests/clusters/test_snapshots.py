@@ -6,8 +6,8 @@ import pytest
 
 from tests.support.cluster_lab import BOTH_KINDS, AnyCluster, caught_up, leader_of, make, others, run, until
 from tfraft.core.requests import AnswerStatus
+from tfraft.node.reporting.status import Event, EventKind
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import Event, EventKind
 
 OFTEN = NodeSettings(snapshot_log_entries=20)
 

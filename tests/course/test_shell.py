@@ -125,7 +125,13 @@ def test_printed_command_reads_a_file_as_its_input(folder):
 
 def test_only_code_for_unix_quotes_words_or_finds_programs_itself():
     package = ROOT / "src" / "tfraft"
-    for_unix = ("system/", "course/classroom/", "testing/chaos/", "cli/commands/learn_classroom.py", "cli/lock_guard")
+    for_unix = (
+        "system/",
+        "course/classroom/",
+        "testing/chaos/",
+        "cli/commands/learn_actions/classroom.py",
+        "cli/lock_guard",
+    )
     for_unix += ("cli/commands/lock.py", "security/secret_files.py")
     sources = {path.relative_to(package).as_posix(): path.read_text("utf-8") for path in package.rglob("*.py")}
     found = [name for name, text in sources.items() if "shlex" in text or "shutil.which" in text]

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.deploy.manifests import DEPLOY
-from tfraft.server.setting_sources import read_settings
+from tfraft.server.config.setting_sources import read_settings
 
 UNIT = (DEPLOY / "systemd" / "tf-raft@.service").read_text("utf-8")
 EXPOSURE = 15

@@ -16,7 +16,7 @@ from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import CALM_ENVIRON, Site
 from tfraft.cli.commands.verbs import remote_verbs
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.server.setting_sources import from_file
+from tfraft.server.config.setting_sources import from_file
 from tfraft.store import Store
 
 PAGE = (ROOT / "docs" / "operations.md").read_text()

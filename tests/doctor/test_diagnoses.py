@@ -34,9 +34,9 @@ from tfraft.doctor.facts_from_directories import read_stored_servers
 from tfraft.doctor.rules import examine, is_healthy
 from tfraft.errors import TfRaftError
 from tfraft.node.node import RaftNode
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import NodeStatus
-from tfraft.server.cluster_status import ClusterStatus
+from tfraft.server.health.cluster_status import ClusterStatus
 from tfraft.server.server_directory import ServerDirectory
 
 CALM: dict[str, Any] = {"election_timeout_s": 0.5, "heartbeat_interval_s": 0.05}

@@ -5,7 +5,7 @@ from tfraft.client.typed.scans import BlockingScans
 from tfraft.doctor import object_copy
 from tfraft.doctor.object_copy import copy_object, stored_objects
 from tfraft.store import registry
-from tfraft.store.database import Database
+from tfraft.store.state.database import Database
 
 KEY = b"tf-raft:object:Shop:prices"
 

@@ -7,7 +7,7 @@ import pytest
 from tests.support.node_lab import Lab
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.rules import examine
-from tfraft.server.cluster_status import ClusterStatus
+from tfraft.server.health.cluster_status import ClusterStatus
 
 NOW_S, DAY_S = 1e9, 86400
 

@@ -4,8 +4,8 @@ import pytest
 
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.facts_from_cluster import may_change
-from tfraft.node.status import NodeStatus
-from tfraft.server.cluster_status import ClusterStatus
+from tfraft.node.reporting.status import NodeStatus
+from tfraft.server.health.cluster_status import ClusterStatus
 
 
 def status(server_id, role, leader_id, heard_s):

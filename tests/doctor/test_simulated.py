@@ -6,7 +6,7 @@ import pytest
 
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.rules import examine
-from tfraft.server.cluster_status import ClusterStatus
+from tfraft.server.health.cluster_status import ClusterStatus
 from tfraft.testing.simulator.plan import FaultKind, Plan, PlannedFault, Schedule, draw_plan
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.world import World

@@ -5,7 +5,7 @@ from dataclasses import replace
 from tests.support.node_lab import Lab
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.versions import held_back, too_old
-from tfraft.server.cluster_status import ClusterStatus
+from tfraft.server.health.cluster_status import ClusterStatus
 
 
 def node(server, cluster_version, accepted_version=3, **fields):

@@ -7,7 +7,7 @@ import pytest
 from tests.support.server_processes import DEADLINE_S, Site
 from tfraft.cli.app import run
 from tfraft.clusters.remote import connection
-from tfraft.server import survey
+from tfraft.server.health import survey
 
 pytestmark = pytest.mark.process
 

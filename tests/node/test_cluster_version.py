@@ -9,9 +9,9 @@ from tests.support.node_lab import Lab, Wire
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, RequestVoteReply
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
+from tfraft.node.reporting.status import EventKind
 from tfraft.node.service.cluster_version import PATIENCE_S, QUESTION, Support
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import EventKind
 from tfraft.store import Store, codec
 from tfraft.store.transactions import together
 

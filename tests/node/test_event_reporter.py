@@ -7,7 +7,7 @@ from tfraft.core.configuration import Configuration
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, PreVoteReply, RequestVoteReply
 from tfraft.core.requests import RemoveServer, TransferLeadership
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 
 
 def test_an_election_is_reported_from_the_timeout_to_the_no_op() -> None:

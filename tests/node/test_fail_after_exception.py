@@ -7,7 +7,7 @@ from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, Message
 from tfraft.core.raft import Raft
 from tfraft.core.requests import ClientRequest
-from tfraft.node.status import EventKind
+from tfraft.node.reporting.status import EventKind
 from tfraft.store import codec
 from tfraft.store.envelope import encode_plain
 from tfraft.store.store import Store

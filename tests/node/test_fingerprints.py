@@ -10,7 +10,7 @@ from tfraft.errors import SettingError
 from tfraft.node.fingerprints import KEPT_FINGERPRINTS, PAUSE_S
 from tfraft.node.settings import NodeSettings
 from tfraft.store import codec
-from tfraft.store.fingerprint import MEMBERS_AT_ONCE
+from tfraft.store.snapshots.fingerprint import MEMBERS_AT_ONCE
 
 
 def leading(every: int) -> Lab:

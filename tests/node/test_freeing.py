@@ -5,7 +5,7 @@ from functools import partial
 
 from tfraft.node.service.freeing import MAX_PENDING, LazyFreeing
 from tfraft.store import Store, codec
-from tfraft.store.buckets import FREED_AT_ONCE
+from tfraft.store.state.buckets import FREED_AT_ONCE
 
 
 def test_only_what_takes_several_steps_is_counted():

@@ -10,9 +10,9 @@ from tfraft.core.base import Base, Snapshot
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, InstallSnapshotReply
 from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, SnapshotNotWritten, StorageFailed, TfRaftError
+from tfraft.node.reporting.status import EventKind
 from tfraft.node.settings import NodeSettings
-from tfraft.node.snapshots import FIRST_SAVE_POLL_S, RECEIVE_AGAIN_S
-from tfraft.node.status import EventKind
+from tfraft.node.snapshotting.snapshots import FIRST_SAVE_POLL_S, RECEIVE_AGAIN_S
 from tfraft.ports import StateMachine
 from tfraft.store import Store, codec
 from tfraft.store.envelope import CommandEnvelope

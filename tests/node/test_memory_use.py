@@ -7,7 +7,7 @@ from tests.support.node_lab import VOTERS, Lab
 from tests.support.systems import needs_linux
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries
-from tfraft.node.memory_use import MemoryUse
+from tfraft.node.reporting.memory_use import MemoryUse
 from tfraft.node.settings import NodeSettings
 from tfraft.store import codec
 from tfraft.store.envelope import encode_plain
@@ -32,7 +32,7 @@ def entry(number: int) -> Entry:
 @needs_linux("malloc_trim")
 def test_the_memory_of_compacted_entries_is_freed(monkeypatch) -> None:
     """The entries have 60 MB, and the resulting state has 6 MB."""
-    monkeypatch.setattr("tfraft.node.memory_use.start_new_thread", lambda work, args: work(*args))
+    monkeypatch.setattr("tfraft.node.reporting.memory_use.start_new_thread", lambda work, args: work(*args))
     lab = Lab(VOTERS, snapshots=in_memory(), settings=NodeSettings(snapshot_log_entries=ENTRIES))
     before = resident_bytes()
     for index in range(ENTRIES):

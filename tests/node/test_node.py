@@ -30,7 +30,7 @@ from tfraft.errors import StorageFailed
 from tfraft.node.deadline_timer import READ_GRACE_S
 from tfraft.node.node import RaftNode
 from tfraft.node.opening import open_state
-from tfraft.node.status import EventKind, LogEntry, PeerStatus
+from tfraft.node.reporting.status import EventKind, LogEntry, PeerStatus
 from tfraft.ports import Handler, OnSaved
 from tfraft.store import Store, codec
 from tfraft.store.sessions import Sessions

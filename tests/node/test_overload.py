@@ -15,7 +15,7 @@ from tfraft.core.messages import TimeoutNow
 from tfraft.core.requests import ClientRequest
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.rules import examine
-from tfraft.server.cluster_status import ClusterStatus
+from tfraft.server.health.cluster_status import ClusterStatus
 
 
 def start_calls(client, words, count):

@@ -10,7 +10,7 @@ from tfraft.core.messages import AppendEntries, AppendEntriesReply
 from tfraft.core.requests import AnswerStatus, ClientBatch, ClientQuery, ClientRequest, Consistency
 from tfraft.errors import SnapshotNotWritten
 from tfraft.node.settings import NodeSettings
-from tfraft.node.snapshot_watch import HANGS_AFTER_S, SnapshotWatch
+from tfraft.node.snapshotting.snapshot_watch import HANGS_AFTER_S, SnapshotWatch
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope
 

@@ -20,8 +20,8 @@ from tfraft.core.messages import AppendEntries
 from tfraft.core.requests import ClientRequest
 from tfraft.errors import CorruptState, DataError, SettingError, TfRaftError
 from tfraft.node.opening import LoadedState, close, open_state
+from tfraft.node.reporting.status import EventKind
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import EventKind
 from tfraft.ports import OnSaved
 from tfraft.store import Store, codec
 from tfraft.store.envelope import CommandEnvelope

@@ -7,7 +7,7 @@ from tests.node.test_install_snapshot import piece, snapshot_of
 from tests.support.node_lab import Lab, ManualSnapshotStore
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply
-from tfraft.node.status import EventKind
+from tfraft.node.reporting.status import EventKind
 from tfraft.store.envelope import CommandEnvelope
 
 

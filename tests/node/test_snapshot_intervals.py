@@ -9,8 +9,8 @@ from tests.support.node_lab import Lab
 from tfraft.core.configuration import Configuration
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries
-from tfraft.node import snapshots
 from tfraft.node.settings import NodeSettings
+from tfraft.node.snapshotting import snapshots
 
 STEP = 100
 OTHERS = ["yz", "0z", "01"]

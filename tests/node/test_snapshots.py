@@ -14,10 +14,10 @@ from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, Message
 from tfraft.core.requests import AnswerStatus, ClientRequest
 from tfraft.errors import SnapshotDoesNotFit, SnapshotNotWritten, StorageFailed
+from tfraft.node.reporting.status import EventKind
 from tfraft.node.service.limits import RETRY_S, UNLIMITED
 from tfraft.node.settings import NodeSettings
-from tfraft.node.snapshots import MAX_GROWTH, send_piece
-from tfraft.node.status import EventKind
+from tfraft.node.snapshotting.snapshots import MAX_GROWTH, send_piece
 from tfraft.ports import PIECE_BYTES, OnRead
 from tfraft.store import Store, codec
 from tfraft.store.sessions import Sessions

@@ -16,8 +16,8 @@ from tfraft.core.messages import AppendEntries, AppendEntriesReply
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest, TransferLeadership
 from tfraft.errors import StorageFailed
 from tfraft.node.node import RaftNode
+from tfraft.node.reporting.status import Event, EventKind
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import Event, EventKind
 from tfraft.ports import OnSaved
 from tfraft.store import codec
 

@@ -8,7 +8,7 @@ from tfraft.objects.definition import type_of
 from tfraft.objects.deploys.needs import DECLINED, Search
 from tfraft.objects.runner import MethodRunner
 from tfraft.store import codec, replies
-from tfraft.store.database import Database
+from tfraft.store.state.database import Database
 
 
 class Hosts:

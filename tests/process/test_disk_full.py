@@ -30,7 +30,7 @@ from tfraft.clusters.local import node_process as supervisor
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import AnswerStatus, TransferLeadership
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 
 resource = pytest.importorskip("resource", reason="needs Linux or macOS: Windows has no resource")
 

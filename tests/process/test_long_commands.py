@@ -13,7 +13,7 @@ import redis
 from tests.support import certificates
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import CALM, Site, eventually
-from tfraft.server.addresses import host_of, port_of
+from tfraft.server.config.addresses import host_of, port_of
 
 pytestmark = pytest.mark.process
 

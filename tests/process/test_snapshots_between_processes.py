@@ -14,8 +14,8 @@ from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import AnswerStatus
 from tfraft.errors import CorruptState
+from tfraft.node.reporting.status import Event, EventKind, NodeStatus
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import Event, EventKind, NodeStatus
 
 pytestmark = pytest.mark.process
 

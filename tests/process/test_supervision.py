@@ -21,8 +21,8 @@ from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.config import RaftConfig
 from tfraft.core.requests import AnswerStatus
 from tfraft.errors import CorruptState, SettingError, Unavailable
+from tfraft.node.reporting.status import Event, EventKind
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import Event, EventKind
 from tfraft.server.node_storage import StateKind
 from tfraft.trace.step import Network
 

@@ -20,7 +20,7 @@ from tfraft.client.sending.routing import ClusterClient
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.config import RaftConfig
 from tfraft.core.requests import Consistency
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 
 pytestmark = pytest.mark.process
 

@@ -6,7 +6,7 @@ import pytest
 
 from tests.properties.test_replicas import TYPES, command
 from tfraft.store import Store, codec
-from tfraft.store.snapshot import in_order
+from tfraft.store.snapshots.snapshot import in_order
 from tfraft.store.types.stream_value import StreamValue
 
 DATABASES = range(3)

@@ -6,9 +6,10 @@ import re
 
 import pytest
 
-from tfraft.store import Store, codec, scanning, snapshot, snapshot_pieces
-from tfraft.store.fingerprint import Fingerprint
+from tfraft.store import Store, codec, scanning
 from tfraft.store.scripting.runtime import has_lua
+from tfraft.store.snapshots import snapshot, snapshot_pieces
+from tfraft.store.snapshots.fingerprint import Fingerprint
 from tfraft.store.transactions import replies_in
 from tfraft.store.types import chunked_value, chunks, member_index, moments, score_table, sorted_set_value
 

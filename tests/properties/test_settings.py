@@ -7,9 +7,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tfraft.errors import DataError, SettingError
+from tfraft.server.config.setting_sources import read_settings
+from tfraft.server.config.settings import SETTINGS, ServeSettings
 from tfraft.server.server_directory import ServerFile, decode
-from tfraft.server.setting_sources import read_settings
-from tfraft.server.settings import SETTINGS, ServeSettings
 
 KEYS = st.sampled_from(list(SETTINGS))
 WORDS = st.text(max_size=40) | st.sampled_from(["n1", "127.0.0.1:1", "true", "1", "0.2", "json", "info"])

@@ -14,9 +14,9 @@ from tests.support.steady_uvloop import SteadyUvloop
 from tests.support.systems import IS_WINDOWS
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, ClientRequest, PubSub, RegisterClient
+from tfraft.node.reporting.status import NodeStatus, PeerStatus
 from tfraft.node.service.freeing import LazyFreeing
 from tfraft.node.service.slow_log import SlowLog
-from tfraft.node.status import NodeStatus, PeerStatus
 from tfraft.ports import OnAnswer
 from tfraft.resp.gateway.pubsub_peers import PeerReply, answer_queries, decode_replies
 from tfraft.resp.limits import RespLimits

@@ -10,7 +10,7 @@ import redis.asyncio
 from tests.resp.resp_lab import STATUS, lab, on_both_loops
 from tests.support.recorder import eventually
 from tests.support.redis_py import needs_new_redis_py
-from tfraft.node.status import PeerStatus
+from tfraft.node.reporting.status import PeerStatus
 
 READS = """GET s|GET none|MGET s none none|HGET h a|HGET h none|HGET none a|HMGET none a b|HGETALL h|HGETALL none
 EXISTS s none|TTL s|TTL none|TYPE none|SISMEMBER t x|SSCAN none 0|LRANGE none 0 1|STRLEN s|SINTERCARD 1 t LIMIT 1

@@ -11,8 +11,8 @@ from tfraft.adapters.network.grpc.server import connector
 from tfraft.core.configuration import Configuration
 from tfraft.core.requests import AddServer, Answer, AnswerStatus, RemoveServer
 from tfraft.errors import SettingError
-from tfraft.node.status import EventKind, NodeStatus
-from tfraft.server.join import (
+from tfraft.node.reporting.status import EventKind, NodeStatus
+from tfraft.server.joining.join import (
     ID_USED_BEFORE,
     JoinProcess,
     belongs_to_cluster,
@@ -154,7 +154,7 @@ def test_server_in_contact_with_its_leader_is_not_removed() -> None:
 
 
 def test_returning_server_learns_from_the_leader_that_it_was_removed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("tfraft.server.join.ASK_AFTER_TIMEOUTS", 0.1)
+    monkeypatch.setattr("tfraft.server.joining.join.ASK_AFTER_TIMEOUTS", 0.1)
 
     async def main() -> None:
         async with Hosted("n1") as hosted:

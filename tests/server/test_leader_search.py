@@ -13,8 +13,8 @@ from tests.support.relay import Relay
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
 from tfraft.adapters.network.grpc.channel import CONNECT_TIMEOUT_MS
 from tfraft.adapters.network.wire.identity import related_id
-from tfraft.server.join import find_cluster
-from tfraft.server.leader_search import ROUND_S, LeaderSearch, Rounds, choose_cluster
+from tfraft.server.joining.join import find_cluster
+from tfraft.server.joining.leader_search import ROUND_S, LeaderSearch, Rounds, choose_cluster
 
 
 async def answer_after(address):

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
+from tfraft.server.config.settings import LogFormat, LogLevel
 from tfraft.server.logs import MAX_LINE_CHARACTERS, log_event, log_to, timestamp, untrusted
-from tfraft.server.settings import LogFormat, LogLevel
 
 logger = logging.getLogger("tfraft.test")
 EVENT = Event(1_700_000_000.5, "n1", EventKind.LEADER, 3, "n1 leader of term 3 (votes n1 n2) → §", "§3.4")

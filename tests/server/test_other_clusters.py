@@ -4,7 +4,7 @@ import pytest
 
 from tfraft.adapters.network.wire.identity import Identification, related_id
 from tfraft.core.configuration import Configuration
-from tfraft.server.other_clusters import FORGET_AFTER_S, OtherClusters
+from tfraft.server.joining.other_clusters import FORGET_AFTER_S, OtherClusters
 
 OLD = "0" * 32
 OURS = related_id(OLD, "1" * 32)

@@ -8,9 +8,9 @@ import pytest
 from tests.support.systems import IS_WINDOWS
 from tfraft.errors import CorruptState, DataError, DataLocked, ForeignData, TfRaftError
 from tfraft.server import serve
+from tfraft.server.config.settings import ServeSettings
 from tfraft.server.node_storage import StateKind, state_file
 from tfraft.server.server_directory import SERVER_FILE, ServerDirectory, ServerFile, decode
-from tfraft.server.settings import ServeSettings
 
 CLUSTER = "0123456789abcdef" * 2
 

@@ -8,10 +8,10 @@ import pytest
 
 from tfraft.core.config import RaftConfig
 from tfraft.errors import SettingError
-from tfraft.server.addresses import addresses_in, host_of, is_everywhere, is_loopback, port_of
-from tfraft.server.setting_sources import MAX_FILE_BYTES, read_settings
-from tfraft.server.settings import SETTINGS, LogFormat, LogLevel, ServeSettings, Setting
-from tfraft.server.transports import Transport
+from tfraft.server.config.addresses import addresses_in, host_of, is_everywhere, is_loopback, port_of
+from tfraft.server.config.setting_sources import MAX_FILE_BYTES, read_settings
+from tfraft.server.config.settings import SETTINGS, LogFormat, LogLevel, ServeSettings, Setting
+from tfraft.server.config.transports import Transport
 
 NEEDED = {"id": "n1", "data_dir": "d"}
 TLS = {"tls_cert": "n1.crt", "tls_key": "n1.key", "tls_ca": "ca.crt"}

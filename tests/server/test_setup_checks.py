@@ -22,16 +22,16 @@ from tfraft.adapters.network.sockets import listen
 from tfraft.adapters.state.worker import BoundedCall
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.setup import wrong_setup
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.security.rank import Rank
 from tfraft.server.access import Guards
-from tfraft.server.cluster_status import ClusterStatus
+from tfraft.server.config.setting_sources import read_settings
+from tfraft.server.config.settings import ServeSettings
+from tfraft.server.health.cluster_status import ClusterStatus
+from tfraft.server.health.settings_file import SettingsFile, SettingsFileCheck
+from tfraft.server.health.setup_checks import SHARED_REDIS_SETTINGS, SHARED_SETTINGS, SetupChecks
 from tfraft.server.moved_members import MovedMembers
 from tfraft.server.server_directory import ServerDirectory
-from tfraft.server.setting_sources import read_settings
-from tfraft.server.settings import ServeSettings
-from tfraft.server.settings_file import SettingsFile, SettingsFileCheck
-from tfraft.server.setup_checks import SHARED_REDIS_SETTINGS, SHARED_SETTINGS, SetupChecks
 
 MEMBERS = {"n1": "127.0.0.1:7001", "n2": "127.0.0.1:7002"}
 

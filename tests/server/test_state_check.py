@@ -21,11 +21,16 @@ from tfraft.core.effects import Save
 from tfraft.doctor.facts_from_addresses import FactCollector
 from tfraft.doctor.rules import examine
 from tfraft.errors import Outvoted
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import NodeStatus
-from tfraft.server.divergence import Divergence, find_divergence
+from tfraft.server.health.divergence import Divergence, find_divergence
+from tfraft.server.health.state_check import (
+    UncomparedEntries,
+    compare_states,
+    raise_if_in_minority,
+    set_aside_if_in_minority,
+)
 from tfraft.server.node_storage import StateKind, create_storage
-from tfraft.server.state_check import UncomparedEntries, compare_states, raise_if_in_minority, set_aside_if_in_minority
 from tfraft.store import codec
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.node_lab import Lab, heartbeat
 from tests.support.recorder import run_virtually
-from tfraft.server.survey import STATUS_TIMEOUT_S, Survey
+from tfraft.server.health.survey import STATUS_TIMEOUT_S, Survey
 
 
 class SurveyWithSlowServer(Survey):

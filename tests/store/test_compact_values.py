@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from tfraft.store import Store, codec, replies
-from tfraft.store.buckets import free_members
+from tfraft.store.state.buckets import free_members
 from tfraft.store.types import chunks, member_index, packed_entries, sorted_set_value
 from tfraft.store.types.member_index import MemberIndex
 from tfraft.store.types.sorted_set_value import SortedSetValue

@@ -5,10 +5,10 @@ from collections.abc import Callable
 
 import pytest
 
-from tfraft.store import database as module
-from tfraft.store.buckets import BUCKETS
-from tfraft.store.database import Database
-from tfraft.store.deadlines import Deadlines
+from tfraft.store.state import database as module
+from tfraft.store.state.buckets import BUCKETS
+from tfraft.store.state.database import Database
+from tfraft.store.state.deadlines import Deadlines
 from tfraft.store.types.values import HashValue, SetValue
 
 
@@ -118,7 +118,7 @@ def test_reading_the_next_deadline_does_not_affect_the_versions_after_expiry() -
 def test_many_keys_expire_in_steps_with_the_same_versions_as_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     steps, versions = [], []
     for at_once in (3, 1000):
-        monkeypatch.setattr("tfraft.store.database.EXPIRED_AT_ONCE", at_once)
+        monkeypatch.setattr("tfraft.store.state.database.EXPIRED_AT_ONCE", at_once)
         database = Database()
         for number in range(10):
             database.put(b"%d" % number, b"v", 20 + number % 3)

@@ -4,9 +4,9 @@ import pytest
 
 from tfraft.store import Store, replies
 from tfraft.store.codec import encode
-from tfraft.store.fingerprint import Fingerprint
 from tfraft.store.selection import in_database
-from tfraft.store.snapshot_pieces import SnapshotGivenUp
+from tfraft.store.snapshots.fingerprint import Fingerprint
+from tfraft.store.snapshots.snapshot_pieces import SnapshotGivenUp
 from tfraft.store.transactions import together, transaction, version_in
 
 

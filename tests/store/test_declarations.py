@@ -8,9 +8,9 @@ import pytest
 
 from tfraft.store import codec, commands, replies
 from tfraft.store.command import AS_TWIN, Declarations, is_twin
-from tfraft.store.database import Database
 from tfraft.store.failures import NoSuchKey
 from tfraft.store.registry import ALL_COMMANDS, COMMANDS, find, register, version_needed
+from tfraft.store.state.database import Database
 from tfraft.store.transactions import together, transaction, version_in
 
 

@@ -5,10 +5,10 @@ from collections.abc import Callable
 import pytest
 
 from tfraft.store import Store, codec
-from tfraft.store.database import EXPIRED_AT_ONCE
 from tfraft.store.envelope import Registration, encode_plain
 from tfraft.store.session import Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
+from tfraft.store.state.database import EXPIRED_AT_ONCE
 
 Run = Callable[[str], bytes]
 
@@ -194,7 +194,7 @@ def test_tf_keyspace_counts_keys_with_a_deadline_and_expired_keys(store: Store, 
 
 @pytest.fixture
 def few_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("tfraft.store.database.EXPIRED_AT_ONCE", 1)
+    monkeypatch.setattr("tfraft.store.state.database.EXPIRED_AT_ONCE", 1)
 
 
 @pytest.mark.usefixtures("few_at_once")

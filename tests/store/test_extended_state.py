@@ -7,8 +7,8 @@ import pytest
 from tfraft.errors import CorruptState
 from tfraft.store import Store
 from tfraft.store.codec import encode
-from tfraft.store.fingerprint import Fingerprint
-from tfraft.store.shared import Script
+from tfraft.store.snapshots.fingerprint import Fingerprint
+from tfraft.store.state.shared import Script
 from tfraft.store.types.consumer_group import ConsumerGroup
 from tfraft.store.types.list_value import ListValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
@@ -145,7 +145,7 @@ def test_keys_in_all_databases_expire():
 )
 def test_an_invalid_part_of_a_value_is_reported_as_damage(damage):
     code, part = damage
-    from tfraft.store.snapshot import add_rows
+    from tfraft.store.snapshots.snapshot import add_rows
 
     with pytest.raises(CorruptState, match="damaged"):
         add_rows(Store()._shared.first, [(b"key", msgspec.msgpack.Ext(code, part), None)])

@@ -11,9 +11,9 @@ from tests.store.conftest import Run
 from tests.store.session_lab import Appender, apply, register
 from tfraft.store import Store, codec
 from tfraft.store.envelope import CommandEnvelope
-from tfraft.store.fingerprint import MEMBERS_AT_ONCE, Fingerprint
 from tfraft.store.sessions import Sessions
-from tfraft.store.snapshot_pieces import SnapshotGivenUp
+from tfraft.store.snapshots.fingerprint import MEMBERS_AT_ONCE, Fingerprint
+from tfraft.store.snapshots.snapshot_pieces import SnapshotGivenUp
 from tfraft.store.types import moments
 
 
@@ -68,7 +68,7 @@ def test_a_fingerprint_covers_the_state_at_its_first_step(
 def test_a_large_value_is_hashed_in_steps(store: Store, run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     run(f"SET key {'x' * 1000}")
     expected = fingerprint_of(store)
-    monkeypatch.setattr("tfraft.store.fingerprint.BYTES_AT_ONCE", 100)
+    monkeypatch.setattr("tfraft.store.snapshots.fingerprint.BYTES_AT_ONCE", 100)
     fingerprint = Fingerprint()
     assert len(list(store.fingerprint(fingerprint))) == 11
     assert str(fingerprint) == expected

@@ -5,7 +5,7 @@ import pytest
 from tests.store.test_extended_state import fingerprint_of, restored, version_of
 from tfraft.store import Store, codec, replies
 from tfraft.store.commands.hash_expiry import MAX_DEADLINE_MS
-from tfraft.store.database import Database
+from tfraft.store.state.database import Database
 from tfraft.store.types import moments
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.values import HashValue
@@ -69,7 +69,7 @@ def test_fields_expire_when_log_time_reaches_their_deadlines(store, run):
 
 
 def test_many_fields_expire_in_steps(store, run, monkeypatch):
-    monkeypatch.setattr("tfraft.store.database.EXPIRED_AT_ONCE", 3)
+    monkeypatch.setattr("tfraft.store.state.database.EXPIRED_AT_ONCE", 3)
     run("HSET other a 1 b 2 c 3")
     run("HPEXPIRE h 10 FIELDS 3 a b c")
     run("HPEXPIRE other 20 FIELDS 2 a b")

@@ -7,8 +7,8 @@ from itertools import combinations, pairwise
 import pytest
 
 from tfraft.store import Store, codec, replies
-from tfraft.store.database import Database
 from tfraft.store.sampling import MAX_REPEATED, one_of, repeatedly_of, several_of
+from tfraft.store.state.database import Database
 
 Run = Callable[[str], bytes]
 

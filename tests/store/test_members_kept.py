@@ -5,8 +5,8 @@ from collections.abc import Callable
 import pytest
 
 from tfraft.store import Store, codec
-from tfraft.store.database import Database
 from tfraft.store.registry import COMMANDS
+from tfraft.store.state.database import Database
 
 Run = Callable[[str], bytes]
 

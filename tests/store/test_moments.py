@@ -7,8 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tfraft.store import Store, codec
-from tfraft.store.database import Database
-from tfraft.store.snapshot import rows_of
+from tfraft.store.snapshots.snapshot import rows_of
+from tfraft.store.state.database import Database
 from tfraft.store.types import moments
 from tfraft.store.types.values import HashValue, SetValue
 

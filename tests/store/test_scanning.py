@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tfraft.store import Store, codec, replies
-from tfraft.store.buckets import BUCKETS
+from tfraft.store.state.buckets import BUCKETS
 
 Run = Callable[[str], bytes]
 

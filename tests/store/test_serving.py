@@ -4,9 +4,9 @@ import pytest
 
 from tfraft.store import Store, codec, replies
 from tfraft.store.commands.serving import CONFIRM_MS
-from tfraft.store.fingerprint import Fingerprint
+from tfraft.store.snapshots.fingerprint import Fingerprint
+from tfraft.store.state.waiters import LATER
 from tfraft.store.transactions import replies_in, together, transaction
-from tfraft.store.waiters import LATER
 
 A1, A2, A3, B1 = "server-a1", "server-a2", "server-a3", "server-b1"
 """Tickets of two servers."""

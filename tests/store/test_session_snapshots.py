@@ -10,7 +10,7 @@ from tfraft.store import Store, codec
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.session import Outcome, OutcomeKind, Session
 from tfraft.store.sessions import Sessions
-from tfraft.store.snapshot_pieces import PIECE_BYTES
+from tfraft.store.snapshots.snapshot_pieces import PIECE_BYTES
 
 
 def restored(pieces: Iterable[bytes]) -> Sessions:

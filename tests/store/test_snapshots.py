@@ -7,9 +7,9 @@ import pytest
 
 from tfraft.errors import CorruptState, ForeignData, TfRaftError
 from tfraft.store import Store, codec
-from tfraft.store.database import Database
-from tfraft.store.snapshot import rows_of
-from tfraft.store.snapshot_pieces import PIECE_BYTES, SnapshotGivenUp, StreamReader, write_stream
+from tfraft.store.snapshots.snapshot import rows_of
+from tfraft.store.snapshots.snapshot_pieces import PIECE_BYTES, SnapshotGivenUp, StreamReader, write_stream
+from tfraft.store.state.database import Database
 from tfraft.store.types import moments
 from tfraft.store.types.values import HashValue, SetValue
 
@@ -174,7 +174,7 @@ def test_a_snapshot_can_be_closed_and_started_again(filled: Store, run: Run) -> 
 def test_the_memory_of_an_abandoned_snapshot_is_freed_in_steps(
     store: Store, run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("tfraft.store.buckets.FREED_AT_ONCE", 10)
+    monkeypatch.setattr("tfraft.store.state.buckets.FREED_AT_ONCE", 10)
     for number in range(100):
         run(f"SET {number} before")
     freed: list[Iterator[None]] = []
@@ -188,7 +188,7 @@ def test_the_memory_of_an_abandoned_snapshot_is_freed_in_steps(
 
 
 def test_flushing_large_values_in_steps_does_not_change_a_snapshot(store, run, monkeypatch):
-    monkeypatch.setattr("tfraft.store.buckets.FREED_AT_ONCE", 2)
+    monkeypatch.setattr("tfraft.store.state.buckets.FREED_AT_ONCE", 2)
     for line in ("RPUSH list a b c", "ZADD zset 1 a 2 b 3 c", "SET string a"):
         run(line)
     before = store.digest()

@@ -6,7 +6,7 @@ from tfraft.store import codec, replies
 from tfraft.store.command import Wait
 from tfraft.store.commands.waiting import parse_timeout
 from tfraft.store.registry import COMMANDS
-from tfraft.store.waiters import LATER
+from tfraft.store.state.waiters import LATER
 
 A1, A2, B1 = "server-a1", "server-a2", "server-b1"
 """Tickets of two servers."""

@@ -14,9 +14,9 @@ from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import Unavailable
 from tfraft.node.node import RaftNode
+from tfraft.node.reporting.status import Event
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import Event
 from tfraft.server.access import NO_GUARDS, Guards
 from tfraft.server.node_host import HostSettings, start_node
 from tfraft.system.sockets import hold_port

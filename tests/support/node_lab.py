@@ -14,8 +14,8 @@ from tfraft.core.messages import AppendEntries, AppendEntriesReply, Message, Req
 from tfraft.core.requests import Answer, NodeRequest
 from tfraft.errors import TfRaftError
 from tfraft.node.node import RaftNode
+from tfraft.node.reporting.status import Event, EventKind
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import Event, EventKind
 from tfraft.ports import OnRead, OnSaved, OnSnapshot, SnapshotStore, StateMachine
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store

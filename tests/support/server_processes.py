@@ -23,9 +23,9 @@ from tfraft.cli.prompt.verbs.table import VERBS
 from tfraft.clusters.local.ports import HOST
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.errors import TfRaftError
-from tfraft.server.cluster_status import ClusterStatus
+from tfraft.server.health.cluster_status import ClusterStatus
+from tfraft.server.health.survey import Survey
 from tfraft.server.server_directory import SERVER_FILE, decode
-from tfraft.server.survey import Survey
 from tfraft.system.sockets import hold_port
 
 CALM = "--election-timeout-s=10"

@@ -23,7 +23,7 @@ for type_ in types:
 
 from tfraft.adapters.network.wire.identity import Claim
 from tfraft.clusters.local.node_process import StartupResult, NodeSpec
-from tfraft.node.status import Event, LogEntry, NodeStatus
+from tfraft.node.reporting.status import Event, LogEntry, NodeStatus
 from tfraft.security.login import Login
 
 for type_ in (Claim, Event, StartupResult, LogEntry, Login, NodeSpec, NodeStatus):

@@ -19,7 +19,7 @@ from tfraft.cli.app import app
 from tfraft.dashboard.metrics import METRICS
 from tfraft.dashboard.openapi import description
 from tfraft.resp.commands.registry import CONNECTION_COMMANDS
-from tfraft.server.settings import ServeSettings
+from tfraft.server.config.settings import ServeSettings
 from tfraft.store.registry import COMMANDS
 
 DOCUMENTED_MODULES = (

@@ -22,7 +22,7 @@ from tfraft.dashboard.app import live
 from tfraft.dashboard.cluster_view import OwnCluster
 from tfraft.dashboard.forks import forks_of
 from tfraft.errors import OutcomeUnknown, SettingError, Unavailable
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 from tfraft.ports import StateMachine
 from tfraft.store import codec
 from tfraft.store.replies import parse

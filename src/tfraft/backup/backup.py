@@ -19,7 +19,7 @@ from tfraft.adapters.state.backup_file import Backup
 from tfraft.adapters.state.backup_places import BackupPlace, BackupSink
 from tfraft.backup.backup_stream import backup_bytes, describe_backup, followers_first
 from tfraft.errors import RoleMissing, Unavailable
-from tfraft.server.survey import FIRST_CONTACT_TIMEOUT_S, Survey
+from tfraft.server.health.survey import FIRST_CONTACT_TIMEOUT_S, Survey
 
 
 async def take_backup(

@@ -10,7 +10,7 @@ from tfraft.clusters.health import request_health
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.errors import Unavailable
-from tfraft.server.cluster_status import ClusterStatus
+from tfraft.server.health.cluster_status import ClusterStatus
 from tfraft.version import __version__
 
 Parts = AsyncGenerator[Snapshot | bytes, None]

@@ -21,7 +21,7 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.effects import Saved
 from tfraft.core.entry import EntryKind
 from tfraft.errors import CorruptSnapshot, CorruptState, DataError, SettingError, TfRaftError
-from tfraft.node.status import KIND_NAMES
+from tfraft.node.reporting.status import KIND_NAMES
 from tfraft.record import record
 from tfraft.server.node_storage import STORE_CODEC, StateKind
 from tfraft.server.server_directory import SERVER_FILE

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 import typer
 
 from tfraft.errors import SettingError
-from tfraft.server.addresses import addresses_in, host_of, is_loopback
-from tfraft.server.settings import SETTINGS
+from tfraft.server.config.addresses import addresses_in, host_of, is_loopback
+from tfraft.server.config.settings import SETTINGS
 
 if TYPE_CHECKING:
     from tfraft.adapters.network.access.credentials import Credentials

@@ -6,7 +6,7 @@ Without this, Typer would add Python types and brackets to arguments: `{NAME…}
 from collections.abc import Callable
 from typing import Any, Final, TypeVar
 
-from tfraft.server.user_paths import with_home
+from tfraft.server.config.user_paths import with_home
 
 Command = TypeVar("Command")
 

@@ -10,7 +10,7 @@ from tfraft.core.base import Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, Consistency, MembershipChange, TransferLeadership
 from tfraft.errors import Unavailable
-from tfraft.node.status import Event, LogEntry, NodeStatus
+from tfraft.node.reporting.status import Event, LogEntry, NodeStatus
 from tfraft.objects.definition import ReplicatedBase
 from tfraft.record import record
 from tfraft.trace.step import Network

@@ -6,11 +6,11 @@ from dataclasses import replace
 
 from tfraft.clusters.cluster import Cluster, Member, NodeState
 from tfraft.core.configuration import ServerId
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.record import record
-from tfraft.server.cluster_status import awaits_first_contact, entries_to_replay, shortages_among
-from tfraft.server.object_problems import ObjectProblem, describe_object, object_problems
-from tfraft.server.setup_problems import ServerProblem, setup_problems
+from tfraft.server.health.cluster_status import awaits_first_contact, entries_to_replay, shortages_among
+from tfraft.server.health.object_problems import ObjectProblem, describe_object, object_problems
+from tfraft.server.health.setup_problems import ServerProblem, setup_problems
 from tfraft.trace.step import Network
 
 SILENT_S = 1.0

@@ -1,7 +1,7 @@
 """Tracks the current leader from the events of the nodes."""
 
 from tfraft.core.configuration import ServerId
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 
 
 class Leadership:

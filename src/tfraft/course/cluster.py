@@ -28,7 +28,7 @@ from tfraft.course.server import LEADER, Entry, Message, OwnMessage, Server
 from tfraft.course.student import Broken, Mistake, Rule
 from tfraft.course.world import Sent
 from tfraft.errors import OutcomeUnknown, Refused, SettingError, Unavailable
-from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, PeerStatus
+from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus, PeerStatus
 from tfraft.store import codec, replies
 from tfraft.trace.step import Network, Step
 from tfraft.trace.step_observers import StepObservers

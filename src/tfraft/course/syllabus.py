@@ -9,11 +9,11 @@ from typing import Final
 
 from tfraft.course.check import SEEDS, OnResult, Report, check
 from tfraft.course.final.command import CommandProgram
-from tfraft.course.final.cost import COST_SCENES
 from tfraft.course.final.milestones import HINTS
 from tfraft.course.final.program import FileProgram, NodeProgram
-from tfraft.course.final.scenes import NODE_SEEDS, SCENES, NodeScene
-from tfraft.course.final.snapshot_scenes import SNAPSHOT_SCENES
+from tfraft.course.final.scenarios.cost import COST_SCENES
+from tfraft.course.final.scenarios.scenes import NODE_SEEDS, SCENES, NodeScene
+from tfraft.course.final.scenarios.snapshot_scenes import SNAPSHOT_SCENES
 from tfraft.course.final.verdict import OnProgress, check_node
 from tfraft.course.steps import STEPS, CourseStep, StepFiles
 from tfraft.errors import SettingError

@@ -30,7 +30,7 @@ from tfraft.dashboard.page_files import index_page, page_files, without_caching
 from tfraft.dashboard.problems import RequestRefused, is_unexpected
 from tfraft.dashboard.responses import Download, download_response, json_response, problem_response
 from tfraft.errors import SettingError, TfRaftError
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.version import __version__
 
 logger = logging.getLogger(__name__)

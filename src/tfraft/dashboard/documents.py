@@ -7,7 +7,7 @@ import msgspec
 from tfraft.clusters.faults import LastingFault, NodeName
 from tfraft.core.configuration import MAX_NAME_BYTES, ServerId
 from tfraft.doctor.diagnosis import Diagnosis
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.record import inspected, record
 from tfraft.trace.step import Network
 

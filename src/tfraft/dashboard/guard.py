@@ -27,7 +27,7 @@ from tfraft.dashboard.responses import problem_response
 from tfraft.errors import Refused
 from tfraft.security.permissions import why_forbidden
 from tfraft.security.rank import Rank
-from tfraft.server.addresses import is_loopback
+from tfraft.server.config.addresses import is_loopback
 
 TOKEN_HEADER: Final = "X-Tfraft-Token"
 ROLE_HEADER: Final = "X-Tfraft-Role"

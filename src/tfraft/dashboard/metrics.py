@@ -14,8 +14,8 @@ from prometheus_client.registry import Collector
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.state import Role
-from tfraft.node.counters import Sample
-from tfraft.node.status import NodeStatus, ObjectCondition
+from tfraft.node.reporting.counters import Sample
+from tfraft.node.reporting.status import NodeStatus, ObjectCondition
 
 PREFIX: Final = "tfraft_"
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"

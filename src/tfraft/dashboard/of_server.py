@@ -9,7 +9,7 @@ from tfraft.dashboard.cluster_view import ClusterOfNode
 from tfraft.dashboard.page_server import ClusterPageServer
 from tfraft.node.node import RaftNode
 from tfraft.server.access import Guards
-from tfraft.server.settings import ServeSettings
+from tfraft.server.config.settings import ServeSettings
 
 logger = logging.getLogger(__name__)
 

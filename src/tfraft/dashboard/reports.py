@@ -18,7 +18,7 @@ from tfraft.dashboard.documents import (
 )
 from tfraft.dashboard.metrics import by_name
 from tfraft.dashboard.problems import RequestRefused
-from tfraft.node.status import KIND_NAMES, LogEntry, NodeStatus
+from tfraft.node.reporting.status import KIND_NAMES, LogEntry, NodeStatus
 from tfraft.trace.entries import described
 
 LONGEST_TEXT: Final = 1_000

@@ -30,7 +30,7 @@ from tfraft.objects.user_code import UserCode
 from tfraft.objects.values.losses import differences
 from tfraft.record import record
 from tfraft.store import codec
-from tfraft.store.database import Database
+from tfraft.store.state.database import Database
 from tfraft.store.types.values import HashValue
 
 _MAX_REASON_CHARACTERS: Final = 1000

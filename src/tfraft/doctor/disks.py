@@ -8,8 +8,8 @@ from tfraft.core.configuration import ServerId
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration, size
-from tfraft.node.status import NodeStatus
-from tfraft.server.cluster_status import shortages_among
+from tfraft.node.reporting.status import NodeStatus
+from tfraft.server.health.cluster_status import shortages_among
 
 SLOW_SYNCS: Final = 3
 """Minimum number of slow syncs: a single one may be a coincidence, especially if there were few syncs."""

@@ -5,9 +5,9 @@ from dataclasses import field
 from typing import Final
 
 from tfraft.core.configuration import ServerId
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.record import record
-from tfraft.server.cluster_status import ClusterStatus, entries_to_replay
+from tfraft.server.health.cluster_status import ClusterStatus, entries_to_replay
 
 SILENT_TIMEOUTS: Final = 3
 """Servers that have not been in contact for longer than this many election timeouts are considered unreachable. Even

@@ -9,7 +9,7 @@ from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentia
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.doctor.facts import Facts, ForeignServer
 from tfraft.doctor.facts_from_cluster import StatusReply, request_status
-from tfraft.server.cluster_status import ClusterStatus, members_of
+from tfraft.server.health.cluster_status import ClusterStatus, members_of
 
 ANSWER_S: Final = 2.0
 BUSY_ANSWER_S: Final = 5.0

@@ -10,9 +10,9 @@ from tfraft.adapters.network.absence import StillStarting
 from tfraft.clusters.cluster import Cluster, Member, NodeState
 from tfraft.doctor.facts import ClockReading, Facts, tolerated_failures
 from tfraft.errors import NotLetIn, Unavailable
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.record import record
-from tfraft.server.cluster_status import ClusterStatus, awaits_first_contact
+from tfraft.server.health.cluster_status import ClusterStatus, awaits_first_contact
 
 WAIT_TIMEOUTS: Final = 6
 """Without a leader, wait for this many election timeouts, as one may be elected at any moment."""

@@ -8,8 +8,8 @@ from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration, join_names, with_verb
 from tfraft.node.clock import RATE_AHEAD
-from tfraft.server.divergence import find_divergence
-from tfraft.server.object_problems import object_problems
+from tfraft.server.health.divergence import find_divergence
+from tfraft.server.health.object_problems import object_problems
 
 CLOCKS_APART_S: Final = 0.5
 COMPARISON_OVERDUE_S: Final = 3600.0

@@ -12,7 +12,7 @@ from typing import Final
 from tfraft.client.blocking import Client
 from tfraft.objects.fields.stored_shapes import PREFIX
 from tfraft.record import record
-from tfraft.store.database import Database
+from tfraft.store.state.database import Database
 from tfraft.store.types.values import HashValue, Value
 
 MAX_COPIES: Final = 3

@@ -6,8 +6,8 @@ from typing import Final
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import join_names
-from tfraft.node.status import ObjectCondition
-from tfraft.server.object_problems import ObjectProblem, object_problems
+from tfraft.node.reporting.status import ObjectCondition
+from tfraft.server.health.object_problems import ObjectProblem, object_problems
 
 
 def deploy_blocked(facts: Facts) -> Iterator[Diagnosis]:

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 
 
 def overloaded(facts: Facts) -> Iterator[Diagnosis]:

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
-from tfraft.server.setup_problems import servers_by_problem, setup_problems
+from tfraft.server.health.setup_problems import servers_by_problem, setup_problems
 
 _CRITICAL = ("two-clusters", "certificate-refused")
 

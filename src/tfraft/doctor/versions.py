@@ -6,7 +6,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import join_names, with_verb
-from tfraft.server.cluster_status import cluster_version_of, describe_version, newest_version_of
+from tfraft.server.health.cluster_status import cluster_version_of, describe_version, newest_version_of
 from tfraft.version import LAST_UNLOGGED_VERSION
 
 

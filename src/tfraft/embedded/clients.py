@@ -18,7 +18,7 @@ from tfraft.client.settings import CallSettings
 from tfraft.clusters.remote.connect import aconnect, connect
 from tfraft.errors import Unavailable
 from tfraft.objects.calls import CommandChannel
-from tfraft.server.addresses import addresses_in
+from tfraft.server.config.addresses import addresses_in
 
 _Held = tuple[asyncio.Future[AsyncClient], asyncio.Task[None]]
 _CLOSED = "the client is closed: calls are possible only inside the `with` block"

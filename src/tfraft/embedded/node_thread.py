@@ -27,13 +27,13 @@ from tfraft.errors import AddressUnavailable, DataLocked, Outvoted, SettingError
 from tfraft.node.node import RaftNode
 from tfraft.objects.definition import ReplicatedBase
 from tfraft.server.access import Guards
+from tfraft.server.config.setting_sources import from_arguments
+from tfraft.server.config.settings import OFF, Address, ServeSettings
+from tfraft.server.config.user_paths import with_home
 from tfraft.server.objects import checked_class
 from tfraft.server.serve import LOCK_RETRY_S, run_server
 from tfraft.server.server_directory import ServerDirectory
-from tfraft.server.setting_sources import from_arguments
-from tfraft.server.settings import OFF, Address, ServeSettings
 from tfraft.server.shutdown import STOP_TIMEOUT_S, Lifetime
-from tfraft.server.user_paths import with_home
 from tfraft.system import node_loop
 from tfraft.user_text import items_in
 

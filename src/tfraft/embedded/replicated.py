@@ -16,7 +16,7 @@ from tfraft.embedded.node import EmbeddedNode
 from tfraft.errors import SettingError
 from tfraft.objects.calls import Caller, CommandChannel
 from tfraft.objects.definition import ReplicatedBase, type_of
-from tfraft.server.addresses import addresses_in
+from tfraft.server.config.addresses import addresses_in
 
 R = TypeVar("R", bound=ReplicatedBase)
 

@@ -13,7 +13,7 @@ from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.errors import CommandError, MoveFailed, OutcomeUnknown, Refused, TfRaftError, Unavailable
 from tfraft.migrate.endpoint import Endpoint, KeyCount, Replies
 from tfraft.migrate.parts import Words
-from tfraft.server.cluster_status import members_of
+from tfraft.server.health.cluster_status import members_of
 from tfraft.store import codec
 from tfraft.store.registry import SHORT_BYTES, check_limits
 from tfraft.store.selection import in_database

@@ -1,4 +1,4 @@
-"""Reads the rows of a backup one by one (see `store/snapshot.py`), without building its state in memory."""
+"""Reads the rows of a backup one by one (see `store/snapshots/snapshot.py`), without building its state in memory."""
 
 from collections.abc import Iterable, Iterator
 from itertools import chain, groupby
@@ -13,10 +13,10 @@ from tfraft.adapters.state.backup_places import BackupPlace
 from tfraft.client.conversion import value_of
 from tfraft.migrate.parts import NO_DEADLINE, KeyDivider, KeyPart, library_part, string_part
 from tfraft.migrate.unconfirmed import put_back, type_of, unconfirmed_in
-from tfraft.store.deliveries import Items
-from tfraft.store.libraries import decode_library
 from tfraft.store.sessions import machine_pieces
-from tfraft.store.snapshot import LIBRARY, Row
+from tfraft.store.snapshots.snapshot import LIBRARY, Row
+from tfraft.store.state.deliveries import Items
+from tfraft.store.state.libraries import decode_library
 from tfraft.store.store import rows_in
 from tfraft.store.types.chunked_value import divide
 from tfraft.store.types.expiring_hash import DeadlinesByField

@@ -1,4 +1,4 @@
-"""The items in a backup that were popped for waiting clients, which may not have them (see `store/deliveries.py`).
+"""The items in a backup that were popped for waiting clients, but not confirmed (see `store/state/deliveries.py`).
 
 The cluster puts them back if no confirmation follows, so an export has them, too. What BLMOVE and XREADGROUP have
 taken needs nothing: it is still in the second list, or pending.
@@ -10,9 +10,9 @@ from msgspec.msgpack import Ext
 
 from tfraft.migrate.parts import KeyDivider, KeyPart
 from tfraft.store import registry
-from tfraft.store.deliveries import Items
-from tfraft.store.snapshot import DELIVERY, TAKEN, Row, decode_delivery, decode_taken
-from tfraft.store.waiters import Place
+from tfraft.store.snapshots.snapshot import DELIVERY, TAKEN, Row, decode_delivery, decode_taken
+from tfraft.store.state.deliveries import Items
+from tfraft.store.state.waiters import Place
 
 
 def unconfirmed_in(rows: Iterable[Row]) -> dict[Place, list[Items]]:

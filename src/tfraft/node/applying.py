@@ -12,9 +12,9 @@ from tfraft.core.effects import Committed, ConfirmedReads
 from tfraft.core.entry import EntryKind
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, Consistency
 from tfraft.node.clock import LogClock
-from tfraft.node.counters import Histogram, Sample
 from tfraft.node.fingerprints import Fingerprints
 from tfraft.node.postponing import POSTPONED, Postponable
+from tfraft.node.reporting.counters import Histogram, Sample
 from tfraft.node.settings import NodeSettings
 from tfraft.ports import OnAnswer, Scheduler
 from tfraft.record import record

@@ -53,26 +53,26 @@ from tfraft.node.applying import Applier, Read, ReadBatch
 from tfraft.node.batch import BatchChains
 from tfraft.node.busy import BusyWatch
 from tfraft.node.clock import LogClock
-from tfraft.node.compaction import Compaction
-from tfraft.node.counters import Counters, HasMetrics
 from tfraft.node.deadline_timer import DeadlineTimer
-from tfraft.node.event_reporter import EventReporter
 from tfraft.node.lag import Lag
 from tfraft.node.log_time import LogTime
 from tfraft.node.opening import ListeningServer, close, open_state
 from tfraft.node.own_machine import OwnMachine
-from tfraft.node.pacing import LogPace
 from tfraft.node.peers import Peers
 from tfraft.node.repair_monitor import RepairMonitor
-from tfraft.node.reports import ServerReports
+from tfraft.node.reporting.counters import Counters, HasMetrics
+from tfraft.node.reporting.event_reporter import EventReporter
+from tfraft.node.reporting.reports import ServerReports
+from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus, log_entries, status_of
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.plain import NodeParts
 from tfraft.node.service.store_service import service_for
 from tfraft.node.settings import NodeSettings
 from tfraft.node.shutdown import HAND_OVER_TIMEOUTS, GracefulShutdown
-from tfraft.node.snapshots import SnapshotTaker
+from tfraft.node.snapshotting.compaction import Compaction
+from tfraft.node.snapshotting.pacing import LogPace
+from tfraft.node.snapshotting.snapshots import SnapshotTaker
 from tfraft.node.stale_reads import StaleReads
-from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, log_entries, status_of
 from tfraft.node.work_clock import WorkClock
 from tfraft.ports import (
     OnAnswer,

@@ -18,7 +18,7 @@ from types import FrameType
 from typing import Any, Final
 
 from tfraft.errors import DataError, SettingError, TfRaftError
-from tfraft.node.counters import HasMetrics, Sample
+from tfraft.node.reporting.counters import HasMetrics, Sample
 from tfraft.port_checks import Methods, call_fault, check_methods, described
 from tfraft.ports import StateMachine
 from tfraft.store.sessions import (
@@ -32,7 +32,7 @@ from tfraft.store.sessions import (
     as_bytes,
     text_of,
 )
-from tfraft.store.snapshot_pieces import SnapshotGivenUp
+from tfraft.store.snapshots.snapshot_pieces import SnapshotGivenUp
 
 logger = logging.getLogger(__name__)
 

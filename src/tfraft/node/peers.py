@@ -7,8 +7,8 @@ from typing import get_args
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Envelope
 from tfraft.core.messages import InstallSnapshot, Message, Reply, address_in, sender_of
-from tfraft.node.counters import HasMetrics, Sample
-from tfraft.node.snapshots import send_piece
+from tfraft.node.reporting.counters import HasMetrics, Sample
+from tfraft.node.snapshotting.snapshots import send_piece
 from tfraft.ports import OnReply, PeerConnection, PeerFactory, SnapshotStore, notify_when_gone
 
 REPLIES = get_args(Reply)

@@ -7,8 +7,8 @@ from collections.abc import Callable
 
 from tfraft.core.state import RaftState
 from tfraft.errors import StorageFailed
-from tfraft.node.event_reporter import EventReporter
-from tfraft.node.status import EventKind
+from tfraft.node.reporting.event_reporter import EventReporter
+from tfraft.node.reporting.status import EventKind
 from tfraft.ports import ScheduledCall, Scheduler, StateManager
 
 

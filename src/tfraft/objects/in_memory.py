@@ -17,7 +17,7 @@ from tfraft.objects.fields.stored_shapes import stored_schema
 from tfraft.objects.runner import MethodRunner, effects_of
 from tfraft.record import record
 from tfraft.store import replies
-from tfraft.store.database import Database
+from tfraft.store.state.database import Database
 
 BUSY_SHARE: Final = 0.5
 """The share of the time that a migration can count on. The server also has other work."""

@@ -51,10 +51,10 @@ from tfraft.objects.raised import encode_error
 from tfraft.objects.user_code import Overdue, UserCode
 from tfraft.objects.values.codec import SEPARATOR
 from tfraft.store import codec, registry, replies
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.scripting.effects import ScriptEffects
 from tfraft.store.scripting.runner import ScriptResult, ScriptStopped
+from tfraft.store.state.database import Database
 
 T = TypeVar("T")
 

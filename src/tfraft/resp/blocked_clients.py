@@ -21,7 +21,7 @@ from tfraft.store.command import Command
 from tfraft.store.commands.feed import AFTER_NAME
 from tfraft.store.commands.waiting import LEAVE
 from tfraft.store.glob import compile_glob
-from tfraft.store.waiters import SERVER_BYTES
+from tfraft.store.state.waiters import SERVER_BYTES
 
 CHECK_S: Final = 0.1
 """Interval of the search for waiters whose clients are gone, as long as there are any waiters."""

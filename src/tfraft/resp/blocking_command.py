@@ -27,7 +27,7 @@ from tfraft.store.commands.serving import AT_LEAST_ONCE, AT_MOST_ONCE, BLOCK, UN
 from tfraft.store.compat.waiting import WAIT, is_pop
 from tfraft.store.reply_sizes import values_returned
 from tfraft.store.selection import in_database
-from tfraft.store.waiters import LATER
+from tfraft.store.state.waiters import LATER
 from tfraft.version import SERVED_WAITERS_SINCE
 
 MAX_TIMEOUT_S: Final = 10 * 365 * 86_400.0

@@ -13,7 +13,7 @@ from typing import Final
 from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.pubsub import Subscribers, SubscriptionKind
 from tfraft.store import codec
-from tfraft.store.changes import ChangeRecords
+from tfraft.store.state.changes import ChangeRecords
 
 NOTIFIED_EVENTS: Final = "notify-keyspace-events"
 INVALID_CLASS: Final = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."

@@ -11,8 +11,8 @@ from tfraft.resp.reply_queue import ReplyQueue
 from tfraft.resp.state import ClientState, ConnectionInfo, QueuedTransaction, ServerState
 from tfraft.store import codec
 from tfraft.store.command import Command
-from tfraft.store.database import Database
 from tfraft.store.scripting.calls import FORBIDDEN, WRONG_COUNT
+from tfraft.store.state.database import Database
 
 
 def script_server(server: ServerState) -> ScriptServer:

@@ -9,7 +9,7 @@ from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.adapters.network.access.handshake_limit import HandshakeLimit
 from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.adapters.network.sockets import Listener, enable_keepalive, listen
-from tfraft.node.counters import Sample
+from tfraft.node.reporting.counters import Sample
 from tfraft.resp.commands.sentinel import LeaderWatch
 from tfraft.resp.connection import Connection
 from tfraft.resp.gateway.gateway import Gateway

@@ -31,8 +31,8 @@ from tfraft.resp.statistics import Statistics
 from tfraft.resp.tracking import TrackedKeys, Tracking
 from tfraft.security.users import Users
 from tfraft.store.reply_sizes import values_in_reply_to
+from tfraft.store.state.waiters import SERVER_BYTES
 from tfraft.store.transactions import together
-from tfraft.store.waiters import SERVER_BYTES
 
 logger = logging.getLogger(__name__)
 

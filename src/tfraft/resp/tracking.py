@@ -23,9 +23,9 @@ from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.protocol.resp2 import NIL as NIL_IN_RESP2
 from tfraft.resp.pubsub import Subscriber, Subscriptions, push
 from tfraft.store import codec, replies
-from tfraft.store.changes import FLUSHED, NEXT_CLIENT, READ, REPLACED, ChangeRecords
 from tfraft.store.command import Command
 from tfraft.store.replies import bulks
+from tfraft.store.state.changes import FLUSHED, NEXT_CLIENT, READ, REPLACED, ChangeRecords
 from tfraft.version import FEED_SINCE
 
 OPT_IN: Final = b"OPTIN"

@@ -13,8 +13,8 @@ from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.record import record
 from tfraft.security.tls import Tls
 from tfraft.security.users import Users
-from tfraft.server.addresses import host_of
-from tfraft.server.settings import ServeSettings
+from tfraft.server.config.addresses import host_of
+from tfraft.server.config.settings import ServeSettings
 
 logger = logging.getLogger(__name__)
 

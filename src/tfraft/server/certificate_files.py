@@ -12,8 +12,8 @@ from tfraft.errors import SettingError
 from tfraft.record import record
 from tfraft.security.authority import Authority, KeyPair, expiry_of, hosts_in
 from tfraft.security.secret_files import read_secret
-from tfraft.server.addresses import is_ip_address
-from tfraft.server.settings import ID_PATTERN
+from tfraft.server.config.addresses import is_ip_address
+from tfraft.server.config.settings import ID_PATTERN
 from tfraft.system.files import check_file_name
 
 AUTHORITY: Final = "ca"

@@ -13,11 +13,11 @@ from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import SettingError
 from tfraft.node.node import RaftNode
+from tfraft.node.reporting.status import Event, EventKind
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import Event, EventKind
 from tfraft.port_checks import described
 from tfraft.ports import StateMachine
-from tfraft.server.addresses import host_of, is_loopback, port_of
+from tfraft.server.config.addresses import host_of, is_loopback, port_of
 
 logger = logging.getLogger(__name__)
 

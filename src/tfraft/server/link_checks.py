@@ -10,8 +10,8 @@ from tfraft.adapters.network.grpc.server import identify
 from tfraft.core.configuration import ServerId
 from tfraft.errors import Unavailable
 from tfraft.node.node import RaftNode
+from tfraft.server.health.survey import FIRST_CONTACT_TIMEOUT_S
 from tfraft.server.node_host import HostSettings
-from tfraft.server.survey import FIRST_CONTACT_TIMEOUT_S
 
 INTERVAL_S: Final = 5.0
 RETRY_S: Final = 0.5

@@ -12,8 +12,8 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Any, Final, TextIO
 
-from tfraft.node.status import Event, EventKind
-from tfraft.server.settings import LogFormat, LogLevel
+from tfraft.node.reporting.status import Event, EventKind
+from tfraft.server.config.settings import LogFormat, LogLevel
 
 MAX_UNTRUSTED_CHARACTERS: Final = 200
 MAX_LINE_CHARACTERS: Final = 4_000

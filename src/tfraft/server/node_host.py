@@ -25,22 +25,22 @@ from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import Unavailable
 from tfraft.node.node import RaftNode
+from tfraft.node.reporting.status import Event, NodeStatus
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.store_service import StoreService
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import Event, NodeStatus
 from tfraft.ports import PeerConnection, PeerFactory, SnapshotStore, StateManager
 from tfraft.record import record
 from tfraft.resp.redis_addresses import Advertised
 from tfraft.server.access import NO_GUARDS, Guards
-from tfraft.server.addresses import host_of, is_everywhere, port_of
 from tfraft.server.builder import Adapters, build_node
 from tfraft.server.busy_notices import NoticeSender
+from tfraft.server.config.addresses import host_of, is_everywhere, port_of
+from tfraft.server.config.transports import Transport, connector_of
 from tfraft.server.moved_members import MovedMembers
 from tfraft.server.node_storage import is_durable
 from tfraft.server.redis_listener import RedisPort
 from tfraft.server.replay_pauses import ReplayPauses
-from tfraft.server.transports import Transport, connector_of
 from tfraft.system.files import raise_file_limit
 from tfraft.trace.step import Network
 

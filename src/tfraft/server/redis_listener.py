@@ -19,7 +19,7 @@ from tfraft.resp.pubsub import Subscribers
 from tfraft.resp.redis_addresses import Advertised, GetAddress, RedisAddresses
 from tfraft.resp.script_commands import script_server
 from tfraft.resp.server import RespServer
-from tfraft.server.addresses import host_of, port_of
+from tfraft.server.config.addresses import host_of, port_of
 
 SLOW_PIPELINE_S: Final = 6.0
 """How long a server that stops waits for a pipeline of slow scripts. It must be gone after `STOP_TIMEOUT_S`."""

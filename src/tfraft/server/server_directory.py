@@ -19,9 +19,9 @@ from tfraft.adapters.state.lock import LOCK_NAME, DirectoryLock
 from tfraft.core.configuration import ServerId
 from tfraft.errors import CorruptState, DataError, DataLocked, ForeignData
 from tfraft.record import inspected, record
+from tfraft.server.config.settings import ID_PATTERN
 from tfraft.server.directory_file import parse_fields, refuse_foreign_files, toml_table
 from tfraft.server.node_storage import StateKind, state_file
-from tfraft.server.settings import ID_PATTERN
 from tfraft.system.files import check_file_name
 
 SERVER_FILE: Final = "server.toml"

@@ -20,10 +20,10 @@ from dataclasses import replace
 from typing import Final, Literal, TypedDict, Unpack
 
 from tfraft.record import record
-from tfraft.store.database import Database
-from tfraft.store.deliveries import Items
 from tfraft.store.failures import CommandFailed
 from tfraft.store.numbers import parse_integer
+from tfraft.store.state.database import Database
+from tfraft.store.state.deliveries import Items
 
 Group = Literal["string", "key", "hash", "set", "list", "sorted set", "stream", "geo", "hyperloglog", "script"]
 Run = Callable[[Database, list[bytes]], bytes]

@@ -13,10 +13,10 @@ from copy import copy
 from typing import Final, cast
 from zlib import crc32
 
-from tfraft.store.buckets import BUCKETS, Bucket
-from tfraft.store.database import Database
-from tfraft.store.deadlines import Deadlines
-from tfraft.store.shared import Shared
+from tfraft.store.state.buckets import BUCKETS, Bucket
+from tfraft.store.state.database import Database
+from tfraft.store.state.deadlines import Deadlines
+from tfraft.store.state.shared import Shared
 from tfraft.store.types.overlay import overlay_of
 from tfraft.store.types.values import Value
 

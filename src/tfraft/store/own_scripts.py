@@ -14,11 +14,11 @@ from typing import ClassVar, Final
 from tfraft.errors import PackageMissing
 from tfraft.store import replies
 from tfraft.store.command import Command
-from tfraft.store.database import Database
 from tfraft.store.draft import draft_of
 from tfraft.store.scripting.effects import apply_effects
 from tfraft.store.scripting.runner import ScriptLimits, ScriptRunner, ScriptStopped
 from tfraft.store.scripting.runtime import NEEDS_LUPA, Runtime, has_lua
+from tfraft.store.state.database import Database
 
 MAX_STEPS: Final = 200_000
 """A step is a command, or about 100 instructions."""

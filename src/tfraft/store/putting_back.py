@@ -4,8 +4,8 @@ from bisect import bisect_right
 from itertools import islice, takewhile
 from zlib import crc32
 
-from tfraft.store.database import Database
-from tfraft.store.deliveries import Items
+from tfraft.store.state.database import Database
+from tfraft.store.state.deliveries import Items
 from tfraft.store.types.list_value import ListValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
 

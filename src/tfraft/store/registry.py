@@ -10,8 +10,8 @@ from typing import Final
 from tfraft.errors import CommandError
 from tfraft.store import replies
 from tfraft.store.command import Command, Declarations, Run
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
+from tfraft.store.state.database import Database
 from tfraft.store.types.values import MAX_KEY_BYTES, MAX_VALUE_BYTES
 from tfraft.version import CLUSTER_VERSION
 

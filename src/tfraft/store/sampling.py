@@ -6,9 +6,9 @@ from typing import Final
 
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer
-from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.numbers import MAX_INTEGER
+from tfraft.store.state.database import Database
 from tfraft.store.types.member_index import MemberIndex
 from tfraft.store.types.values import NamedMembers
 from tfraft.version import INDEXED_SAMPLING_SINCE

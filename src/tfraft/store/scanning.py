@@ -15,11 +15,11 @@ from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.compat import redis70
-from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.glob import Glob, read_glob
 from tfraft.store.numbers import parse_integer
 from tfraft.store.sampling import index_of
+from tfraft.store.state.database import Database
 from tfraft.store.types.member_index import PARTS, MemberIndex
 from tfraft.store.types.score_table import ScoreTable
 

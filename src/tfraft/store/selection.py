@@ -10,8 +10,8 @@ so that the log shows what each command refers to, and commands for the first da
 from typing import Final
 
 from tfraft.store.arguments import to_integer
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
+from tfraft.store.state.database import Database
 from tfraft.store.transactions import EACH, EXEC
 
 DATABASES: Final = 16

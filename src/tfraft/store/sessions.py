@@ -21,9 +21,9 @@ import msgspec
 
 from tfraft.errors import OVERTAKEN, ForeignData, PackageMissing
 from tfraft.store.envelope import CommandEnvelope, EnvelopeError, Registration
-from tfraft.store.fingerprint import Fingerprint
 from tfraft.store.session import RAISED, Outcome, OutcomeKind, Session, SessionRow
-from tfraft.store.snapshot_pieces import SnapshotGivenUp, StreamReader, write_stream
+from tfraft.store.snapshots.fingerprint import Fingerprint
+from tfraft.store.snapshots.snapshot_pieces import SnapshotGivenUp, StreamReader, write_stream
 from tfraft.version import LAST_UNLOGGED_VERSION
 
 _SNAPSHOT_KIND: Final = b"tf-raft sessions"

@@ -18,22 +18,20 @@ import msgspec
 
 from tfraft.errors import CommandError, PackageMissing
 from tfraft.store import codec, replies
-from tfraft.store.changes import ChangeFeed, OnChange
 from tfraft.store.command import Command
 from tfraft.store.commands.serving import end_late_deliveries, serve
 from tfraft.store.compat.wait_queues import WaitQueues
 from tfraft.store.compat.waiting import put_back_late
-from tfraft.store.database import Database
 from tfraft.store.draft import draft_of
 from tfraft.store.failures import CommandFailed
-from tfraft.store.fingerprint import Fingerprint, members_of
 from tfraft.store.numbers import MAX_INTEGER
 from tfraft.store.reading_scripts import may_write, with_reading_calls
 from tfraft.store.registry import COMMANDS, is_read, newest_version, resolve, version_needed
 from tfraft.store.repeats import FEW_WORDS, REFUSAL, repeats_too_often
 from tfraft.store.scripting.finding import has_script, is_script
 from tfraft.store.selection import selected
-from tfraft.store.snapshot import (
+from tfraft.store.snapshots.fingerprint import Fingerprint, members_of
+from tfraft.store.snapshots.snapshot import (
     OLD_VERSION,
     VERSION,
     FrozenState,
@@ -45,9 +43,11 @@ from tfraft.store.snapshot import (
     in_order,
     set_versions,
 )
-from tfraft.store.snapshot_pieces import SnapshotGivenUp, StreamReader, write_stream
+from tfraft.store.snapshots.snapshot_pieces import SnapshotGivenUp, StreamReader, write_stream
+from tfraft.store.state.changes import ChangeFeed, OnChange
+from tfraft.store.state.database import Database
+from tfraft.store.state.waiters import WaitListener
 from tfraft.store.types.list_value import ListValue
-from tfraft.store.waiters import WaitListener
 from tfraft.version import ABANDONED_DELIVERIES_SINCE, SCRIPT_EFFECTS_SINCE, SERVED_WAITERS_SINCE
 
 _ASK_FOR_IDLE_TIME: Final = [

@@ -10,7 +10,7 @@ from tfraft.adapters.network.grpc.server import GrpcServer
 from tfraft.core.base import Snapshot
 from tfraft.core.raft import Raft
 from tfraft.errors import Unavailable
-from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus, PeerStatus
+from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus, PeerStatus
 from tfraft.ports import OnSnapshot
 
 

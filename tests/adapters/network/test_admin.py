@@ -21,7 +21,7 @@ from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.raft_pb2_grpc import AdminStub
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery
 from tfraft.errors import Unavailable
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 from tfraft.trace.step import InjectedFault, Network
 
 

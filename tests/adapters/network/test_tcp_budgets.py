@@ -15,7 +15,7 @@ from tfraft.adapters.network.tcp.frames import FrameKind, frame
 from tfraft.adapters.network.tcp.requests import write_answer, write_request
 from tfraft.adapters.network.tcp.server import TcpServer
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest
-from tfraft.server.transports import Transport, client_of, connector_of
+from tfraft.server.config.transports import Transport, client_of, connector_of
 
 LARGE = ClientRequest(bytes(MIB))
 SMALL = ClientRequest(b"renew")

@@ -18,7 +18,7 @@ from tfraft.cli.commands.verbs import NEEDS_A_SESSION, NEEDS_OUR_PROCESSES, remo
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
 from tfraft.cli.prompt.verbs.table import VERBS
-from tfraft.server.settings import SETTINGS
+from tfraft.server.config.settings import SETTINGS
 
 __all__ = ["restored_logging"]
 

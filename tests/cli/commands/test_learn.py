@@ -128,7 +128,7 @@ def test_starter_in_javascript_runs_and_is_told_to_start_an_election(capsys):
 @pytest.mark.parametrize("is_command", [False, True])
 def test_node_that_hangs_gets_one_message_instead_of_failed_scenes(folder, capsys, monkeypatch, is_command):
     monkeypatch.setattr("tfraft.course.final.command.FIRST_ANSWER_S", 0.3)
-    monkeypatch.setattr("tfraft.cli.commands.learn_check.check_apart", partial(check_apart, run_timeout_s=0.3))
+    monkeypatch.setattr("tfraft.cli.commands.learn_actions.check.check_apart", partial(check_apart, run_timeout_s=0.3))
     (folder / "node.py").write_text(f"{ANSWER}\nimport time\ntime.sleep(600)\n", encoding="utf-8")
     how = ["--command", shlex.join([sys.executable, "-S", "node.py"])] if is_command else []
     assert learn("check", "node", *how) == ExitCode.VIOLATION

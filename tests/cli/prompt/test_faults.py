@@ -7,7 +7,7 @@ import pytest
 from tests.cli.transcript import Shell
 from tfraft.cli.prompt.session import Result
 from tfraft.clusters.cluster import NodeState
-from tfraft.node.status import EventKind
+from tfraft.node.reporting.status import EventKind
 
 
 def before_a_kill(shell: Shell, monkeypatch: pytest.MonkeyPatch, do: Callable[[], None]) -> None:

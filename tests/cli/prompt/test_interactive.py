@@ -17,7 +17,7 @@ from tests.support.systems import needs_unix
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.prompt.interactive import Prompt
 from tfraft.cli.signals import Signals
-from tfraft.node.status import EventKind
+from tfraft.node.reporting.status import EventKind
 
 CTRL_C, CTRL_D, UP, ENTER, TAB = "\x03", "\x04", "\x1b[A", "\r", "\t"
 Play = Callable[[PipeInput, Shell], Awaitable[None]]

@@ -10,7 +10,7 @@ import pytest
 from tests.cli.transcript import Shell, lines
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.clusters.cluster import NodeState
-from tfraft.node.status import LogEntry, NodeStatus, ObjectStatus, PeerStatus
+from tfraft.node.reporting.status import LogEntry, NodeStatus, ObjectStatus, PeerStatus
 from tfraft.store import codec
 from tfraft.store.transactions import together
 

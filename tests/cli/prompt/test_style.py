@@ -11,7 +11,7 @@ from tfraft.cli.prompt import banner, style
 from tfraft.cli.prompt.completion import missing_arguments
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.clusters.cluster import ClusterInfo, Member, NodeState
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 
 USAGES = {
     "SET": "SET key value",

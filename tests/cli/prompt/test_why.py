@@ -4,7 +4,7 @@ import pytest
 
 from tests.cli.transcript import Shell
 from tfraft.cli.prompt.verbs.election_progress import WIDTH, event_lines
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 
 
 @pytest.mark.parametrize("line", ["HELP §9.6", "help 9.6", "WHY §9.6", "WHY pre-vote"])

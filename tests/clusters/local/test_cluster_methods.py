@@ -24,7 +24,7 @@ from tfraft.clusters.local import managed_cluster
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.core.requests import AnswerStatus
 from tfraft.errors import CorruptState, SettingError, Unavailable
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 
 Verb = Callable[[MemoryCluster], Coroutine[Any, Any, object]]
 

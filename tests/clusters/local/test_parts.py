@@ -25,10 +25,10 @@ from tfraft.clusters.local.open import open_cluster
 from tfraft.clusters.local.ports import HOST, LAST_PORT, Ports
 from tfraft.clusters.local.processes import GrpcCluster, ProcessCluster, TcpCluster
 from tfraft.errors import CorruptState, SettingError
+from tfraft.node.reporting.status import Event, EventKind
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import Event, EventKind
+from tfraft.server.config.transports import peer_factory
 from tfraft.server.node_storage import STORE_CODEC, StateKind, state_file
-from tfraft.server.transports import peer_factory
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.transactions import together

@@ -6,7 +6,7 @@ from tests.support.bank import Bank
 from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 from tfraft import SettingError, aconnect, connect
-from tfraft.server.addresses import addresses_in
+from tfraft.server.config.addresses import addresses_in
 
 
 @pytest.mark.parametrize(

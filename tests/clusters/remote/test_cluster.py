@@ -10,9 +10,9 @@ from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.requests import AddServer, AnswerStatus, Consistency, TransferLeadership
 from tfraft.errors import SettingError, Unavailable
-from tfraft.node.status import Event, EventKind
-from tfraft.server.join import find_cluster
-from tfraft.server.survey import Survey
+from tfraft.node.reporting.status import Event, EventKind
+from tfraft.server.health.survey import Survey
+from tfraft.server.joining.join import find_cluster
 from tfraft.trace.step import Network
 
 
@@ -53,7 +53,7 @@ def test_remote_cluster_ignores_an_unreachable_address_if_another_answers() -> N
 
 
 def test_remote_cluster_waits_longer_if_no_server_answers_in_time(monkeypatch) -> None:
-    monkeypatch.setattr("tfraft.server.survey.STATUS_TIMEOUT_S", 1e-9)
+    monkeypatch.setattr("tfraft.server.health.survey.STATUS_TIMEOUT_S", 1e-9)
 
     async def main() -> None:
         async with Hosted("n1") as hosted, RemoteCluster(hosted.addresses) as cluster:

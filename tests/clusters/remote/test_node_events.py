@@ -6,7 +6,7 @@ from tfraft.adapters.network.grpc.server import GrpcServer
 from tfraft.adapters.network.links import Links
 from tfraft.clusters.local.ports import HOST
 from tfraft.clusters.remote.node_events import EventListener
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 from tfraft.system.sockets import hold_port
 
 

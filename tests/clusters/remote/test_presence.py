@@ -10,9 +10,9 @@ from tests.support.hosted import Hosted
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.clusters.trace.feed import Feed
 from tfraft.core.configuration import ServerId
-from tfraft.node.status import Event, EventKind
-from tfraft.server.cluster_status import ClusterStatus
-from tfraft.server.survey import Presence
+from tfraft.node.reporting.status import Event, EventKind
+from tfraft.server.health.cluster_status import ClusterStatus
+from tfraft.server.health.survey import Presence
 
 ADDRESSES = {"n1": "here:1", "n2": "there:2"}
 

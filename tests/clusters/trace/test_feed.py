@@ -13,7 +13,7 @@ from tests.support.cluster_lab import BOTH_KINDS, QuickCluster, leader_after, le
 from tfraft.clusters.trace.feed import Feed, TraceBatch
 from tfraft.clusters.trace.history import StepHistory
 from tfraft.clusters.trace.recording import Recording
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 from tfraft.trace.step import LogChange, Step, TracedMessage, line_of, read_header
 from tfraft.trace.traced_raft import TracedRaft
 

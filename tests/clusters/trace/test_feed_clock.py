@@ -5,7 +5,7 @@ import json
 import time
 
 from tfraft.clusters.trace.feed import Feed
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 
 
 class NoCluster:

@@ -23,9 +23,9 @@ from pathlib import Path
 from tests.course.final.mutants import Opened
 from tests.course.final.nodes import edited
 from tfraft.course.final.failures import NodeRun, failures_in, failures_of
-from tfraft.course.final.moves import PATIENCE_MS
 from tfraft.course.final.program import FileProgram
-from tfraft.course.final.scenes import SCENES
+from tfraft.course.final.scenarios.moves import PATIENCE_MS
+from tfraft.course.final.scenarios.scenes import SCENES
 
 CODE = Path(__file__).with_name("node_with_switches.py").read_text(encoding="utf-8")
 EXACT = ("one", "length", "term with lookup")

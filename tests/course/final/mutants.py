@@ -34,7 +34,7 @@ from tfraft.course.final import promises
 from tfraft.course.final.failures import NodeRun, failures_of
 from tfraft.course.final.guarantees import NodeGuarantees
 from tfraft.course.final.program import FUNCTIONS, FileProgram, NodeTurn, ShownLog
-from tfraft.course.final.scenes import SCENES, random_play
+from tfraft.course.final.scenarios.scenes import SCENES, random_play
 
 OF_THE_LOG = {"replicate", "on_append_entries", "on_appended", "advance_commit_index"}
 DESIGNS = {

@@ -17,7 +17,7 @@ from tfraft.course.final.failures import NodeRun
 from tfraft.course.final.network import ClientCall
 from tfraft.course.final.order import first_impossible
 from tfraft.course.final.program import CLIENTS, FileProgram, shown_log
-from tfraft.course.final.scenes import SCENES
+from tfraft.course.final.scenarios.scenes import SCENES
 from tfraft.course.final.verdict import DISCARDS_MEMORY, check_node
 from tfraft.course.student import RAISES_NOTHING, Broken, Mistake
 from tfraft.course.syllabus import NODE_WITH_SNAPSHOTS

@@ -11,7 +11,7 @@ from tfraft.course.final import command
 from tfraft.course.final.advice import explained
 from tfraft.course.final.command import CommandProgram
 from tfraft.course.final.failures import failures_in
-from tfraft.course.final.scenes import SCENES
+from tfraft.course.final.scenarios.scenes import SCENES
 from tfraft.course.final.verdict import check_node
 from tfraft.course.printed import capturing
 

@@ -9,7 +9,7 @@ from tests.course.final.crossed import COUNTED, SWITCHES, WHOLE_COMMIT, WHOLE_LO
 from tests.course.final.nodes import ANSWER, edited
 from tfraft.course.final.failures import failures_in
 from tfraft.course.final.program import FileProgram
-from tfraft.course.final.scenes import SCENES
+from tfraft.course.final.scenarios.scenes import SCENES
 
 REPAIR, RESTART, FIVE = "a write arrives while", "a server restarts with entries", "a write depends on a follower"
 SAMPLE = [

@@ -11,7 +11,7 @@ from tests.course.final.nodes import edited, needs_node
 from tests.course.final.other_languages import GO, JAVA, YOUR_PART, needs_go, needs_java
 from tests.support.systems import IS_WINDOWS
 from tfraft.cli.app import run
-from tfraft.cli.commands.learn_code import code_of
+from tfraft.cli.commands.learn_actions.student_code import code_of
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.course.final.languages import language_of
 from tfraft.course.syllabus import NODE

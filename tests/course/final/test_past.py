@@ -7,7 +7,7 @@ from tfraft.course.final.advice import explained
 from tfraft.course.final.failures import failures_in
 from tfraft.course.final.network import MAX_MESSAGES
 from tfraft.course.final.program import FileProgram
-from tfraft.course.final.scenes import SCENES
+from tfraft.course.final.scenarios.scenes import SCENES
 from tfraft.course.syllabus import check_step, step_named
 
 STEPS_DOWN = """

@@ -4,9 +4,9 @@ import pytest
 
 from tests.course.final.nodes import ANSWER, INSPECT, edited
 from tfraft.course.final import symptoms
-from tfraft.course.final.moves import DirectedNetwork
 from tfraft.course.final.program import FileProgram
-from tfraft.course.final.scenes import SCENES
+from tfraft.course.final.scenarios.moves import DirectedNetwork
+from tfraft.course.final.scenarios.scenes import SCENES
 from tfraft.course.final.verdict import check_node
 from tfraft.course.syllabus import NODE, check_step
 

@@ -5,7 +5,7 @@ import pytest
 from tests.course.final.nodes import ANSWER, FIGURE_8, edited
 from tests.course.final.screening import Recorder, Screen, by_function
 from tfraft.course.final.failures import NodeRun
-from tfraft.course.final.scenes import SCENES
+from tfraft.course.final.scenarios.scenes import SCENES
 
 
 @pytest.mark.parametrize(

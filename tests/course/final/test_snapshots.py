@@ -6,10 +6,10 @@ import pytest
 
 from tests.course.final.nodes import ANSWER, edited, with_group_commit
 from tfraft.course.final.advice import mistake_of
-from tfraft.course.final.cost import COST_SCENES, write_cost
 from tfraft.course.final.failures import failures_in
 from tfraft.course.final.program import FileProgram
-from tfraft.course.final.snapshot_scenes import SNAPSHOT_SCENES
+from tfraft.course.final.scenarios.cost import COST_SCENES, write_cost
+from tfraft.course.final.scenarios.snapshot_scenes import SNAPSHOT_SCENES
 from tfraft.course.syllabus import NODE, NODE_WITH_SNAPSHOTS, check_step
 
 WITH_SNAPSHOTS = Path(__file__).with_name("node_with_snapshots.py").read_text()

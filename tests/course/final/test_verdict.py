@@ -25,7 +25,7 @@ from tfraft.course.check import explanation
 from tfraft.course.final.advice import explained
 from tfraft.course.final.failures import failures_in
 from tfraft.course.final.program import FileProgram
-from tfraft.course.final.scenes import SCENES, random_play
+from tfraft.course.final.scenarios.scenes import SCENES, random_play
 from tfraft.course.final.symptoms import EARLY_WRITE
 from tfraft.course.syllabus import NODE, check_step, milestones_of
 

@@ -7,10 +7,11 @@ from msgspec.msgpack import Ext
 
 from tests.support.script_lab import Leader, encoded
 from tfraft.errors import CorruptState
-from tfraft.store import Store, codec, replies, snapshot
-from tfraft.store.database import Database
-from tfraft.store.libraries import Library, LibraryFunction, encode_library
+from tfraft.store import Store, codec, replies
 from tfraft.store.scripting.shebang import declares_no_writes
+from tfraft.store.snapshots import snapshot
+from tfraft.store.state.database import Database
+from tfraft.store.state.libraries import Library, LibraryFunction, encode_library
 from tfraft.store.transactions import together, transaction
 
 pytestmark = pytest.mark.lua

@@ -7,9 +7,9 @@ from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import StorageFailed, TfRaftError
-from tfraft.testing.simulator.disk import SimulatedState, VirtualDisk
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
+from tfraft.testing.simulator.machine.disk import SimulatedState, VirtualDisk
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 
 class Watch:

@@ -10,12 +10,12 @@ from tfraft.resp.gateway.leader_queue import LeaderQueue
 from tfraft.resp.gateway.write_session import PendingRequest
 from tfraft.testing.simulator.checks.service_checker import ServiceChecker
 from tfraft.testing.simulator.drills import Drills
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.mix import with_drills, with_whole_servers
 from tfraft.testing.simulator.plan import FaultKind, draw_plan
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 
 def broken_rule(monkeypatch, drill):

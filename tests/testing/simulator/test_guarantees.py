@@ -7,7 +7,7 @@ import pytest
 from tfraft.errors import StorageFailed
 from tfraft.node import shutdown
 from tfraft.node.repair_monitor import RepairMonitor
-from tfraft.node.snapshots import SnapshotTaker
+from tfraft.node.snapshotting.snapshots import SnapshotTaker
 from tfraft.testing.museum.exhibit import Patch, patched
 from tfraft.testing.simulator.plan import FaultKind, draw_plan
 from tfraft.testing.simulator.seeds import run_plan

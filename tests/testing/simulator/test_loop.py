@@ -2,10 +2,10 @@
 
 import pytest
 
-from tfraft.testing.simulator.node_loop import SimulatedNodeLoop
-from tfraft.testing.simulator.task_loop import TaskLoop
+from tfraft.testing.simulator.loops.node_loop import SimulatedNodeLoop
+from tfraft.testing.simulator.loops.task_loop import TaskLoop
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 
 def test_callbacks_run_in_the_order_of_their_times() -> None:

@@ -7,10 +7,10 @@ import pytest
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, Message, RequestVote, RequestVoteReply
 from tfraft.ports import OnReply
-from tfraft.testing.simulator.network import CALL_TIMEOUT_S, LATE_COPY_S, LinkQuality, SimulatedNetwork
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
+from tfraft.testing.simulator.machine.network import CALL_TIMEOUT_S, LATE_COPY_S, LinkQuality, SimulatedNetwork
 from tfraft.testing.simulator.random_streams import RandomStreams
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.world import recode
 
 VOTE = RequestVote(1, "a", 0, 0, "a")

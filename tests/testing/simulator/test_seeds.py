@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from tfraft.store.database import Database
+from tfraft.store.state.database import Database
 from tfraft.testing.simulator.campaign import FULL_COVERAGE_SEEDS, Campaign, run_seeds
 from tfraft.testing.simulator.plan import Workload, draw_plan
 from tfraft.testing.simulator.seeds import run_plan, run_seed
@@ -52,7 +52,7 @@ def test_seeds_violate_no_property_if_keys_expire_in_many_steps(monkeypatch: pyt
         pauses.append(advance(database, time_ms))
         return pauses[-1]
 
-    monkeypatch.setattr("tfraft.store.database.EXPIRED_AT_ONCE", 1)
+    monkeypatch.setattr("tfraft.store.state.database.EXPIRED_AT_ONCE", 1)
     monkeypatch.setattr(Database, "advance", counted)
     result = run_plan(replace(draw_plan(seed), workloads=(Workload.DEADLINES,)), Trace())
     assert result.violation is None

@@ -6,10 +6,10 @@ from tests.testing.simulator.test_disk import Watch
 from tfraft.adapters.checksum import crc32c
 from tfraft.core.base import Base, Snapshot
 from tfraft.errors import CorruptSnapshot, StorageFailed, TfRaftError
-from tfraft.testing.simulator.disk import VirtualDisk
-from tfraft.testing.simulator.snapshots import PIECE_BYTES, SimulatedSnapshots, SimulatedWriter
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
+from tfraft.testing.simulator.machine.disk import VirtualDisk
+from tfraft.testing.simulator.machine.snapshots import PIECE_BYTES, SimulatedSnapshots, SimulatedWriter
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 DATA = bytes(range(256))
 BASE = Base(7, 2)

@@ -14,7 +14,7 @@ from random import Random, SystemRandom
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
-from tfraft.node.counters import HasMetrics, Sample
+from tfraft.node.reporting.counters import HasMetrics, Sample
 from tfraft.ports import PeerConnection, PeerFactory, notify_when_gone, partial_reads_of
 from tfraft.record import record
 from tfraft.trace.step import Network

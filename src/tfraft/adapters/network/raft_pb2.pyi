@@ -969,7 +969,7 @@ Global___Backup: _TypeAlias = Backup  # noqa: Y015
 
 @_typing.final
 class Json(_message.Message):
-    """A record of node/status.py or links.py as JSON; may be empty."""
+    """A record of node/reporting/status.py or links.py as JSON; may be empty."""
 
     DESCRIPTOR: _descriptor.Descriptor
 

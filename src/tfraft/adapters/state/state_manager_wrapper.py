@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from tfraft.core.base import Base
 from tfraft.core.effects import Save, Saved
-from tfraft.node.counters import HasMetrics, Sample
+from tfraft.node.reporting.counters import HasMetrics, Sample
 from tfraft.ports import OnSaved, Repairable, StateManager
 
 

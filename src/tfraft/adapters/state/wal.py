@@ -41,7 +41,7 @@ from tfraft.core.base import Base
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save, Saved
 from tfraft.errors import CorruptState, ForeignData, SettingError, StorageFailed, TfRaftError
-from tfraft.node.counters import Histogram, Sample
+from tfraft.node.reporting.counters import Histogram, Sample
 from tfraft.ports import OnSaved
 
 

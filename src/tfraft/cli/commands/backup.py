@@ -14,7 +14,7 @@ from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.options import LOCAL_SERVER, AsJson, Connect, Timeout, checked_timeout, with_credential_options
 from tfraft.cli.output.results import print_result
 from tfraft.cli.signals import Signals, run_until_signal
-from tfraft.server.addresses import addresses_in
+from tfraft.server.config.addresses import addresses_in
 from tfraft.system import loops
 from tfraft.terminal.streams import print_to_stderr
 

@@ -15,7 +15,7 @@ from tfraft.cli.options import AsJson, checked_page, command_option, with_creden
 from tfraft.cli.output.results import print_line, print_result
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.errors import CommandError, SettingError
-from tfraft.server.addresses import addresses_in
+from tfraft.server.config.addresses import addresses_in
 from tfraft.system.files import raise_file_limit
 from tfraft.system.sockets import open_file_limit
 from tfraft.terminal.streams import print_to_stderr

@@ -18,7 +18,7 @@ from tfraft.cli.options import AsJson, checked_page, command_option
 from tfraft.cli.output.results import print_result
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.errors import SettingError
-from tfraft.server.user_paths import as_argument
+from tfraft.server.config.user_paths import as_argument
 from tfraft.terminal.streams import print_to_stderr
 from tfraft.testing.chaos.checks import linearizability_errors
 from tfraft.testing.chaos.faults import FAULTS, selected_faults, split_by_availability

@@ -12,7 +12,7 @@ from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.options import AsJson, checked_page, command_option
 from tfraft.cli.output.results import print_result
 from tfraft.errors import SettingError
-from tfraft.server.user_paths import as_argument
+from tfraft.server.config.user_paths import as_argument
 from tfraft.testing.judge.explanation import Explanation, explain
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.judge.history_files import read_history

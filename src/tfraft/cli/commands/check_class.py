@@ -30,7 +30,7 @@ from tfraft.doctor.object_copy import copy_object, stored_objects
 from tfraft.errors import SettingError
 from tfraft.node.settings import NodeSettings
 from tfraft.objects.definition import ObjectType, type_of
-from tfraft.server.addresses import addresses_in
+from tfraft.server.config.addresses import addresses_in
 from tfraft.server.objects import import_classes
 from tfraft.user_text import items_in
 

@@ -18,8 +18,8 @@ from tfraft.doctor.facts_from_cluster import collect_settled
 from tfraft.doctor.facts_from_directories import read_stored_servers
 from tfraft.doctor.rules import examine, is_healthy
 from tfraft.doctor.versions import describe_versions
-from tfraft.server.addresses import addresses_in
-from tfraft.server.cluster_status import ClusterStatus
+from tfraft.server.config.addresses import addresses_in
+from tfraft.server.health.cluster_status import ClusterStatus
 from tfraft.system import loops
 
 EPILOG = """

@@ -23,7 +23,7 @@ from tfraft.client.settings import CallSettings
 from tfraft.clusters.remote import connection
 from tfraft.clusters.remote.connect import open_connection
 from tfraft.errors import LockNotAcquired, SettingError
-from tfraft.server.addresses import addresses_in
+from tfraft.server.config.addresses import addresses_in
 from tfraft.system import loops
 from tfraft.system.processes import HAS_PROCESS_GROUPS
 from tfraft.system.shell import which

@@ -11,7 +11,7 @@ from tfraft.cli.prompt.session_runner import SessionSettings, run_session
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.remote.cluster import RemoteCluster
-from tfraft.server.addresses import addresses_in
+from tfraft.server.config.addresses import addresses_in
 from tfraft.system import loops
 from tfraft.terminal.escapes import safe
 from tfraft.version import __version__

@@ -12,8 +12,8 @@ from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_line
 from tfraft.errors import SettingError, Unavailable
 from tfraft.server.access import Guards
-from tfraft.server.addresses import host_of, is_everywhere, port_of
-from tfraft.server.settings import ServeSettings
+from tfraft.server.config.addresses import host_of, is_everywhere, port_of
+from tfraft.server.config.settings import ServeSettings
 
 TIMEOUT_S: Final = 5.0
 

@@ -14,8 +14,8 @@ from tfraft.cli.output.results import print_result
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
-from tfraft.server.setting_sources import from_options
-from tfraft.server.user_paths import as_argument
+from tfraft.server.config.setting_sources import from_options
+from tfraft.server.config.user_paths import as_argument
 from tfraft.system import loops
 
 DataDir = Annotated[

@@ -14,9 +14,9 @@ from typer.core import TyperGroup
 
 from tfraft.cli.exit_codes import ExitCode, exit_code_of_server
 from tfraft.errors import TfRaftError
+from tfraft.server.config.setting_sources import config_path, read_settings
+from tfraft.server.config.settings import SETTINGS, ServeSettings, Setting
 from tfraft.server.logs import log_to
-from tfraft.server.setting_sources import config_path, read_settings
-from tfraft.server.settings import SETTINGS, ServeSettings, Setting
 
 logger = logging.getLogger(__name__)
 
@@ -87,8 +87,8 @@ def serve(
     The node calls `read_again` when its settings file `config` changes."""
     # Imported only here: gRPC takes long to load, and errors in settings should be reported at once.
     from tfraft.dashboard.of_server import run_dashboard_and_trace
+    from tfraft.server.health.settings_file import SettingsFile
     from tfraft.server.serve import serve as serve_until_end
-    from tfraft.server.settings_file import SettingsFile
     from tfraft.system.node_loop import run
 
     # A pipe, as in `--config <(…)`, can be read only once.

@@ -10,7 +10,7 @@ from tfraft.cli.options import LOCAL_SERVER, AsJson, Connect, Timeout, checked_t
 from tfraft.cli.prompt.verb import Verb
 from tfraft.cli.prompt.verbs import faults
 from tfraft.cli.prompt.verbs.table import VERBS
-from tfraft.server.addresses import addresses_in
+from tfraft.server.config.addresses import addresses_in
 from tfraft.system import loops
 
 if TYPE_CHECKING:

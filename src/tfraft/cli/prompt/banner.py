@@ -5,8 +5,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from tfraft.clusters.cluster import ClusterInfo, Member, NodeState
-from tfraft.node.status import Event
-from tfraft.server.user_paths import as_argument
+from tfraft.node.reporting.status import Event
+from tfraft.server.config.user_paths import as_argument
 from tfraft.version import __version__
 
 WIDTH: Final = 80

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from tfraft.core.configuration import ServerId
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 
 _ROLES = {
     EventKind.STARTED: "follower",

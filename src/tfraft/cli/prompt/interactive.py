@@ -20,7 +20,7 @@ from tfraft.cli.prompt.verbs.election_progress import event_lines, now_s
 from tfraft.cli.signals import Signals
 from tfraft.client.watchers import AsyncWatcher
 from tfraft.errors import TfRaftError
-from tfraft.node.status import Event
+from tfraft.node.reporting.status import Event
 from tfraft.store import COMMANDS
 from tfraft.terminal.escapes import safe
 

@@ -20,7 +20,7 @@ from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters import health
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.errors import CommandError
-from tfraft.node.status import ObjectCondition
+from tfraft.node.reporting.status import ObjectCondition
 from tfraft.terminal.escapes import as_word, safe
 from tfraft.terminal.streams import print_to_stderr
 from tfraft.terminal.style import Style, wants_colour

@@ -28,7 +28,7 @@ from tfraft.core.requests import (
     TransferLeadership,
 )
 from tfraft.errors import CorruptState, SettingError
-from tfraft.node.status import Event, LogEntry, NodeStatus
+from tfraft.node.reporting.status import Event, LogEntry, NodeStatus
 from tfraft.objects.definition import ReplicatedBase
 from tfraft.ports import PeerFactory
 from tfraft.server.objects import checked_classes

@@ -36,9 +36,9 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import SettingError
 from tfraft.node.arguments import check_settings
 from tfraft.node.node import RaftNode
+from tfraft.node.reporting.status import Event, LogEntry, NodeStatus
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.settings import NodeSettings
-from tfraft.node.status import Event, LogEntry, NodeStatus
 from tfraft.objects.definition import ReplicatedBase
 from tfraft.port_checks import call_fault
 from tfraft.ports import SnapshotStore, StateMachine, StateManager

@@ -7,7 +7,7 @@ from typing import Protocol
 from tfraft.clusters.cluster_file import NodeRecord
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import Configuration, ServerId
-from tfraft.node.status import LogEntry, NodeStatus
+from tfraft.node.reporting.status import LogEntry, NodeStatus
 from tfraft.trace.step import Network
 from tfraft.trace.traced_raft import OnStep
 

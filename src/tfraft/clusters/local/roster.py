@@ -11,7 +11,7 @@ from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.leadership import Leadership
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 
 ALIVE: Final = (NodeState.RUNNING, NodeState.PAUSED)
 

@@ -33,9 +33,9 @@ from tfraft.core.requests import (
     TransferLeadership,
 )
 from tfraft.errors import SettingError, Unavailable
-from tfraft.node.status import Event, EventKind, LogEntry, NodeStatus
-from tfraft.server.cluster_status import ClusterStatus, members_of
-from tfraft.server.survey import FIRST_CONTACT_TIMEOUT_S, STATUS_TIMEOUT_S, Presence, Survey
+from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus
+from tfraft.server.health.cluster_status import ClusterStatus, members_of
+from tfraft.server.health.survey import FIRST_CONTACT_TIMEOUT_S, STATUS_TIMEOUT_S, Presence, Survey
 from tfraft.trace.step_observers import StepObservers
 from tfraft.trace.traced_raft import OnStep
 

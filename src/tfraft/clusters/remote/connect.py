@@ -14,7 +14,7 @@ from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.clusters.remote.connection import ClusterConnection, NeedsGrpc
 from tfraft.errors import SettingError
-from tfraft.server.addresses import addresses_in
+from tfraft.server.config.addresses import addresses_in
 
 
 async def aconnect(

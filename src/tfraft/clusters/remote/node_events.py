@@ -9,7 +9,7 @@ from typing import Final
 from tfraft.adapters.network.grpc.admin import MAX_EVENTS, AdminClient
 from tfraft.backoff import Backoff
 from tfraft.errors import Unavailable
-from tfraft.node.status import Event
+from tfraft.node.reporting.status import Event
 from tfraft.trace.traced_raft import OnStep
 
 FIRST_PAUSE_S: Final = 0.1

@@ -11,8 +11,8 @@ from msgspec.structs import replace
 from tfraft.clusters.cluster import Member
 from tfraft.clusters.trace.history import StepHistory
 from tfraft.core.configuration import ServerId
-from tfraft.node.event_steps import OUTSIDE_RAFT, step_of
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.event_steps import OUTSIDE_RAFT, step_of
+from tfraft.node.reporting.status import Event, EventKind
 from tfraft.record import record
 from tfraft.trace.step import Header, Step, line_of
 from tfraft.trace.traced_raft import OnStep

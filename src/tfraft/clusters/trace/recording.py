@@ -16,7 +16,7 @@ from typing import Self
 from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.trace.feed import Feed, Watchable
 from tfraft.node.node import RaftNode
-from tfraft.node.status import Event
+from tfraft.node.reporting.status import Event
 from tfraft.trace.traced_raft import OnStep
 from tfraft.trace.watch import watch
 

@@ -7,7 +7,7 @@ from zipfile import ZIP_DEFLATED, ZipFile
 
 from tfraft.course.check import advice_lines, wrapped
 from tfraft.course.classroom.grading import Graded
-from tfraft.course.final.snapshot_scenes import SNAPSHOT_SCENES
+from tfraft.course.final.scenarios.snapshot_scenes import SNAPSHOT_SCENES
 from tfraft.course.syllabus import step_named
 from tfraft.course.tried import meaning_of_a_pass
 from tfraft.terminal.escapes import safe

@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from tfraft.course.final.scenes import NODE_SEEDS, NodeScene, random_play
+from tfraft.course.final.scenarios.scenes import NODE_SEEDS, NodeScene, random_play
 from tfraft.course.final.search.plan import FailureSearch
 from tfraft.course.syllabus import NODE, NODE_WITH_SNAPSHOTS
 from tfraft.errors import SettingError

@@ -14,9 +14,9 @@ from typing import Any, Final, assert_never
 from tfraft.course.debugger.requests import OwnMove
 from tfraft.course.debugger.tape import DebuggedProgram, Tape, TapedCall
 from tfraft.course.final.failures import Failure, NodeRun, failures_of, failures_so_far
-from tfraft.course.final.moves import DirectedNetwork
 from tfraft.course.final.network import Handled, Packet
 from tfraft.course.final.program import ShownLog
+from tfraft.course.final.scenarios.moves import DirectedNetwork
 from tfraft.course.final.symptoms import Milestone, Stalled, Symptom
 from tfraft.course.student import Mistake
 from tfraft.errors import SettingError

@@ -5,8 +5,8 @@ from dataclasses import replace
 
 from tfraft.course.check import FailedRun
 from tfraft.course.final.failures import Failure
-from tfraft.course.final.long_logs import MIN_ENTRY_BYTES
 from tfraft.course.final.network import Handled
+from tfraft.course.final.scenarios.long_logs import MIN_ENTRY_BYTES
 from tfraft.course.final.stalls import Stall, stall_of
 from tfraft.course.final.story import RunStory
 from tfraft.course.final.symptoms import (

@@ -5,10 +5,10 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 from tfraft.course.final.answers import wrong_answer
-from tfraft.course.final.moves import PATIENCE_MS, DirectedNetwork
 from tfraft.course.final.network import Observer
 from tfraft.course.final.program import NodeProgram
-from tfraft.course.final.scenes import NodeScene, Play
+from tfraft.course.final.scenarios.moves import PATIENCE_MS, DirectedNetwork
+from tfraft.course.final.scenarios.scenes import NodeScene, Play
 from tfraft.course.final.symptoms import (
     LOST_IN_A_CRASH,
     LOST_WRITE,

@@ -11,15 +11,15 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, Consistency
 from tfraft.course.cluster import StudentCluster, explained
 from tfraft.course.final.guarantees import NodeGuarantees
-from tfraft.course.final.moves import RETRY_MS
 from tfraft.course.final.picture import WORDS, MessageLabels, show
 from tfraft.course.final.program import CLIENTS, FileProgram, NodeProgram, NodeTurn
+from tfraft.course.final.scenarios.moves import RETRY_MS
 from tfraft.course.observers import StepMaker
 from tfraft.course.server import LEADER
 from tfraft.course.student import Broken, Mistake
 from tfraft.course.world import Sent
 from tfraft.errors import OutcomeUnknown, SettingError
-from tfraft.node.status import LogEntry, NodeStatus, PeerStatus
+from tfraft.node.reporting.status import LogEntry, NodeStatus, PeerStatus
 from tfraft.store import codec, replies
 
 _SLOWDOWN: Final = 4

@@ -13,8 +13,8 @@ from collections.abc import Sequence
 from itertools import takewhile
 from typing import Final
 
-from tfraft.course.final.long_logs import MIN_ENTRY_BYTES
 from tfraft.course.final.network import Handled, NodeNetwork
+from tfraft.course.final.scenarios.long_logs import MIN_ENTRY_BYTES
 from tfraft.course.final.symptoms import (
     FLOOD,
     FOLLOWER_TIMES_OUT,

@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from tfraft.course.final.moves import DirectedNetwork
 from tfraft.course.final.network import Handled
 from tfraft.course.final.picture import MessageLabels, message_text, show
+from tfraft.course.final.scenarios.moves import DirectedNetwork
 from tfraft.course.final.symptoms import Finding
 from tfraft.course.observers import CourseHeader, StepMaker
 from tfraft.course.server import OwnMessage, Server

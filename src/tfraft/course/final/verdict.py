@@ -13,12 +13,12 @@ from typing import Final
 from tfraft.course.check import FailedRun, OnResult, Report
 from tfraft.course.final.advice import explained
 from tfraft.course.final.command import STARTS
-from tfraft.course.final.cost import write_cost
 from tfraft.course.final.failures import Failure, NodeRun, failures_of
-from tfraft.course.final.moves import PATIENCE_MS, DirectedNetwork
 from tfraft.course.final.network import Handled
 from tfraft.course.final.program import NodeProgram
-from tfraft.course.final.scenes import SCENES, NodeScene, Play, random_play
+from tfraft.course.final.scenarios.cost import write_cost
+from tfraft.course.final.scenarios.moves import PATIENCE_MS, DirectedNetwork
+from tfraft.course.final.scenarios.scenes import SCENES, NodeScene, Play, random_play
 from tfraft.course.final.search.plan import FailureSearch
 from tfraft.course.final.symptoms import (
     FLOOD,

@@ -25,9 +25,9 @@ from tfraft.objects.fields.state import ObjectState
 from tfraft.objects.runner import MethodRunner, effects_of
 from tfraft.record import record
 from tfraft.store import codec, registry, session
-from tfraft.store.database import Database
 from tfraft.store.scripting import compressed
 from tfraft.store.scripting.effects import COMPRESSED_FROM_BYTES, ScriptEffects
+from tfraft.store.state.database import Database
 from tfraft.store.transactions import apart, replies_after_cut, together
 
 TOGETHER_BYTES: Final = 256 * 1024

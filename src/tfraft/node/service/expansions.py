@@ -15,9 +15,9 @@ from typing import Final
 
 from tfraft.node.service.shortage import NO_MEMORY, is_refused_as_a_whole
 from tfraft.store import codec, registry
-from tfraft.store.database import Database
 from tfraft.store.growth import contains_expanding, is_expanding
 from tfraft.store.scripting.finding import replace_parts
+from tfraft.store.state.database import Database
 from tfraft.store.transactions import apart, together
 
 _REFUSAL: Final = codec.encode([b"TF.REFUSE", NO_MEMORY.error])

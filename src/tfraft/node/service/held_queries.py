@@ -18,8 +18,8 @@ from tfraft.node.service.plain import NodeParts
 from tfraft.ports import OnAnswer, ScheduledCall
 from tfraft.store import codec
 from tfraft.store.arguments import to_integer
-from tfraft.store.changes import ChangeRecords
 from tfraft.store.failures import CommandFailed
+from tfraft.store.state.changes import ChangeRecords
 from tfraft.store.store import Store
 from tfraft.version import HELD_QUERIES_SINCE
 

@@ -21,11 +21,11 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, Consistency
 from tfraft.core.snapshot import moving
 from tfraft.core.state import Role
-from tfraft.node.counters import Sample
+from tfraft.node.reporting.counters import Sample
 from tfraft.node.service.drafts import DraftStage
 from tfraft.node.service.plain import NodeParts
 from tfraft.node.service.shortage import NO_MEMORY, Shortage
-from tfraft.node.snapshots import SnapshotTaker
+from tfraft.node.snapshotting.snapshots import SnapshotTaker
 from tfraft.record import record
 from tfraft.store import codec
 from tfraft.store.store import Store

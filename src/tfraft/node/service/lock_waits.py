@@ -17,8 +17,8 @@ from tfraft.node.service.plain import NodeParts
 from tfraft.ports import OnAnswer
 from tfraft.store import codec, replies
 from tfraft.store.arguments import to_integer
-from tfraft.store.changes import ChangeRecords
 from tfraft.store.commands.fenced_locks import Ownership, owner_of
+from tfraft.store.state.changes import ChangeRecords
 from tfraft.store.store import Store
 
 OWNER: Final = codec.encode([b"TF.OWNER", *[b""] * 4])[:-8]

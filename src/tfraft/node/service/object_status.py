@@ -1,7 +1,7 @@
 """Says whether a node could serve each of its replicated objects, judging by its own copy of the data."""
 
 from tfraft.errors import TypeMismatch
-from tfraft.node.status import ObjectCondition, ObjectStatus
+from tfraft.node.reporting.status import ObjectCondition, ObjectStatus
 from tfraft.objects.definition import ObjectType
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.stored_data import compare_with_data, refusal_of

@@ -12,13 +12,13 @@ from tfraft.core.requests import ClientQuery, ClientRequest, NodeRequest
 from tfraft.node.applying import DurationLog, ReadHolder
 from tfraft.node.busy import BusyWatch
 from tfraft.node.clock import LogClock
-from tfraft.node.counters import Sample
-from tfraft.node.event_reporter import EventReporter
-from tfraft.node.pacing import LogPace
 from tfraft.node.peers import Peers
+from tfraft.node.reporting.counters import Sample
+from tfraft.node.reporting.event_reporter import EventReporter
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.node.settings import NodeSettings
-from tfraft.node.snapshots import SnapshotTaker
-from tfraft.node.status import NodeStatus
+from tfraft.node.snapshotting.pacing import LogPace
+from tfraft.node.snapshotting.snapshots import SnapshotTaker
 from tfraft.node.write_order import WriteOrder
 from tfraft.ports import OnAnswer, Scheduler
 from tfraft.record import record

@@ -36,13 +36,13 @@ from tfraft.objects.runner import MethodRunner
 from tfraft.record import record
 from tfraft.store import codec, repeats, session
 from tfraft.store.command import Command
-from tfraft.store.database import Database
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.scripting.calls import FORBIDDEN
 from tfraft.store.scripting.effects import ScriptEffects, apply_effects
 from tfraft.store.scripting.finding import has_script, is_repetitive, is_script, replace_scripts
 from tfraft.store.scripting.runner import ScriptLimits, ScriptResult, ScriptRunner
 from tfraft.store.selection import in_database
+from tfraft.store.state.database import Database
 from tfraft.store.store import Store
 from tfraft.store.transactions import apart, cut_short, is_marked_command
 

@@ -8,7 +8,8 @@ from typing import Final
 from tfraft.core.entry import Entries, EntryKind
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery
 from tfraft.errors import SettingError
-from tfraft.node.counters import Sample
+from tfraft.node.reporting.counters import Sample
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.node.service.admission import Admission
 from tfraft.node.service.breaks import Breaks
 from tfraft.node.service.cluster_version import QUESTION, ClusterVersion
@@ -26,7 +27,6 @@ from tfraft.node.service.slow_log import SlowLog
 from tfraft.node.service.slow_reads import SlowReads
 from tfraft.node.service.waits import AWAIT, Waits
 from tfraft.node.service.watches import POLL, Watches
-from tfraft.node.status import NodeStatus
 from tfraft.ports import OnAnswer, StateMachine
 from tfraft.store.store import Store
 

@@ -22,8 +22,8 @@ from tfraft.node.service.plain import NodeParts
 from tfraft.node.service.watches import POLL
 from tfraft.ports import OnAnswer
 from tfraft.store import codec, replies
-from tfraft.store.changes import ChangeRecords
 from tfraft.store.commands.waiting import LEAVE
+from tfraft.store.state.changes import ChangeRecords
 from tfraft.store.store import Store
 
 AWAIT: Final = codec.encode([b"TF.AWAIT", b"", b""])[:-4]

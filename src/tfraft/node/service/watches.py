@@ -27,7 +27,7 @@ from tfraft.node.service.plain import NodeParts
 from tfraft.ports import OnAnswer
 from tfraft.store import codec, replies
 from tfraft.store.arguments import to_integer
-from tfraft.store.changes import ChangeRecords
+from tfraft.store.state.changes import ChangeRecords
 from tfraft.store.store import Store
 from tfraft.store.watching import SEARCHED_AT_ONCE, Found, KeyPattern, changes_after, page_of_contents
 

@@ -9,7 +9,7 @@ import hashlib
 from collections.abc import Callable, Mapping
 
 from tfraft.core.configuration import ServerId
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.record import record
 from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.declaration import Declarations, DelayedReply

@@ -21,7 +21,7 @@ from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
-from tfraft.store.commands.streams import STEP, STEP_SETTING
+from tfraft.store.commands.stream.entries import STEP, STEP_SETTING
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.glob import compile_glob
 from tfraft.store.selection import DATABASES

@@ -6,7 +6,7 @@ Of the events of Redis's latency monitor, there is only `command`.
 from itertools import accumulate
 from typing import Final
 
-from tfraft.node.counters import BOUNDS_S, Histogram
+from tfraft.node.reporting.counters import BOUNDS_S, Histogram
 from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.declaration import Declarations
 from tfraft.resp.state import ClientState

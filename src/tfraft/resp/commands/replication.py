@@ -7,7 +7,7 @@ import asyncio
 import re
 from collections.abc import Callable
 
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.resp.blocking_command import TIMED_OUT
 from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
 from tfraft.resp.reply_queue import NO_REPLY

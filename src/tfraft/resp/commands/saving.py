@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from tfraft.core.base import Snapshot
 from tfraft.errors import TfRaftError
-from tfraft.node.snapshots import LastSave, SnapshotTaker
+from tfraft.node.snapshotting.snapshots import LastSave, SnapshotTaker
 from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.rank import Rank

@@ -15,7 +15,7 @@ from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.resp.commands.cluster import ClusterNode, is_cut_off, map_of, node_id, reply_about_servers, text
 from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
 from tfraft.resp.protocol.answers import reply_to_write

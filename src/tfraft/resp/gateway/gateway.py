@@ -16,11 +16,11 @@ from tfraft.core.requests import (
 from tfraft.core.state import Role
 from tfraft.node.lag import outage_after_s
 from tfraft.node.node import RaftNode
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.node.service.freeing import LazyFreeing
 from tfraft.node.service.slow_log import SlowLog
 from tfraft.node.service.store_service import StoreService
-from tfraft.node.snapshots import SnapshotTaker
-from tfraft.node.status import NodeStatus
+from tfraft.node.snapshotting.snapshots import SnapshotTaker
 from tfraft.ports import OnAnswer, PeerFactory
 from tfraft.resp.gateway.leader_queue import LeaderQueue, RequestTimeouts
 from tfraft.resp.gateway.peer_connections import PeerConnections

@@ -22,17 +22,17 @@ from tfraft.store.commands import (
     serving,
     sets,
     sort,
-    sorted_set_algebra,
-    sorted_set_ranges,
-    sorted_sets,
-    stream_groups,
-    stream_info,
-    stream_reads,
-    streams,
     strings,
     transactions,
     waiting,
 )
+from tfraft.store.commands.sorted_set import algebra as sorted_set_algebra
+from tfraft.store.commands.sorted_set import members as sorted_sets
+from tfraft.store.commands.sorted_set import ranges as sorted_set_ranges
+from tfraft.store.commands.stream import entries as streams
+from tfraft.store.commands.stream import groups as stream_groups
+from tfraft.store.commands.stream import info as stream_info
+from tfraft.store.commands.stream import reads as stream_reads
 from tfraft.store.compat import locks
 from tfraft.store.compat import waiting as old_waiting
 

@@ -5,10 +5,10 @@ from collections.abc import Iterable
 from tfraft.store import registry, replies
 from tfraft.store.command import Declarations
 from tfraft.store.commands.keys import SAME_OBJECT, move_key
-from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.numbers import parse_integer
 from tfraft.store.selection import NOT_INSIDE, parse_database, selected
+from tfraft.store.state.database import Database
 
 command = Declarations("key")
 

@@ -13,9 +13,9 @@ from typing import Final
 from tfraft.store import replies
 from tfraft.store.command import Declarations
 from tfraft.store.compat import redis70
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.numbers import shortest_double
+from tfraft.store.state.database import Database
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.list_value import ListValue
 from tfraft.store.types.sorted_set_value import SortedSetValue

@@ -10,9 +10,9 @@ from typing import Final
 from tfraft.store import replies
 from tfraft.store.arguments import deadline_for, invalid_deadline, to_integer
 from tfraft.store.command import Declarations
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.numbers import MAX_INTEGER, MIN_INTEGER
+from tfraft.store.state.database import Database
 
 command = Declarations("key")
 

@@ -9,9 +9,9 @@ A command that may wait is executed later, so it has the name of such a client i
 from typing import Final
 
 from tfraft.store import replies
-from tfraft.store.changes import NEXT_CLIENT, READ
 from tfraft.store.command import Declarations
-from tfraft.store.database import Database
+from tfraft.store.state.changes import NEXT_CLIENT, READ
+from tfraft.store.state.database import Database
 from tfraft.version import FEED_SINCE
 
 command = Declarations("key")

@@ -17,8 +17,8 @@ from tfraft.store.arguments import to_integer
 from tfraft.store.command import Declarations
 from tfraft.store.commands.hash_expiry import MAX_DEADLINE_MS, expiring_for_change
 from tfraft.store.commands.hashes import hash_at
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
+from tfraft.store.state.database import Database
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.values import HashValue, Value
 from tfraft.version import FENCED_LOCKS_SINCE

@@ -12,11 +12,11 @@ from tfraft.store import dump_format, replies
 from tfraft.store.arguments import wrong_subcommand
 from tfraft.store.command import Declarations
 from tfraft.store.commands.scripts import declared_keys
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.glob import compile_glob
-from tfraft.store.libraries import FLUSH, REPLACE, Libraries, Library, LibraryFunction, decode_library
 from tfraft.store.own_scripts import run_own_script
+from tfraft.store.state.database import Database
+from tfraft.store.state.libraries import FLUSH, REPLACE, Libraries, Library, LibraryFunction, decode_library
 
 command = Declarations("script")
 

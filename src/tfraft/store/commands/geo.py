@@ -9,9 +9,9 @@ from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_double, to_integer
 from tfraft.store.command import AS_TWIN, TWO_KEYS, Declarations, is_twin
-from tfraft.store.commands.sorted_sets import sorted_set_at, store_scores, zadd
-from tfraft.store.database import Database
+from tfraft.store.commands.sorted_set.members import sorted_set_at, store_scores, zadd
 from tfraft.store.failures import BadSyntax, CommandFailed
+from tfraft.store.state.database import Database
 from tfraft.store.types.geohash import (
     MAX_LATITUDE,
     MAX_LONGITUDE,

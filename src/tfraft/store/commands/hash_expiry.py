@@ -13,8 +13,8 @@ from tfraft.store.command import Declarations
 from tfraft.store.commands.expiry import CONDITIONS, allows
 from tfraft.store.commands.hashes import BAD_NUMBER_OF_FIELDS, hash_at, hash_for_change, parse_fields
 from tfraft.store.compat import redis70
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
+from tfraft.store.state.database import Database
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.values import HashValue
 

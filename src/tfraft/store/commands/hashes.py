@@ -8,11 +8,11 @@ from tfraft.errors import CommandError
 from tfraft.store import replies
 from tfraft.store.arguments import empty_if_missing, float_sum, integer_sum, to_integer, to_long_double
 from tfraft.store.command import AS_TWIN, Declarations, is_twin, options_since
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.numbers import format_float, is_infinite
 from tfraft.store.sampling import one_of, parse_sample, sample_of
 from tfraft.store.scanning import parse_cursor, scan_members
+from tfraft.store.state.database import Database
 from tfraft.store.types.values import HashValue
 
 command = Declarations("hash")

@@ -6,8 +6,8 @@ from typing import Final
 from tfraft.store import replies
 from tfraft.store.command import ALL_KEYS, Declarations
 from tfraft.store.commands.strings import string_at
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
+from tfraft.store.state.database import Database
 from tfraft.store.types.hyperloglog import EMPTY, estimate, is_hyperloglog, registers_of, union, value_of, with_elements
 
 command = Declarations("hyperloglog")

@@ -5,14 +5,14 @@ from typing import Final
 
 from tfraft.store import dump_format, replies
 from tfraft.store.arguments import to_integer
-from tfraft.store.buckets import BUCKETS
 from tfraft.store.command import ALL_KEYS, TWO_KEYS, Declarations, options_since
-from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed, NoSuchKey
 from tfraft.store.glob import read_glob
 from tfraft.store.numbers import MAX_INTEGER
 from tfraft.store.scanning import ScanOptions, parse_cursor, parse_scan_options
 from tfraft.store.selection import parse_database
+from tfraft.store.state.buckets import BUCKETS
+from tfraft.store.state.database import Database
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.values import type_name
 from tfraft.version import COMPLETE_DUMPS_SINCE

@@ -14,8 +14,8 @@ from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import TWO_KEYS, Declarations
 from tfraft.store.commands.strings import string_at
-from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed, WrongType
+from tfraft.store.state.database import Database
 from tfraft.store.types.values import MAX_VALUE_BYTES
 
 command = Declarations("string")

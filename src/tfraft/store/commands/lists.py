@@ -18,10 +18,10 @@ from tfraft.store.command import (
 )
 from tfraft.store.commands.waiting import check_timeout, parse_timeout, wait_for_any, wait_for_counted, words_in
 from tfraft.store.compat import redis70
-from tfraft.store.database import Database
-from tfraft.store.deliveries import Items
 from tfraft.store.failures import BadSyntax, CommandFailed, NoSuchKey, WrongType
 from tfraft.store.numbers import MAX_INTEGER
+from tfraft.store.state.database import Database
+from tfraft.store.state.deliveries import Items
 from tfraft.store.types.chunks import release
 from tfraft.store.types.list_value import ListValue
 

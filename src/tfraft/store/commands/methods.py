@@ -1,8 +1,8 @@
 """The commands that call methods of replicated objects. Like scripts, they run on a draft (see `tfraft.objects`)."""
 
 from tfraft.store.command import Declarations
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
+from tfraft.store.state.database import Database
 
 command = Declarations("script")
 

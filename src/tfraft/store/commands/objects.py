@@ -11,9 +11,9 @@ from tfraft.store import replies
 from tfraft.store.arguments import option_pairs, to_integer
 from tfraft.store.command import AFTER_SUBCOMMAND, Declarations
 from tfraft.store.compat import redis70
-from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.numbers import parse_integer
+from tfraft.store.state.database import Database
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.list_value import ListValue

@@ -11,12 +11,12 @@ from tfraft.errors import CommandError
 from tfraft.store import replies
 from tfraft.store.command import Declarations, counted_keys
 from tfraft.store.compat.scripts import run_logged_script
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.own_scripts import run_own_script
 from tfraft.store.scripting.effects import apply_effects
 from tfraft.store.scripting.stored import note_use
-from tfraft.store.shared import Script
+from tfraft.store.state.database import Database
+from tfraft.store.state.shared import Script
 from tfraft.store.transactions import replies_in
 
 command = Declarations("script")

@@ -6,11 +6,11 @@ from itertools import chain, filterfalse, islice
 from tfraft.store import replies
 from tfraft.store.arguments import empty_if_missing, option_pairs, to_count, to_key_count, to_limit
 from tfraft.store.command import ALL_KEYS, COUNTED_KEYS, TWO_KEYS, Declarations
-from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.interruptible import interruptible
 from tfraft.store.sampling import one_of, parse_sample, sample_of, several_of
 from tfraft.store.scanning import parse_cursor, scan_members
+from tfraft.store.state.database import Database
 from tfraft.store.types.values import SetValue
 
 command = Declarations("set")

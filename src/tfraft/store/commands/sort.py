@@ -11,9 +11,9 @@ from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_double, to_integer
 from tfraft.store.command import Declarations, is_twin
-from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, WrongType
 from tfraft.store.interruptible import interruptible
+from tfraft.store.state.database import Database
 from tfraft.store.types.list_value import ListValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.values import HashValue, SetValue, Value

@@ -16,9 +16,9 @@ from tfraft.store.arguments import (
     to_long_double,
 )
 from tfraft.store.command import ALL_KEYS, Declarations, KeyPositions, options_since
-from tfraft.store.database import Database
 from tfraft.store.failures import BadSyntax, CommandFailed, WrongArity, WrongType
 from tfraft.store.numbers import MAX_INTEGER, MIN_INTEGER, LongDouble, format_float, is_infinite, parse_integer
+from tfraft.store.state.database import Database
 from tfraft.store.types.values import MAX_VALUE_BYTES
 
 command = Declarations("string")

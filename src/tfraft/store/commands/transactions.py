@@ -8,15 +8,15 @@ import msgspec
 
 from tfraft.errors import CommandError
 from tfraft.store import codec, registry, replies
-from tfraft.store.changes import LARGE_BYTES
 from tfraft.store.command import ALL_KEYS, Declarations
 from tfraft.store.commands.fenced_locks import FENCE, check_fence
 from tfraft.store.commands.serving import serve
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.numbers import parse_integer
 from tfraft.store.registry import COMMANDS
 from tfraft.store.selection import parse_database
+from tfraft.store.state.changes import LARGE_BYTES
+from tfraft.store.state.database import Database
 from tfraft.store.transactions import EACH, EXEC, LEFT_OUT
 from tfraft.version import FENCED_LOCKS_SINCE
 

@@ -16,9 +16,9 @@ from tfraft.store.command import Declarations, Wait, counted_keys
 from tfraft.store.commands.serving import dismiss, take_back
 from tfraft.store.compat import redis70
 from tfraft.store.compat.waiting import put_back_taken
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.numbers import MAX_INTEGER
+from tfraft.store.state.database import Database
 
 command = Declarations("key")
 

@@ -16,9 +16,9 @@ from typing import Final
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import Declarations
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed, WrongType
 from tfraft.store.numbers import parse_integer
+from tfraft.store.state.database import Database
 
 command = Declarations("key")
 

@@ -6,8 +6,8 @@ Each handler that differs asks `applies`. Whatever only the old behaviour needs 
 from collections.abc import Callable
 from typing import Final
 
-from tfraft.store.database import Database
 from tfraft.store.numbers import format_double
+from tfraft.store.state.database import Database
 from tfraft.store.types.consumer_group import UNKNOWN, ConsumerGroup
 from tfraft.store.types.stream_value import Entry, StreamValue
 from tfraft.version import REDIS_74_SINCE

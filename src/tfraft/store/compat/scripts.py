@@ -23,7 +23,6 @@ from typing import Any, ClassVar, Final
 
 from tfraft.record import record
 from tfraft.store import replies
-from tfraft.store.database import Database
 from tfraft.store.draft import draft_of
 from tfraft.store.failures import CommandFailed
 from tfraft.store.scripting.bytecode import in_all_functions
@@ -31,7 +30,8 @@ from tfraft.store.scripting.calls import ScriptCalls
 from tfraft.store.scripting.runtime import LuaFunction, OutOfMemory, Runtime, reply_of
 from tfraft.store.scripting.shebang import Flags, parse_shebang
 from tfraft.store.scripting.stored import note_use, parse_call, sha_of
-from tfraft.store.shared import Script, Shared
+from tfraft.store.state.database import Database
+from tfraft.store.state.shared import Script, Shared
 
 MEMORY_BYTES: Final = 128 * 1024 * 1024
 """All that a script may allocate, including garbage."""

@@ -14,8 +14,8 @@ from collections.abc import Iterable
 from itertools import islice
 from typing import Protocol
 
+from tfraft.store.state.waiters import SERVER_BYTES, WaitListener
 from tfraft.store.types.chunked_value import ChunkedValue
-from tfraft.store.waiters import SERVER_BYTES, WaitListener
 
 
 class Keyspace(Protocol):

@@ -11,10 +11,10 @@ from typing import Final
 
 from tfraft.store import codec, registry, replies
 from tfraft.store.command import TWO_KEYS, Command, Declarations
-from tfraft.store.database import Database
-from tfraft.store.deliveries import Items
-from tfraft.store.shared import Shared, Taken
-from tfraft.store.waiters import LATER
+from tfraft.store.state.database import Database
+from tfraft.store.state.deliveries import Items
+from tfraft.store.state.shared import Shared, Taken
+from tfraft.store.state.waiters import LATER
 
 command = Declarations("key")
 

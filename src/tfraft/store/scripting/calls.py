@@ -7,11 +7,11 @@ from typing import Any, Final
 from tfraft.store import replies
 from tfraft.store.command import AS_NULL_ARRAY, AS_TWIN, Command
 from tfraft.store.compat import redis70
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.registry import ALL_COMMANDS, COMMANDS, resolve
 from tfraft.store.scripting.runtime import LuaFunction, OutOfMemory, Runtime
 from tfraft.store.selection import parse_database
+from tfraft.store.state.database import Database
 from tfraft.version import REDIS_74_SINCE
 
 _NO_ARGUMENTS: Final = b"-ERR Please specify at least one argument for this redis lib call\r\n"

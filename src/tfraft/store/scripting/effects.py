@@ -24,10 +24,10 @@ import msgspec
 from tfraft.errors import CommandError
 from tfraft.store import codec, registry
 from tfraft.store.command import Run
-from tfraft.store.database import Database
 from tfraft.store.failures import CommandFailed
 from tfraft.store.scripting import compressed
 from tfraft.store.selection import in_database
+from tfraft.store.state.database import Database
 
 COMPRESSED_FROM_BYTES: Final = 1024 * 1024
 """A script that changes 100,000 keys repeats their prefix in each command, and would not fit into an entry."""

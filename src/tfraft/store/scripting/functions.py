@@ -11,10 +11,10 @@ from tfraft.record import record
 from tfraft.store import dump_format
 from tfraft.store.arguments import to_integer, wrong_subcommand
 from tfraft.store.failures import CommandFailed
-from tfraft.store.libraries import APPEND, FLUSH, REPLACE, Libraries, Library
 from tfraft.store.scripting.shebang import Flags
 from tfraft.store.scripting.stored import ScriptInvocation, checked_key_count
-from tfraft.store.shared import Script
+from tfraft.store.state.libraries import APPEND, FLUSH, REPLACE, Libraries, Library
+from tfraft.store.state.shared import Script
 
 _NAME: Final = re.compile(rb"\w+")
 _BAD_NAME: Final = (

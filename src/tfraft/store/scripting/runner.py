@@ -7,10 +7,8 @@ from tfraft.errors import AFTER_WRITES, REFUSAL_REPLIES, PackageMissing
 from tfraft.record import record
 from tfraft.store import registry, replies
 from tfraft.store.command import Command
-from tfraft.store.database import Database
 from tfraft.store.draft import MEMBER_BYTES
 from tfraft.store.failures import CommandFailed
-from tfraft.store.libraries import Library, encode_library
 from tfraft.store.repeats import FEW_WORDS, REFUSAL, repeats_too_often
 from tfraft.store.scripting.calls import FORBIDDEN, ONLY_READS, WRONG_COUNT, Own, ScriptCalls
 from tfraft.store.scripting.effects import ScriptEffects
@@ -19,6 +17,8 @@ from tfraft.store.scripting.interrupts import Interrupts
 from tfraft.store.scripting.runtime import LuaFunction, OutOfMemory, Runtime, reply_of
 from tfraft.store.scripting.shebang import Flags, parse_shebang
 from tfraft.store.scripting.stored import ScriptInvocation, parse_call, sha_of
+from tfraft.store.state.database import Database
+from tfraft.store.state.libraries import Library, encode_library
 
 _KEPT_SHARE: Final = 8
 """Compiled scripts are forgotten when they take more than one eighth of the memory."""

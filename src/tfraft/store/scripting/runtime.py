@@ -16,9 +16,9 @@ from typing import Any, ClassVar, Final
 from tfraft.errors import PackageMissing
 from tfraft.store import replies
 from tfraft.store.failures import CommandFailed
-from tfraft.store.libraries import LibraryFunction
 from tfraft.store.scripting.bytecode import in_outermost_function, without_lines, without_tail_calls
 from tfraft.store.scripting.interrupts import Interrupts
+from tfraft.store.state.libraries import LibraryFunction
 
 MAX_SEARCH_STEPS: Final = 10_000_000
 """Maximum steps of one search for a pattern in C, where instructions are not counted. Takes up to 0.1 s."""

@@ -14,7 +14,7 @@ from tfraft.clusters.local.ports import HOST
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.configuration import ServerId
 from tfraft.errors import Unavailable
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.system.sockets import hold_port
 from tfraft.testing.chaos.disks import Disk, FileSystem
 from tfraft.testing.chaos.relay import Relay, RelayLinks

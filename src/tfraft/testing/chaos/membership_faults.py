@@ -7,7 +7,7 @@ from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import RemoveServer, TransferLeadership
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.testing.chaos.chaos_cluster import TIMEOUT_S, ChaosCluster, wait_until
 from tfraft.testing.chaos.fault_definition import ChaosFault, names_of, random_server, random_servers
 from tfraft.testing.chaos.process_faults import kill_and_restart

@@ -15,7 +15,7 @@ from typing import Final
 from tfraft.adapters.network.tcp.frames import GREETING, MAX_HELLO_BYTES, FrameReader, read_hello
 from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.core.configuration import ServerId
-from tfraft.server.addresses import host_of, port_of
+from tfraft.server.config.addresses import host_of, port_of
 
 PIECE_BYTES: Final = 65_536
 NOT_A_MEMBER: Final = ""

@@ -9,7 +9,7 @@ import hiredis
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.record import record
-from tfraft.server.addresses import host_of, port_of
+from tfraft.server.config.addresses import host_of, port_of
 from tfraft.testing.load.load_counts import LoadCounts
 from tfraft.testing.load.request_schedule import RequestSchedule
 from tfraft.testing.load.workload import LoadRequests

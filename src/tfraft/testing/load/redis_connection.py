@@ -11,7 +11,7 @@ import hiredis
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.errors import CommandError, Unavailable
 from tfraft.security.tls import handshake_problem
-from tfraft.server.addresses import host_of, port_of
+from tfraft.server.config.addresses import host_of, port_of
 from tfraft.terminal.escapes import safe
 from tfraft.testing.load.client import CONNECT_WAIT_S
 from tfraft.testing.load.workload import packed

@@ -12,7 +12,7 @@ from typing import Final
 
 import msgspec
 
-from tfraft.node.status import Event
+from tfraft.node.reporting.status import Event
 from tfraft.record import inspected, record
 from tfraft.testing.museum.exhibit import Exhibit
 from tfraft.testing.museum.registry import EXHIBITS

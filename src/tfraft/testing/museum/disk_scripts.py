@@ -18,8 +18,8 @@ from tfraft.testing.simulator.crash_points import (
     check_point,
     ends_at,
 )
+from tfraft.testing.simulator.machine.vfs import CrashMode, VirtualFiles
 from tfraft.testing.simulator.trace import Trace
-from tfraft.testing.simulator.vfs import CrashMode, VirtualFiles
 from tfraft.testing.simulator.violation import Violation
 
 FLIP_DISTANCE: Final = 31

@@ -6,7 +6,7 @@ from tfraft.ports import OnSaved
 from tfraft.testing.museum.exhibit import CLASSIC, Chapter
 from tfraft.testing.museum.script import script
 from tfraft.testing.museum.scripted_cluster import ScriptedCluster
-from tfraft.testing.simulator.disk import SimulatedState, VirtualDisk
+from tfraft.testing.simulator.machine.disk import SimulatedState, VirtualDisk
 
 chapter = Chapter("Durability")
 exhibit = chapter.exhibit

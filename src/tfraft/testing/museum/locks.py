@@ -7,7 +7,7 @@ from tfraft.client.encoded_command import encode, transaction, values_in
 from tfraft.core.requests import ClientRequest
 from tfraft.errors import LeaseLost
 from tfraft.store.commands import transactions
-from tfraft.store.database import Database
+from tfraft.store.state.database import Database
 from tfraft.testing.museum.exhibit import Chapter
 from tfraft.testing.museum.script import script
 from tfraft.testing.museum.scripted_cluster import ScriptedCluster

@@ -24,7 +24,7 @@ from tfraft.testing.museum.disk_scripts import (
     the_power_goes_while_a_snapshot_is_taken,
 )
 from tfraft.testing.museum.exhibit import CLASSIC, Chapter
-from tfraft.testing.simulator.vfs import VirtualFiles
+from tfraft.testing.simulator.machine.vfs import VirtualFiles
 
 chapter = Chapter("Files, byte by byte")
 exhibit = chapter.exhibit

@@ -18,7 +18,7 @@ from tfraft.core.state import RaftState, Role
 from tfraft.record import record
 from tfraft.testing.simulator.clients.operations import ClientOperation, read_of, write_of
 from tfraft.testing.simulator.clients.request_sender import RequestSender, outcome_of
-from tfraft.testing.simulator.network import Link
+from tfraft.testing.simulator.machine.network import Link
 from tfraft.testing.simulator.plan import Plan
 from tfraft.testing.simulator.recovery import recover
 from tfraft.testing.simulator.seeds import check_history

@@ -12,14 +12,14 @@ from tfraft.core.raft import Raft
 from tfraft.core.requests import AddServer, UpdateServer
 from tfraft.core.roles import hear_leader
 from tfraft.core.state import RaftState, Receiving
-from tfraft.node import snapshots as node_snapshots
-from tfraft.node.compaction import Compaction
 from tfraft.node.settings import NodeSettings
-from tfraft.node.snapshots import SnapshotTaker
+from tfraft.node.snapshotting import snapshots as node_snapshots
+from tfraft.node.snapshotting.compaction import Compaction
+from tfraft.node.snapshotting.snapshots import SnapshotTaker
 from tfraft.testing.museum.exhibit import CLASSIC, OURS, Chapter
 from tfraft.testing.museum.script import script
 from tfraft.testing.museum.scripted_cluster import ScriptedCluster
-from tfraft.testing.simulator.snapshots import SimulatedSnapshots
+from tfraft.testing.simulator.machine.snapshots import SimulatedSnapshots
 from tfraft.testing.simulator.violation import Violation
 
 chapter = Chapter("Snapshots")

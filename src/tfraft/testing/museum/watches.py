@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from tfraft.core.configuration import ServerId
 from tfraft.node.settings import NodeSettings
 from tfraft.store import watching
-from tfraft.store.changes import ChangeFeed, ChangeRecord
+from tfraft.store.state.changes import ChangeFeed, ChangeRecord
 from tfraft.store.watching import KeyPattern
 from tfraft.testing.museum.exhibit import CLASSIC, Chapter
 from tfraft.testing.museum.script import script

@@ -20,8 +20,8 @@ from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import TfRaftError
 from tfraft.node.opening import check_consistency
-from tfraft.testing.simulator.file_workers import ImmediateWorker
-from tfraft.testing.simulator.vfs import CrashMode, PowerCut, VirtualFiles
+from tfraft.testing.simulator.machine.file_workers import ImmediateWorker
+from tfraft.testing.simulator.machine.vfs import CrashMode, PowerCut, VirtualFiles
 from tfraft.testing.simulator.violation import Violation
 
 DIRECTORY: Final = Path("/server")

@@ -11,7 +11,7 @@ from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import ServerId
 from tfraft.node.settings import NodeSettings
 from tfraft.record import record
-from tfraft.testing.simulator.network import LinkQuality
+from tfraft.testing.simulator.machine.network import LinkQuality
 from tfraft.testing.simulator.random_streams import Draw, RandomStreams, between, pick
 
 

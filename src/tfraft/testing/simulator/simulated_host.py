@@ -21,31 +21,31 @@ from tfraft.core.state import RaftState, Role
 from tfraft.errors import ForeignData
 from tfraft.node.node import RaftNode
 from tfraft.node.opening import load
+from tfraft.node.reporting.status import Event, EventKind
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.limits import Resources
 from tfraft.node.service.scripts import ScriptServer
 from tfraft.node.service.store_service import StoreService
 from tfraft.node.shutdown import DRAIN_S, has_open_requests
-from tfraft.node.status import Event, EventKind
 from tfraft.objects.definition import ReplicatedBase
 from tfraft.ports import OnAnswer, OnReply, PeerFactory
 from tfraft.resp.gateway.gateway import leader_wait_s
-from tfraft.testing.simulator.disk import SimulatedState, VirtualDisk
-from tfraft.testing.simulator.gauge import SimulatedGauge
 from tfraft.testing.simulator.ledger import SimulatedLedger, start_migration
-from tfraft.testing.simulator.network import SimulatedNetwork
-from tfraft.testing.simulator.node_loop import Run
-from tfraft.testing.simulator.peers import HeardAnswers, Peer, host_at
+from tfraft.testing.simulator.loops.node_loop import Run
+from tfraft.testing.simulator.loops.processor import Processor, SlowObject
+from tfraft.testing.simulator.loops.task_loop import TaskLoop
+from tfraft.testing.simulator.loops.virtual_loop import Callback, VirtualLoop
+from tfraft.testing.simulator.machine.disk import SimulatedState, VirtualDisk
+from tfraft.testing.simulator.machine.gauge import SimulatedGauge
+from tfraft.testing.simulator.machine.network import SimulatedNetwork
+from tfraft.testing.simulator.machine.peers import HeardAnswers, Peer, host_at
+from tfraft.testing.simulator.machine.real_storage import Device, RealSnapshots, RealState
+from tfraft.testing.simulator.machine.snapshots import SimulatedSnapshots
 from tfraft.testing.simulator.plan import Plan
-from tfraft.testing.simulator.processor import Processor, SlowObject
 from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, between
-from tfraft.testing.simulator.real_storage import Device, RealSnapshots, RealState
 from tfraft.testing.simulator.shop import Shop
-from tfraft.testing.simulator.snapshots import SimulatedSnapshots
 from tfraft.testing.simulator.state_machine_checker import CheckedSessions, StateMachineChecker
-from tfraft.testing.simulator.task_loop import TaskLoop
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.virtual_loop import Callback, VirtualLoop
 
 WALL_CLOCK_S: Final = (995.0, 1005.0)
 """The initial range of the wall clocks, which are never exactly right."""

@@ -9,8 +9,9 @@ from typing import Final
 from tfraft.client import pipeline
 from tfraft.client.sending import session as client_session
 from tfraft.core import raft
-from tfraft.node import batch, pacing, snapshot_watch, snapshots
+from tfraft.node import batch
 from tfraft.node.service import drafts, large_transactions, limits, scripts
+from tfraft.node.snapshotting import pacing, snapshot_watch, snapshots
 from tfraft.resp import pipelined_writes, reply_queue
 from tfraft.resp.gateway import leader_queue, write_batcher, write_session
 from tfraft.store import session

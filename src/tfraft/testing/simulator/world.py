@@ -21,12 +21,10 @@ from tfraft.core.effects import Save
 from tfraft.core.messages import Message
 from tfraft.core.requests import ClientRequest
 from tfraft.core.state import Role
-from tfraft.node.status import EventKind
+from tfraft.node.reporting.status import EventKind
 from tfraft.ports import PeerFactory
 from tfraft.store import codec
 from tfraft.testing.judge.history import History
-from tfraft.testing.simulator.active_faults import ActiveFaults, active_faults_of
-from tfraft.testing.simulator.backups import BackupOperator
 from tfraft.testing.simulator.checks.assumption_checker import AssumptionChecker
 from tfraft.testing.simulator.checks.excuses import Excuses
 from tfraft.testing.simulator.checks.lease_checker import LeaseChecker
@@ -55,21 +53,23 @@ from tfraft.testing.simulator.clients.stream_connection import StreamConnection
 from tfraft.testing.simulator.clients.watch_clients import WatchClient
 from tfraft.testing.simulator.clients.workloads import operation_generator
 from tfraft.testing.simulator.coverage import RareState, empty_coverage
-from tfraft.testing.simulator.disk import VirtualDisk
-from tfraft.testing.simulator.fault_injector import FaultInjector
-from tfraft.testing.simulator.long_commands import LongCommands
-from tfraft.testing.simulator.network import SimulatedNetwork
-from tfraft.testing.simulator.operators import MembershipOperator, TransferOperator
-from tfraft.testing.simulator.peers import host_at
+from tfraft.testing.simulator.faults.active_faults import ActiveFaults, active_faults_of
+from tfraft.testing.simulator.faults.backups import BackupOperator
+from tfraft.testing.simulator.faults.fault_injector import FaultInjector
+from tfraft.testing.simulator.faults.long_commands import LongCommands
+from tfraft.testing.simulator.faults.operators import MembershipOperator, TransferOperator
+from tfraft.testing.simulator.faults.shortages import ShortageInjector
+from tfraft.testing.simulator.faults.upgrades import UpgradeOperator
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
+from tfraft.testing.simulator.machine.disk import VirtualDisk
+from tfraft.testing.simulator.machine.network import SimulatedNetwork
+from tfraft.testing.simulator.machine.peers import host_at
 from tfraft.testing.simulator.plan import Overload, Plan, PlannedFault, Trigger
 from tfraft.testing.simulator.random_streams import RandomStreams, pick
-from tfraft.testing.simulator.shortages import ShortageInjector
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.state_machine_checker import StateMachineChecker
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.turn_observer import TurnObserver
-from tfraft.testing.simulator.upgrades import UpgradeOperator
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 AnyRedisClient = TypeVar("AnyRedisClient", bound=RedisClient)
 AnyPythonClient = TypeVar("AnyPythonClient", bound=PythonClient)

@@ -12,7 +12,7 @@ from tfraft.store import codec
 from tfraft.store.command import AS_NULL_ARRAY
 from tfraft.store.selection import IN
 from tfraft.store.transactions import EACH, EXEC, commands_in, replies_in
-from tfraft.testing.simulator.processor import SLOW_TOKEN
+from tfraft.testing.simulator.loops.processor import SLOW_TOKEN
 from tfraft.testing.simulator.violation import Violation
 
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tfraft.resp.gateway.write_session import WriteSession
-from tfraft.store.deliveries import Deliveries
+from tfraft.store.state.deliveries import Deliveries
 from tfraft.testing.museum.exhibit import Patch, patched
 from tfraft.testing.simulator.clients.queue_clients import AT_MOST_ONCE, DELETED, Confirmation, Job, Jobs
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan, with_shortages

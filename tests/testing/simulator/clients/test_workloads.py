@@ -9,7 +9,7 @@ import pytest
 
 from tfraft.store import replies
 from tfraft.store.commands import transactions
-from tfraft.store.database import Database
+from tfraft.store.state.database import Database
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.museum.exhibit import Patch, patched
 from tfraft.testing.museum.registry import EXHIBITS

@@ -5,7 +5,7 @@
     node = await RaftNode.create("n1", server, state, links.wrap(connect), observe=admin.publish)
     admin.attach(node)
 
-Message bodies are the records of node/status.py and `Network` as JSON, so that they are defined only once.
+Message bodies are the records of node/reporting/status.py and `Network` as JSON, so that they are defined only once.
 """
 
 import asyncio
@@ -36,7 +36,7 @@ from tfraft.adapters.network.wire.messages import MalformedMessage
 from tfraft.adapters.network.wrong_port import identify_service
 from tfraft.core.base import Snapshot
 from tfraft.errors import REQUIRES_ROLE, NotLetIn, RoleMissing, Unavailable
-from tfraft.node.status import Event, LogEntry, NodeStatus
+from tfraft.node.reporting.status import Event, LogEntry, NodeStatus
 from tfraft.record import inspected, record
 from tfraft.trace.step import Network, Step
 from tfraft.trace.traced_raft import OnStep

@@ -6,7 +6,7 @@ from textwrap import wrap
 from typing import Final
 
 from tfraft.cli.prompt.verb import Context
-from tfraft.node.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind
 
 # The default election timeout is at most a second, and votes may be split several times.
 LEADER_TIMEOUT_S = 5.0

@@ -7,7 +7,7 @@ from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs.nodes import node_named
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import CommandError, Unavailable
-from tfraft.node.status import LogEntry, NodeStatus
+from tfraft.node.reporting.status import LogEntry, NodeStatus
 from tfraft.store import codec
 from tfraft.store.transactions import apart
 from tfraft.terminal.escapes import as_word

@@ -10,7 +10,7 @@ from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.faults import NodeFault
 from tfraft.core.configuration import ServerId
 from tfraft.errors import CommandError
-from tfraft.node.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.terminal.escapes import safe
 
 _CATCH_UP_TIMEOUT_S = 5.0

@@ -9,11 +9,11 @@ from tfraft.cli.prompt.verb import Context
 from tfraft.clusters import health
 from tfraft.clusters.cluster import Cluster, Member, NodeState
 from tfraft.clusters.health import SILENT_S, ClusterHealth
-from tfraft.node.status import NodeStatus, PeerStatus
-from tfraft.server.addresses import host_of, is_loopback, port_of
-from tfraft.server.cluster_status import cluster_version_of, describe_version, entries_to_replay, shortage_of
-from tfraft.server.object_problems import describe_object
-from tfraft.server.setup_problems import servers_by_problem
+from tfraft.node.reporting.status import NodeStatus, PeerStatus
+from tfraft.server.config.addresses import host_of, is_loopback, port_of
+from tfraft.server.health.cluster_status import cluster_version_of, describe_version, entries_to_replay, shortage_of
+from tfraft.server.health.object_problems import describe_object
+from tfraft.server.health.setup_problems import servers_by_problem
 
 _COLUMNS = ("node", "role", "term", "log", "commit", "applied", "match", "health")
 _CHANGES_WITHIN_S = 600.0

@@ -5,11 +5,11 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Final
 
-from tfraft.course.final.long_logs import write
-from tfraft.course.final.moves import DirectedNetwork
 from tfraft.course.final.network import ClientCall, Handled
 from tfraft.course.final.program import Packet
-from tfraft.course.final.scenes import Play
+from tfraft.course.final.scenarios.long_logs import write
+from tfraft.course.final.scenarios.moves import DirectedNetwork
+from tfraft.course.final.scenarios.scenes import Play
 from tfraft.course.final.search.kinds import EventKind, EventSorter
 from tfraft.course.final.symptoms import NO_ANSWER
 from tfraft.course.final.values import size_of

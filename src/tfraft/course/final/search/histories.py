@@ -6,10 +6,10 @@ from functools import partial
 from itertools import product
 from typing import Any, Final
 
-from tfraft.course.final.long_logs import approach_snapshot, fill
-from tfraft.course.final.moves import RETRY_MS, DirectedNetwork
 from tfraft.course.final.network import TICK_MS
-from tfraft.course.final.scenes import Play
+from tfraft.course.final.scenarios.long_logs import approach_snapshot, fill
+from tfraft.course.final.scenarios.moves import RETRY_MS, DirectedNetwork
+from tfraft.course.final.scenarios.scenes import Play
 from tfraft.course.server import CANDIDATE
 from tfraft.record import record
 

@@ -6,9 +6,9 @@ A kind depends only on the sizes of messages and saves, because grading plays th
 from itertools import groupby
 from typing import Final, NamedTuple
 
-from tfraft.course.final.long_logs import MIN_ENTRY_BYTES
-from tfraft.course.final.moves import DirectedNetwork
 from tfraft.course.final.network import Handled
+from tfraft.course.final.scenarios.long_logs import MIN_ENTRY_BYTES
+from tfraft.course.final.scenarios.moves import DirectedNetwork
 from tfraft.course.final.values import size_of
 from tfraft.course.server import CANDIDATE, LEADER
 

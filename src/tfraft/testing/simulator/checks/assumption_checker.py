@@ -12,7 +12,7 @@ from tfraft.core.state import RaftState, Role
 from tfraft.testing.simulator.checks.message_checker import MessageChecker
 from tfraft.testing.simulator.checks.oracle import Oracle
 from tfraft.testing.simulator.checks.quorum import is_quorum
-from tfraft.testing.simulator.disk import VirtualDisk
+from tfraft.testing.simulator.machine.disk import VirtualDisk
 from tfraft.testing.simulator.violation import Violation, listed
 
 PATIENCE_TIMEOUTS: Final = 2.5

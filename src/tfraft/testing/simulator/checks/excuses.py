@@ -10,11 +10,11 @@ from typing import Final, assert_never
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import ServerId
 from tfraft.node.settings import NodeSettings
-from tfraft.testing.simulator.network import SimulatedNetwork
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
+from tfraft.testing.simulator.machine.network import SimulatedNetwork
 from tfraft.testing.simulator.plan import Plan
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 RULE: Final = "no refusal or stall without a fault or a limit"
 CHECK_EVERY_S: Final = 0.1

@@ -26,7 +26,7 @@ from tfraft.core.messages import (
 from tfraft.core.state import RaftState, Role
 from tfraft.testing.simulator.checks.oracle import Oracle
 from tfraft.testing.simulator.checks.quorum import is_quorum
-from tfraft.testing.simulator.disk import VirtualDisk
+from tfraft.testing.simulator.machine.disk import VirtualDisk
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation, listed
 

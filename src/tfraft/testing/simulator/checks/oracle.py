@@ -15,7 +15,7 @@ from tfraft.core.entry import EntryKind
 from tfraft.core.invariants import ClusterInvariants
 from tfraft.core.state import RaftState, Role
 from tfraft.testing.simulator.checks.quorum import is_quorum
-from tfraft.testing.simulator.disk import VirtualDisk
+from tfraft.testing.simulator.machine.disk import VirtualDisk
 from tfraft.testing.simulator.violation import Violation, listed
 
 IndexedConfiguration = tuple[int, Configuration]

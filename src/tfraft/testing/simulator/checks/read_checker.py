@@ -13,7 +13,7 @@ from tfraft.testing.simulator.checks.message_checker import MessageChecker
 from tfraft.testing.simulator.checks.oracle import Oracle
 from tfraft.testing.simulator.checks.quorum import is_quorum
 from tfraft.testing.simulator.coverage import Coverage, RareState
-from tfraft.testing.simulator.network import LATE_COPY_S
+from tfraft.testing.simulator.machine.network import LATE_COPY_S
 from tfraft.testing.simulator.plan import Plan
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.state_machine_checker import holds

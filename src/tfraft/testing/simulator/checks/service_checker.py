@@ -11,9 +11,9 @@ from math import inf
 from typing import Final
 
 from tfraft.core.configuration import ServerId
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 PROMPT_S: Final = 0.5
 LET_GO_S: Final = 5.0

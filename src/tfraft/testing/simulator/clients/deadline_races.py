@@ -13,10 +13,10 @@ from tfraft.store import replies
 from tfraft.testing.simulator.clients.operations import ClientOperation
 from tfraft.testing.simulator.clients.request_sender import AttemptOutcome, RequestSender
 from tfraft.testing.simulator.clients.workloads import AUDIT_SCRIPT, READ_SCRIPT
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.random_streams import RandomStreams, about, between, pick
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 RACE_KEYS: Final = tuple(b"race %d" % number for number in range(4))
 EVERY_S: Final = 2.0

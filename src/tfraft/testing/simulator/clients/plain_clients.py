@@ -6,8 +6,8 @@ from typing import Final
 from tfraft.core.configuration import ServerId
 from tfraft.testing.simulator.clients.operations import ClientOperation
 from tfraft.testing.simulator.clients.request_sender import AttemptOutcome, RequestSender
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, pick
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 STICKY_SHARE: Final = 0.4
 """The fraction of clients that stay with their node. They find leaders that do not know yet that they were deposed."""

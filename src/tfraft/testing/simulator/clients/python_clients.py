@@ -36,12 +36,12 @@ from tfraft.testing.simulator.checks.lease_checker import LeaseChecker
 from tfraft.testing.simulator.checks.overload_checker import OverloadChecker
 from tfraft.testing.simulator.checks.service_checker import ServiceChecker
 from tfraft.testing.simulator.clients.stream_connection import StreamConnection
-from tfraft.testing.simulator.peers import answer_within
+from tfraft.testing.simulator.loops.task_loop import TaskLoop
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
+from tfraft.testing.simulator.machine.peers import answer_within
 from tfraft.testing.simulator.plan import Plan
 from tfraft.testing.simulator.random_streams import RandomStreams, about
-from tfraft.testing.simulator.task_loop import TaskLoop
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.write_ledger import WriteLedger
 
 T = TypeVar("T")

@@ -14,10 +14,10 @@ from tfraft.store.commands.serving import CONFIRM_MS
 from tfraft.testing.judge.history import Words
 from tfraft.testing.simulator.clients.redis_clients import RedisClient
 from tfraft.testing.simulator.clients.redis_server import AT_MOST_ONCE_KEY
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.random_streams import about, pick
 from tfraft.testing.simulator.simulated_host import LOOK_AGAIN_S, SimulatedHost
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 QUEUES: Final = (b"queue 1", b"queue 2")
 """Clients wait for both of these."""

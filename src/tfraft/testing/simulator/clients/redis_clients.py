@@ -24,11 +24,11 @@ from tfraft.testing.simulator.clients.plain_clients import RETRY_PAUSE_S
 from tfraft.testing.simulator.clients.redis_server import SimulatedRedisServer, SimulatedTransport
 from tfraft.testing.simulator.clients.request_sender import NETWORK_DELAY_S
 from tfraft.testing.simulator.coverage import Coverage, RareState
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.plan import Plan
 from tfraft.testing.simulator.random_streams import RandomStreams, about, between, pick
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.write_ledger import WriteLedger
 
 KEYS: Final = (b"redis 1", b"redis 2")

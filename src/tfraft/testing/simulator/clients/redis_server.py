@@ -19,12 +19,12 @@ from tfraft.resp.limits import RespLimits
 from tfraft.resp.outage import OutageWatch
 from tfraft.resp.server import RespServer
 from tfraft.resp.state import ServerState
+from tfraft.store.state.waiters import SERVER_BYTES
 from tfraft.store.transactions import apart
-from tfraft.store.waiters import SERVER_BYTES
 from tfraft.testing.simulator.coverage import Coverage, RareState
-from tfraft.testing.simulator.peers import answer_within
+from tfraft.testing.simulator.loops.task_loop import TaskLoop
+from tfraft.testing.simulator.machine.peers import answer_within
 from tfraft.testing.simulator.plan import Plan
-from tfraft.testing.simulator.task_loop import TaskLoop
 
 FLUSH_S: Final = 0.1
 ADDRESS: Final = ("simulated", 1)

@@ -12,9 +12,9 @@ from tfraft.ports import OnAnswer
 from tfraft.testing.judge.history import History
 from tfraft.testing.simulator.checks.request_checker import RequestChecker
 from tfraft.testing.simulator.clients.operations import ClientOperation
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.random_streams import RandomStreams, between, pick
 from tfraft.testing.simulator.simulated_host import SimulatedHost
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 LOSS: Final = 0.02
 """The probability that a request or an answer is lost while faults are enabled."""

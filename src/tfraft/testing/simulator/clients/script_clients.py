@@ -18,7 +18,7 @@ from tfraft.testing.simulator.clients.workloads import (
     READ_SCRIPT,
     STOPPED_SCRIPTS,
 )
-from tfraft.testing.simulator.gauge import BALLAST
+from tfraft.testing.simulator.machine.gauge import BALLAST
 from tfraft.testing.simulator.message_ledger import MESSAGE_START
 from tfraft.testing.simulator.random_streams import pick
 from tfraft.testing.simulator.state_machine_checker import ALL_COMMANDS, STOPPED_KEY

@@ -11,8 +11,8 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientRequest, RegisterCl
 from tfraft.testing.simulator.clients.operations import ClientOperation
 from tfraft.testing.simulator.clients.plain_clients import RETRY_PAUSE_S, SimulatedClient
 from tfraft.testing.simulator.clients.request_sender import AttemptOutcome, RequestSender, outcome_of
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.random_streams import Draw, RandomStreams, pick
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 MAX_ATTEMPTS: Final = 30
 """Number of attempts after which a client abandons a write, and continues with the next number."""

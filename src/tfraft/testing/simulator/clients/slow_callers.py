@@ -10,8 +10,8 @@ from tfraft.testing.simulator.checks.overload_checker import IN_TIME
 from tfraft.testing.simulator.clients.lock_clients import LeaseHolder
 from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S
 from tfraft.testing.simulator.clients.redis_clients import EXPECTED_ERRORS, RedisClient
+from tfraft.testing.simulator.loops.processor import slow_call, slow_token
 from tfraft.testing.simulator.plan import OVERLOAD_FROM_S, OVERLOAD_UNTIL_S, Overload, Plan
-from tfraft.testing.simulator.processor import slow_call, slow_token
 from tfraft.testing.simulator.random_streams import pick
 from tfraft.testing.simulator.violation import Violation
 

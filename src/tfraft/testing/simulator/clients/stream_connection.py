@@ -9,10 +9,10 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
 from tfraft.ports import OnAnswer
 from tfraft.testing.simulator.checks.request_checker import RequestChecker
-from tfraft.testing.simulator.network import SimulatedNetwork
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
+from tfraft.testing.simulator.machine.network import SimulatedNetwork
 from tfraft.testing.simulator.random_streams import Draw, about
 from tfraft.testing.simulator.simulated_host import SimulatedHost
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 RETRANSMISSION_S: Final = 0.2
 NOTICE_S: Final = 0.05

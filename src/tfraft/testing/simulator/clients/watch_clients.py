@@ -14,9 +14,9 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientReques
 from tfraft.store import codec
 from tfraft.store.transactions import transaction
 from tfraft.testing.simulator.clients.request_sender import RequestSender
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.random_streams import RandomStreams, between, pick
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.virtual_loop import VirtualLoop
 
 _COUNTERS: Final = (b"watched:z", b"watched:a")
 INCREMENT: Final = ClientRequest(codec.encode(transaction([], [codec.encode([b"INCR", key]) for key in _COUNTERS])))

@@ -1,0 +1,205 @@
+"""The action `check` of `learn`, and its options."""
+
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from tfraft.cli.commands.learn_actions.debug import check_scene, debug, list_scenes, next_commands, with_moves
+from tfraft.cli.commands.learn_actions.progress import remember
+from tfraft.cli.commands.learn_actions.results import failure_lines, result_value, scene_lines
+from tfraft.cli.commands.learn_actions.student_code import StudentCode, code_of
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.output.results import print_result
+from tfraft.cli.output.status_line import StatusLine
+from tfraft.cli.signals import exit_once, handling_signals
+from tfraft.course.check import Report
+from tfraft.course.check_process import check_apart
+from tfraft.course.debugger.requests import CheckScene, SceneResult
+from tfraft.course.debugger.targets import DebugTarget
+from tfraft.course.final.command import CommandProgram
+from tfraft.course.final.search.plan import MAY_HAVE_MOVED, is_run_of_the_search
+from tfraft.course.final.verdict import check_node
+from tfraft.course.guidance import Guidance, guidance_for
+from tfraft.course.syllabus import (
+    NODE,
+    SYLLABUS,
+    AnyStep,
+    FinalStep,
+    first_seed_of,
+)
+from tfraft.course.tried import meaning_of_a_pass
+from tfraft.errors import SettingError
+from tfraft.record import record
+from tfraft.system.shell import quoted
+
+
+@record
+class CheckOptions:
+    """The options of the command line that choose what is checked, and how the result is shown."""
+
+    secret: str | None
+    trace: str | None
+    replay: bool
+    scene: str | None
+    verbose: bool
+    save_input: str | None
+    server: str | None
+    snapshots: bool
+    as_json: bool
+    time_limit_s: int | None = None
+    moves: str | None = None
+
+    @property
+    def asks_for_the_run(self) -> bool:
+        """Whether an option shows or saves the run that has failed."""
+        return self.verbose or self.replay or self.trace is not None or self.save_input is not None
+
+    def require_valid(self, what: str, step: str | None) -> None:
+        """Raises SettingError for an option that this action would ignore."""
+        if self.trace is not None and what != "check":
+            raise SettingError("--trace is only for check   (tf-raft learn check STEP --trace FILE)")
+        if self.replay and (what != "check" or self.as_json):
+            raise SettingError("--replay is only for check, without --json   (tf-raft learn check STEP --replay)")
+        if self.time_limit_s is not None and self.time_limit_s < 1:
+            raise SettingError("--time-limit takes at least 1 s")
+        is_node = (step or "").lower() == NODE.name
+        if what == "debug" and (not is_node or self.as_json):
+            raise SettingError("debug is for the step node, without --json   (tf-raft learn check STEP --replay)")
+        for option, is_given, actions in (
+            ("--scene", self.scene is not None, ("check", "debug")),
+            ("--moves", self.moves is not None, ("check", "debug")),
+            ("--verbose", self.verbose, ("check",)),
+            ("--save-input", self.save_input is not None, ("check",)),
+            ("--snapshots", self.snapshots, ("check", "debug", "grade")),
+        ):
+            if is_given and not (is_node and what in actions):
+                raise SettingError(f"{option} is only for {' and '.join(f'{action} node' for action in actions)}")
+        others = (self.scene, self.secret, self.trace, self.save_input)
+        if self.moves is not None and (self.replay or any(one is not None for one in others)):
+            raise SettingError("--moves has its own run, so omit --scene, --secret, --trace, --replay and --save-input")
+        if self.server is not None and self.save_input is None:
+            raise SettingError("--server needs --save-input   (--save-input input.jsonl --server s2)")
+
+
+def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, options: CheckOptions) -> int:
+    """Check the student's code, and show the result in the terminal or in the debugger."""
+    scene = options.scene or ""
+    first_seed = first_seed_of(options.secret)
+    if scene.lower() == "list":
+        return list_scenes(step, seeds, as_json=options.as_json)
+    code.require(step)
+
+    def find_target() -> DebugTarget:
+        now = code if "--command" in code.arguments else code_of(what, NODE, str(code.path), None, None)
+        return DebugTarget(str(now.path.absolute()), now.command, now.build, options.snapshots, seeds, first_seed)
+
+    if options.moves is not None:
+        return with_moves(what, code, find_target, options.moves, verbose=options.verbose, as_json=options.as_json)
+    if what == "debug":
+        return debug(find_target, scene)
+    with handling_signals(exit_once):
+        if scene or options.verbose or options.save_input is not None:
+            server = None if options.save_input is None else (options.server or "").lower()
+            result = check_scene(find_target(), CheckScene(scene, options.verbose, server), options.save_input)
+        else:
+            result = SceneResult(check(step, code, seeds, first_seed, options), [], [])
+    failure = result.report.failure
+    if failure is None and not scene:
+        remember(step, "finished", True)
+        if not code.command:
+            remember(step, "file", str(code.path.absolute()))
+    guidance = None if scene else _guidance(step, code, result.report)
+    if guidance is not None and guidance.milestone is not None:
+        remember(step, "milestone", guidance.milestone.name)
+    if guidance is None or guidance.is_begun or options.asks_for_the_run:
+        show_result(step, code, result, options, guidance)
+    else:
+        show_task(step, code, result.report, guidance, options)
+    if options.replay and failure is not None and failure.trace:
+        show_replay(failure.trace)
+    return ExitCode.OK if failure is None else ExitCode.VIOLATION
+
+
+def check(step: AnyStep, code: StudentCode, seeds: int, first_seed: int, options: CheckOptions) -> Report:
+    """Play all scenes of the step and its random clusters, and show the progress of the search for failures."""
+    status = StatusLine()
+
+    def show(progress: str) -> None:
+        if not options.as_json:
+            status.show(progress)
+
+    try:
+        if code.command and isinstance(step, FinalStep):
+            with CommandProgram(code.command, build=code.build) as program:
+                return check_node(program, seeds, first_seed=first_seed, scenes=step.scenes, on_progress=show)
+        limit_s = options.time_limit_s
+        return check_apart(step, code.path, seeds, first_seed=first_seed, time_limit_s=limit_s, on_progress=show)
+    finally:
+        status.clear()
+
+
+def _guidance(step: AnyStep, code: StudentCode, report: Report) -> Guidance | None:
+    try:
+        starter = code.start_of(step)
+    except OSError:  # The file of an earlier step cannot be read.
+        starter = step.start
+    return guidance_for(step, report, code.text, starter)
+
+
+def show_task(step: AnyStep, code: StudentCode, report: Report, guidance: Guidance, options: CheckOptions) -> None:
+    """Say what to write, in place of the failures of code that does not exist yet."""
+    again = code.line_for("check", step) + (" --snapshots" if options.snapshots else "")
+    lines = [*guidance.lines, "", f"Then check again: {again}"]
+    if step.hints:
+        lines.append(f"If you are stuck: tf-raft learn hint {step.name}")
+    print_result(result_value(step, report), lines, as_json=options.as_json, ok=False)
+
+
+def show_result(
+    step: AnyStep, code: StudentCode, result: SceneResult, options: CheckOptions, guidance: Guidance | None
+) -> None:
+    """Show the result of a check, and explain the first mistake."""
+    report = result.report
+    failure = result.report.failure
+    is_whole = not options.scene
+    parts = [result.events, guidance.lines if guidance else [], scene_lines(step, report, is_whole=is_whole)]
+    if failure is not None:
+        parts.append(failure_lines(failure, report, code.path))
+    elif is_whole:
+        parts += [meaning_of_a_pass(step, report), [_praise(step, code)]]
+    elif is_run_of_the_search(options.scene or ""):
+        parts.append([MAY_HAVE_MOVED])
+    parts.append(result.notes)
+    if failure is not None and failure.trace and options.trace is not None:
+        _write(Path(options.trace), failure.trace)
+        parts.append([f"Step by step: tf-raft replay {quoted(options.trace)}"])
+    if failure is not None and isinstance(step, FinalStep):
+        # A grader of its own may show this text to students, who must not learn the secret.
+        secret = ["--secret", options.secret] if options.secret and not options.as_json else []
+        is_random = failure.title.startswith("random")
+        parts.append(next_commands(code, failure, ["--snapshots"] * options.snapshots + secret * is_random))
+    lines = [line for part in parts if part for line in (*part, "")][:-1]
+    print_result(result_value(step, report, is_whole=is_whole), lines, as_json=options.as_json, ok=failure is None)
+
+
+def show_replay(text: str) -> None:
+    """Serve the replay of a failed run, until Ctrl-C."""
+    from tfraft.cli.commands import replay  # It takes long to load.
+
+    with TemporaryDirectory(prefix="tf-raft-learn-") as folder:
+        _write(path := Path(folder, "failure.trace"), text)
+        replay.command(str(path))
+
+
+def _praise(step: AnyStep, code: StudentCode) -> str:
+    names = list(SYLLABUS)
+    following = names[names.index(step.name) + 1 :]
+    if following:
+        return f"Step finished. Next: tf-raft learn new {following[0]}"
+    return f"Step finished. This was the last one. Run your node: {code.line_for('run', step)}"
+
+
+def _write(path: Path, text: str) -> None:
+    try:
+        path.write_text(text, encoding="utf-8")
+    except OSError as error:
+        raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None

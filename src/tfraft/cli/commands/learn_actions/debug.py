@@ -1,0 +1,129 @@
+"""The actions of `learn` that look into one run of a whole node: `debug`, and `check` with `--scene` or `--verbose`."""
+
+import asyncio
+import sys
+from collections.abc import Callable, Sequence
+from contextlib import closing
+from dataclasses import replace
+from pathlib import Path
+
+from tfraft.cli.commands.learn_actions.results import failure_lines, result_value
+from tfraft.cli.commands.learn_actions.student_code import StudentCode
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.output.results import print_line, print_result
+from tfraft.cli.signals import Signals, exit_once, handling_signals, run_until_signal
+from tfraft.course.check import FailedRun
+from tfraft.course.debugger.process import DebuggerProcess
+from tfraft.course.debugger.requests import CheckScene, SceneResult
+from tfraft.course.debugger.saved_moves import read_moves
+from tfraft.course.debugger.targets import DebugTarget, name_of
+from tfraft.course.final.verdict import OF_NO_SCENE
+from tfraft.course.syllabus import NODE, AnyStep, milestones_of
+from tfraft.errors import SettingError
+from tfraft.system import loops
+from tfraft.system.shell import command_line, quoted, with_input_from
+
+_INPUT_BEGINS = (b'{"type":"start"', b'"""Repeats a run')
+
+
+def list_scenes(step: AnyStep, seeds: int, *, as_json: bool) -> int:
+    """Show the names that `--scene` takes."""
+    milestones = {name: list(map(name_of, titles)) for name, titles in milestones_of(step).items()}
+    lines = []
+    for number, (milestone, names) in enumerate(milestones.items(), 1):
+        lines += [f"Milestone {number}, {milestone}:", *(f"  {name}" for name in names)]
+    lines += ["Random clusters:", f"  random-cluster-1 to random-cluster-{seeds}", ""]
+    lines.append("A part of a name is enough: tf-raft learn check node --scene figure-8")
+    print_result({"scenes": milestones, "seeds": seeds}, lines, as_json=as_json)
+    return ExitCode.OK
+
+
+def check_scene(target: DebugTarget, request: CheckScene, input_file: str | None) -> SceneResult:
+    """Check the node, and write the input of a server if a file is given. The notes of the result say how to use it."""
+    with closing(DebuggerProcess(lambda: target)) as debugger:
+        result = debugger.check(request)
+    if input_file is not None and result.input_text:
+        _write_input(Path(input_file), result.input_text)
+        if target.command:
+            result.notes.append(f"Repeat the run of {result.server}: {with_input_from(input_file, target.command)}")
+        else:
+            result.notes.append(f"Repeat the run: {command_line([sys.executable, '-m', 'pdb', input_file])}")
+    elif input_file is not None:
+        result.notes.append(f"{input_file} was not written, because the server has had no event.")
+    return result
+
+
+def _write_input(path: Path, text: str) -> None:
+    try:
+        # `--save-input node.go` must not cost a student their work.
+        if path.is_file() and path.stat().st_size and not path.read_bytes().startswith(_INPUT_BEGINS):
+            raise SettingError(f"{path} exists, and is not an earlier input   (--save-input input.jsonl)")
+        path.write_bytes(text.encode())
+    except OSError as error:
+        raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None
+
+
+def next_commands(code: StudentCode, failure: FailedRun, options: Sequence[str]) -> list[str]:
+    """The commands that rerun and debug a failure. `options` are those of the check that the run depends on."""
+    is_of_scene = failure.trace and failure.mistake.rule not in OF_NO_SCENE
+    words = "".join(f" {quoted(word)}" for word in options)
+    words += f" --scene {name_of(failure.title)}" if is_of_scene else ""
+    return [
+        f"Rerun it:  {code.line_for('check', NODE)}{words}",
+        f"Debug it:  {code.line_for('debug', NODE)}{words}",
+    ]
+
+
+def with_moves(
+    what: str, code: StudentCode, find_target: Callable[[], DebugTarget], file: str, *, verbose: bool, as_json: bool
+) -> int:
+    """Make the moves of a file again, and show the result in the terminal or in the debugger."""
+    saved = read_moves(Path(file))
+    request = CheckScene(saved.scene, verbose, run=saved.run, moves=saved.moves)
+
+    def find_saved_target() -> DebugTarget:
+        return replace(find_target(), snapshots=saved.snapshots, first_seed=saved.first_seed)
+
+    if what == "debug":
+        return _serve(find_saved_target, request)
+    with handling_signals(exit_once):
+        result = check_scene(find_saved_target(), request, None)
+    report = result.report
+    failure = result.report.failure
+    debug_line = f"{code.line_for('debug', NODE)} --moves {quoted(file)}"
+    if failure is None and not report.passed:
+        raise SettingError(f"{file} has no verdict. {' '.join(result.notes)}   ({debug_line})")
+    lines = [*result.events, ""] if result.events else []
+    if failure is None:
+        lines += [f"ok      {report.passed[0]}", ""]
+        lines.append("They violate no guarantee, and the cluster works again when it is healed.")
+        lines.append(f"This was one run. To check all scenes: {code.line_for('check', NODE)}")
+    else:
+        lines += [f"FAILED  {failure.title}", "", *failure_lines(failure, report, code.path), *result.notes, ""]
+        lines.append(f"Debug it: {debug_line}")
+    print_result(result_value(NODE, report, is_whole=False), lines, as_json=as_json, ok=failure is None)
+    return ExitCode.OK if failure is None else ExitCode.VIOLATION
+
+
+def debug(find_target: Callable[[], DebugTarget], scene: str) -> int:
+    """Serve the debugger's page, until Ctrl-C."""
+    return _serve(find_target, CheckScene(scene, stops_early=True))
+
+
+def _serve(find_target: Callable[[], DebugTarget], request: CheckScene) -> int:
+    from tfraft.dashboard.page_server import DebuggerPageServer  # It takes long to load.
+
+    async def work(signals: Signals) -> ExitCode:
+        with closing(DebuggerProcess(find_target)) as debugger:
+            if not request.scene:
+                print_line("Looking for the first run that fails …")
+            result = await asyncio.to_thread(debugger.check, request)
+            failure = result.report.failure
+            async with DebuggerPageServer(debugger.answer) as server:
+                verdict = f"FAILED  {failure.title}" if failure else " ".join(result.notes) or "No failure."
+                print_line(f"{verdict}\nDebugger: {server.url}   (Ctrl-C stops it)")
+                with closing(debugger):  # The server waits for its requests, which wait for the debugger.
+                    await asyncio.get_running_loop().create_future()
+        return ExitCode.OK
+
+    return loops.run(run_until_signal(work))

@@ -1,0 +1,150 @@
+"""The student's code that the arguments of `learn` name: a file, or a command in any language."""
+
+import os
+import re
+import sys
+import zlib
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from tfraft.cli.commands.learn_actions.progress import own_files
+from tfraft.cli.state_files import state_dir
+from tfraft.course.carry import continued_by
+from tfraft.course.final.builds import OUTPUT_FOLDER, commands_for, in_utf8
+from tfraft.course.final.command import require_program, words_of
+from tfraft.course.final.languages import GO, JAVASCRIPT, LANGUAGES, Language, language_of_file
+from tfraft.course.source import source_of
+from tfraft.course.syllabus import NODE, AnyStep
+from tfraft.errors import SettingError
+from tfraft.record import record
+from tfraft.system.shell import command_line, nested_command
+
+_PYTHON = (".py", ".pyw", ".py3", ".txt")
+_RUNS_CODE = ("check", "debug", "run")
+
+
+@record
+class StudentCode:
+    """A student's file, or the `command` that starts their whole node after `build`. `arguments` have chosen it."""
+
+    path: Path
+    command: tuple[str, ...] = ()
+    build: tuple[str, ...] = ()
+    arguments: Sequence[str] = ()
+
+    @property
+    def starter(self) -> str | None:
+        """The text of a new file, unless that is in Python."""
+        language = language_of_file(self.path.name)
+        return None if language is None else language.starter_for(self.path)
+
+    @property
+    def text(self) -> str:
+        """The text of the file; empty if only a command is known, or the file cannot be read."""
+        try:
+            return "" if "--command" in self.arguments else source_of(self.path)
+        except OSError:
+            return ""
+
+    def earlier_files(self) -> dict[str, Path]:
+        """The student's file for each step, beside this one or else in the current folder."""
+        return own_files(Path()) | own_files(self.path.parent)
+
+    def start_of(self, step: AnyStep) -> str:
+        """The text of a new file, with the student's code of the steps that it continues. Raises OSError."""
+        own = self.earlier_files()
+        codes = {name: source_of(own[name]) for name in continued_by(step.name) if name in own}
+        return self.starter or step.start_with(codes)
+
+    def line_for(self, what: str, step: AnyStep) -> str:
+        """The command line that does something with this code."""
+        return command_line(("tf-raft", "learn", what, step.name, *self.arguments))
+
+    def require(self, step: AnyStep) -> None:
+        """Raises SettingError if the file or the program does not exist."""
+        if "--command" not in self.arguments and not self.path.is_file():
+            raise SettingError(f"{self.path} does not exist   ({self.line_for('new', step)})")
+        if language := language_of_file(self.path.name):
+            language.require_tools()
+        elif self.command:
+            require_program(self.build or self.command)
+
+
+def code_of(what: str, step: AnyStep, file: str | None, command: str | None, build: str | None) -> StudentCode:
+    """The code that the arguments name. Without any, node.js, node.go or Node.java stands in for a missing node.py."""
+    path = Path(file or f"{step.name}.py")
+    if command is not None:
+        if step is not NODE or what not in ("check", "debug", "run", "grade") or (file is not None and what != "grade"):
+            raise SettingError(
+                "--command takes the place of a file in check, debug and run node, and is for grade node"
+            )
+        return _with_command(path, command, build)
+    if build is not None:
+        raise SettingError('--build needs --command   (--build "go build -o node ." --command ./node)')
+    if step is NODE and file is None and what in _RUNS_CODE and not path.exists():
+        path = next((Path(one.file) for one in LANGUAGES if Path(one.file).exists()), path)
+    named = () if path == Path(f"{step.name}.py") else (str(path),)
+    language = language_of_file(path.name)
+    if language is None and step is NODE and what in ("new", *_RUNS_CODE) and not _may_be_python(path):
+        raise SettingError(
+            f"{path} is not a .py, .js, .go or .java file. A node in another language needs --command, and speaks "
+            'docs/node-protocol.md   (tf-raft learn check node --build "rustc -O node.rs" --command ./node)'
+        )
+    if language is None or what == "grade":
+        return StudentCode(path, arguments=named)
+    if step is not NODE:
+        example = f"tf-raft learn new node {language.file}"
+        raise SettingError(f"only the step node can be written in {language.name}   ({example})")
+    if language is JAVASCRIPT:
+        return StudentCode(path, ("node", str(path.absolute())), arguments=named)
+    return _compiled(language, path)
+
+
+def _with_command(path: Path, command: str, build: str | None) -> StudentCode:
+    words = tuple(words_of(command))
+    arguments = ("--command", nested_command(command))
+    if not build:
+        return StudentCode(path, words, arguments=arguments)
+    build_words = tuple(words_of(build))
+    return StudentCode(path, words, build_words, (*arguments, "--build", nested_command(build)))
+
+
+def _may_be_python(path: Path) -> bool:
+    if path.suffix.lower() in _PYTHON or ".py" in path.suffixes:
+        return True
+    try:
+        text = source_of(path)
+    except OSError:
+        return not path.suffix[1:].isalpha() and not path.is_dir()
+    return "\0" not in text and bool(
+        re.search(r"^(def on_\w+\(.*:|from [\w.]+ import |on_start =)", text, re.MULTILINE)
+    )
+
+
+def _compiled(language: Language, path: Path) -> StudentCode:
+    """The commands have absolute paths, and stay usable after the check."""
+    is_ignored = language is GO and (path.name.startswith(("_", ".")) or path.name.endswith("_test.go"))
+    if is_ignored or path.suffix not in language.suffixes:
+        raise SettingError(
+            f"{language.name} does not compile a file with the name {path.name}: call it {language.file}"
+        )
+    folder = Path(os.path.realpath(path.parent))
+    sources = {}
+    for one in filter(os.path.isfile, folder.glob(f"*{path.suffix}")):
+        with suppress(OSError):  # The compiler reports it if the file is needed.
+            sources[one.name] = one.read_bytes()
+    output = folder / OUTPUT_FOLDER
+    if not os.access(folder, os.W_OK) or os.pathsep in str(folder):  # That character would split a class path.
+        output = state_dir(os.environ) / f"build-{zlib.crc32(bytes(folder)):08x}"
+    found = commands_for(language, folder / path.name, sources, output)
+    if language is GO:
+        is_plain = _go_module_of(folder) == _go_module_of(Path.cwd())
+    else:
+        is_plain = all(in_utf8(data) == data for name, data in sources.items() if folder / name in found.sources)
+    before = () if is_plain else (sys.executable, "-P", "-m", "tfraft.course.final.run_compiler", str(folder))
+    return StudentCode(path, found.command, (*before, *found.build), (str(path),))
+
+
+def _go_module_of(folder: Path) -> Path | None:
+    return next((one for one in (folder, *folder.parents) if os.path.isfile(one / "go.mod")), None)

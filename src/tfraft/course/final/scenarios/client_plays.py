@@ -1,0 +1,174 @@
+"""The runs of the scenes about reads and repeated requests. `plays.py` has those of the earlier milestones."""
+
+from tfraft.course.final.network import TICK_MS
+from tfraft.course.final.scenarios.moves import ATTEMPT_MS, RETRY_MS, DirectedNetwork
+
+
+def read_at_old_leader(world: DirectedNetwork) -> None:
+    """The old leader has a read, and gets old replies."""
+    world.lead("s1", "s2", "s3")
+    world.request("s1", "GET")
+    world.run(RETRY_MS)
+    world.connect(one_way=[("s1", "s3")])
+    world.run(RETRY_MS // 2)
+    world.lead("s2", "s3")
+    world.request("s3", "GET")
+    world.request("s1", "GET", RETRY_MS)
+    world.delayed(world.between("s3", "s1"))
+    world.connect(["s1", "s3"])
+    world.run_clocks(["s1"])
+    world.run(RETRY_MS)
+
+
+def read_with_one_follower(world: DirectedNetwork) -> None:
+    """Only s2 confirms that s1 still leads, but again and again."""
+    world.lead("s1", *world.names)
+    world.run(RETRY_MS)
+    world.lead("s3", "s4", "s5")
+    world.connect(["s1", "s2"])
+    world.run_clocks(["s1"])
+    for _ in range(2):
+        world.request("s1", "GET", RETRY_MS)
+    world.delayed(world.between("s2", "s1") * 2)
+
+
+def read_at_a_follower(world: DirectedNetwork) -> None:
+    """s3 lacks a write, and may ask the leader about its read (§6.4). The reply overtakes the entries."""
+    world.lead("s1", "s2", "s3")
+    world.run(RETRY_MS)
+    world.connect(["s1", "s2"], one_way=[("s3", "s1")])
+    world.request("s1")
+    before = len(world.between("s1", "s3"))
+    world.ask("s3", "GET")
+    world.settle()
+    world.delayed(world.between("s1", "s3")[before:][::-1])
+
+
+def read_at_new_leader(world: DirectedNetwork, *followers: str) -> None:
+    """s2 does not know yet that the last write is committed."""
+    world.lead("s1", *followers, writes=3)
+    world.connect()
+    world.elect("s2", "s3")
+    world.request("s2", "GET")
+
+
+def read_in_a_later_term(world: DirectedNetwork) -> None:
+    """s1 has served many reads in term 1, and gets those replies again when it leads and is deposed once more."""
+    world.lead("s1", "s2", "s3")
+    for _ in range(5):
+        world.request("s1", "GET")
+    world.run(RETRY_MS)
+    world.lead("s2", "s1", "s3")
+    world.run(RETRY_MS)
+    world.lead("s1", "s2", "s3")
+    world.run(6 * TICK_MS)
+    world.lead("s3", "s2")
+    world.request("s1", "GET", RETRY_MS)
+    world.delayed(world.between("s2", "s1"))
+
+
+def read_after_old_requests(world: DirectedNetwork, restarts: bool) -> None:
+    """s2 refuses the many heartbeats of term 1 when s1 leads again, so that the replies have its new term."""
+    world.lead("s1", "s2", "s3")
+    for _ in range(5):
+        world.request("s1", "GET")
+    world.run(ATTEMPT_MS // 3)
+    old = world.between("s1", "s2")[-2:]
+    if restarts:
+        world.restart("s1")
+    else:
+        world.lead("s2", "s1", "s3")
+    world.lead("s1", "s2", "s3")
+    world.connect(one_way=[("s2", "s1")])
+    world.delayed(old)
+    world.settle()
+    refusals = world.between("s2", "s1")[-2:]
+    world.lead("s3", "s2")
+    world.request("s1", "GET", RETRY_MS)
+    world.delayed(refusals)
+
+
+def copy_at_a_new_leader(world: DirectedNetwork, verb: str, leader: str) -> None:
+    """A leader has not applied all answered requests yet, and gets new ones, and then copies of those."""
+    world.elect("s1", "s2", "s3")
+    calls = [world.request("s1", verb) for _ in range(2)]
+    if leader == "s1":
+        world.restart("s1")
+    world.elect(leader, "s2", "s3")
+    for _ in range(2):
+        world.ask(leader, verb)
+    for call in calls:
+        world.ask_again(leader, call)
+    world.run(RETRY_MS)
+    world.request(leader, "GET")
+
+
+def repeated_request(world: DirectedNetwork, verb: str, leader: str, restarts: bool = False) -> None:
+    """An answer is lost, and other clients go on. Then that request arrives again, and so does an answered one."""
+    world.elect("s1", "s2", "s3")
+    first = world.request("s1", verb)
+    world.loses_answers = True
+    second = world.request("s1", verb, RETRY_MS)
+    world.loses_answers = False
+    world.tell("Tell", "s1", f"the answer to {second} is lost")
+    world.request("s1", "GET")
+    world.request("s1")
+    for name in world.names if restarts else ():
+        world.restart(name)
+    world.elect(leader, *world.names)
+    for call in (second, second, first):
+        world.ask_again(leader, call)
+    world.run(RETRY_MS)
+    world.ask_again(leader, first)
+    world.run(RETRY_MS)
+
+
+def equal_commands(world: DirectedNetwork) -> None:
+    """New requests have the command of an earlier one, from the same client and from another."""
+    for verb, text in (("SET", "do"), ("APPEND", "la"), ("APPEND", "la"), ("SET", "do"), ("GET", "")):
+        world.serve(verb=verb, key="song", text=text)
+    world.ask(world.require_leader(world.names), "APPEND", "song", "la")
+    for verb, text in (("APPEND", "la"), ("GET", "")):
+        world.serve(verb=verb, key="song", text=text)
+
+
+def two_digits(world: DirectedNetwork) -> None:
+    """Request 11 of c1 is not request 1 of c11."""
+    for _ in range(11):
+        world.serve()
+    for _ in range(10):
+        world.ask(world.require_leader(world.names))
+    world.serve()
+
+
+def impatient_client(world: DirectedNetwork, leader: str) -> None:
+    """A request arrives again before it is committed."""
+    world.lead("s1", "s2", "s3")
+    world.connect(one_way=[("s1", "s2"), ("s1", "s3")])
+    call = world.request("s1", ms=RETRY_MS)
+    world.elect(leader, *world.names)
+    world.ask_again(leader, call)
+    world.request(leader)
+
+
+def equal_commands_at_one_index(world: DirectedNetwork) -> None:
+    """The entry of another client, with the same command, replaces one for which s1 waits, with or without a no-op."""
+    world.lead("s1", "s2", "s3")
+    world.run(6 * TICK_MS)
+    world.connect()
+    for _ in range(2):
+        world.ask("s1", "APPEND", "song", "la")
+    world.elect("s2", "s3")
+    world.ask("s2", "APPEND", "song", "la")
+    world.run(RETRY_MS)
+    world.connect(world.names)
+    world.run(RETRY_MS)
+
+
+def writes_without_effect(world: DirectedNetwork) -> None:
+    """A SET of the value that the key has, and one of an empty value, which is not a missing one."""
+    for _ in range(2):
+        world.serve(verb="SET", key="words", text="Two words")
+    world.send_request(world.require_leader(world.names), ("SET", "words", ""))
+    for _ in range(2):
+        world.serve(verb="GET", key="words")

@@ -1,0 +1,130 @@
+"""Moves that write until a node takes a snapshot, whatever its threshold is.
+
+The check cannot read what a node saves, but it knows the size. A write that does not make the saved state grow has
+caused a snapshot. A state that is too small for the last N entries has none of the entries before them.
+
+The writes are ordinary requests, so the loss of any of them shows in `read_all`. They move on to a new key before its
+letters are used up.
+"""
+
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from tfraft.course.final.network import ClientCall
+from tfraft.course.final.scenarios.moves import RETRY_MS, DirectedNetwork
+from tfraft.course.final.symptoms import NO_ANSWER, UNBOUNDED
+from tfraft.course.final.values import size_of
+
+MAX_SAVED_ENTRIES: Final = 1_000
+_PATIENCE: Final = MAX_SAVED_ENTRIES + 100
+_WRITES_PER_KEY: Final = 50
+MIN_ENTRY_BYTES: Final = 12
+"""No entry is smaller: it has at least the key, the letter, the client and a number."""
+_KEPT_EVENTS: Final = 300
+
+
+class SavedSizes:
+    """Follows the size of what a server has saved. Call `update` after each write."""
+
+    def __init__(self, world: DirectedNetwork, name: str) -> None:
+        self.name = name
+        self.size = size_of(world.hosts[name].disk)
+        self.has_compacted = False
+        """Whether the last write has caused a snapshot."""
+        self.has_discarded = False
+        """Whether all entries are gone that it had at first."""
+        self._world = world
+        self._saves = world.hosts[name].saves
+        self._writes = self._compacted_at = 0
+        self._growths: list[int] = []
+
+    def update(self) -> None:
+        """Raises Stalled if the state has grown for too long."""
+        host = self._world.hosts[self.name]
+        before = self.size
+        self.size = size_of(host.disk)
+        self._writes = self._writes + 1
+        has_grown = self.size - before >= MIN_ENTRY_BYTES
+        self.has_compacted = not has_grown and (host.saves > self._saves or not host.saves)
+        self._saves = host.saves
+        if has_grown:
+            self._growths.append(self.size - before)
+        elif self.has_compacted:
+            self._compacted_at = self._writes
+        usual = sorted(self._growths[-20:]) or [MIN_ENTRY_BYTES]
+        if self._compacted_at and self.size < 0.8 * usual[len(usual) // 4] * self._writes:
+            self.has_discarded = True
+        if self._writes - self._compacted_at > _PATIENCE or self._writes > 3 * _PATIENCE:
+            facts = f"what {self.name} saves has grown to {self.size:,} bytes in {self._writes:,} writes"
+            raise self._world.stalled(UNBOUNDED, facts)
+
+
+def next_write(world: DirectedNetwork, leader: str, verb: str = "APPEND", key: str = "", text: str = "") -> ClientCall:
+    """Send one of the many writes."""
+    world.forget_contents(_KEPT_EVENTS)
+    return world.ask(leader, verb, key or f"filler-{len(world.calls) // _WRITES_PER_KEY + 1}", text)
+
+
+def write(
+    world: DirectedNetwork, names: Sequence[str], send: Callable[[DirectedNetwork, str], ClientCall] = next_write
+) -> None:
+    """Connect these servers, and require the answer to one more request. Other requests are not sent again."""
+    world.connect(names)
+    world.run_clocks(names)
+    call = send(world, world.require_leader(names))
+    end_ms = world.now_ms + world.patience_ms
+    # A follower that is far behind may need a heartbeat for each entry, which only the scenes about cost judge.
+    end_ms += len(world.calls) * RETRY_MS // 3
+    while not world.run(RETRY_MS * len(call.sent_at), lambda: call.answered_by):
+        if world.now_ms > end_ms:
+            facts = f"{call.client} has sent {call} for at least {world.patience_ms // 1000} s in vain"
+            raise world.stalled(NO_ANSWER, f"{facts}, while {' and '.join(names)} reach each other")
+        world.ask_again(world.require_leader(names), call)
+
+
+def fill(
+    world: DirectedNetwork, *names: str, send: Callable[[DirectedNetwork, str], ClientCall] = next_write
+) -> dict[str, int]:
+    """Write until these servers have discarded all entries that they have now, and the first has just taken a snapshot.
+
+    Returns the smallest size that each has saved without those entries."""
+    world.tell("Tell", None, f"clients write until {' and '.join(names)} have replaced their entries by snapshots")
+    servers = [SavedSizes(world, name) for name in names]
+    smallest = dict[str, int]()
+    while not (servers[0].has_compacted and servers[0].has_discarded and len(smallest) == len(names)):
+        write(world, names, send)
+        if size_of(world.hosts[names[0]].disk) < servers[0].size:
+            world.run(RETRY_MS // 2)  # The followers learn of the commit, and may do the same.
+        for one in servers:
+            one.update()
+            if one.has_discarded:
+                smallest[one.name] = min(one.size, smallest.get(one.name, one.size))
+    world.run(RETRY_MS // 2)
+    return smallest
+
+
+def until_snapshot(world: DirectedNetwork, *names: str) -> int:
+    """Write until the first of these servers takes a snapshot. Returns the number of writes."""
+    sizes = SavedSizes(world, names[0])
+    writes = 0
+    while not sizes.has_compacted:
+        write(world, names)
+        sizes.update()
+        writes += 1
+    return writes
+
+
+def approach_snapshot(world: DirectedNetwork, writes_left: int) -> None:
+    """Elect s1 in a new cluster, and write until its second snapshot is about this many writes away."""
+    world.elect("s1", *world.names)
+    world.tell("Tell", None, "clients write until shortly before the second snapshot")
+    for _ in range(until_snapshot(world, *world.names) - writes_left):
+        write(world, world.names)
+    world.run(RETRY_MS // 2)
+
+
+def read_all(world: DirectedNetwork, leader: str, *voters: str) -> None:
+    """Try to elect a server, and read all keys there."""
+    world.elect(leader, *voters)
+    for key in dict.fromkeys(call.command[1] for call in world.calls):
+        write(world, (leader, *voters), lambda world, name, key=key: world.ask(name, "GET", key))  # type: ignore[misc]

@@ -1,0 +1,1 @@
+"""What a node reports about itself: its status, its events and its metrics."""

@@ -1,0 +1,72 @@
+"""Reports the important events of a node as sentences for people, since the core itself does not log.
+
+The events are derived from the changes of the state in a turn, and from the messages sent. To get every step, use
+`tfraft.trace`, which has the same sentences.
+"""
+
+from collections.abc import Callable
+
+from tfraft.core.effects import Effects
+from tfraft.core.messages import RequestVoteReply, TimeoutNow
+from tfraft.core.state import RaftState, Role
+from tfraft.node.reporting.status import Event, EventKind
+from tfraft.trace import sentences
+
+_KIND_OF_ROLE = {
+    Role.PRE_CANDIDATE: EventKind.CANDIDATE,
+    Role.CANDIDATE: EventKind.CANDIDATE,
+    Role.LEADER: EventKind.LEADER,
+    Role.FOLLOWER: EventKind.FOLLOWER,
+}
+
+
+class EventReporter:
+    """Compares the state before and after each turn, and passes an `Event` for each change to `observe`."""
+
+    def __init__(
+        self,
+        raft: RaftState,
+        observe: Callable[[Event], None] | None,
+        wall_clock: Callable[[], float],
+    ) -> None:
+        self._raft = raft
+        self.on_event = observe
+        """Called with each event; None if there is no observer."""
+        self._wall_clock = wall_clock
+        self._role = raft.role
+        self._term = raft.current_term
+        self._leader = raft.leader_id
+        self._configuration_index = raft.configuration_index
+
+    def report(self, kind: EventKind, text: str, section: str = "") -> None:
+        """Pass one event to the observer, if there is one."""
+        if self.on_event is not None:
+            raft = self._raft
+            self.on_event(Event(self._wall_clock(), raft.server_id, kind, raft.current_term, text, section))
+
+    def observe(self, effects: Effects) -> None:
+        """Report the changes made by the turn that returned `effects`."""
+        raft = self._raft
+        changed = raft.role is not self._role or raft.current_term != self._term
+        if changed:
+            text, section = sentences.on_role(raft, self._role, self._term)
+            if text:
+                self.report(_KIND_OF_ROLE[raft.role], text, section)
+        for server, message in effects.messages:
+            if type(message) is TimeoutNow:
+                self.report(EventKind.TRANSFER, *sentences.on_transfer(raft, server))
+        for server, message in effects.replies:
+            if type(message) is RequestVoteReply:
+                kind = EventKind.VOTED if message.vote_granted else EventKind.REFUSED_VOTE
+                self.report(kind, *sentences.on_vote(raft, server, message))
+        if not changed and raft.leader_id == self._leader and raft.configuration_index == self._configuration_index:
+            return
+        has_new_leader = raft.leader_id not in (self._leader, raft.server_id)
+        if raft.leader_id is not None and (has_new_leader or (changed and raft.role is Role.FOLLOWER)):
+            self.report(EventKind.FOLLOWER, *sentences.on_new_leader(raft))
+        if raft.configuration_index != self._configuration_index:
+            self.report(EventKind.CONFIGURATION, *sentences.on_configuration(raft))
+        self._role = raft.role
+        self._term = raft.current_term
+        self._leader = raft.leader_id
+        self._configuration_index = raft.configuration_index

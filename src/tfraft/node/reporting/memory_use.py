@@ -1,0 +1,102 @@
+"""Measures the memory use of this process, and returns free memory to the operating system."""
+
+import ctypes
+import re
+from _thread import start_new_thread
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Final
+
+from tfraft.node.reporting.counters import Sample
+from tfraft.system.memory import memory_sizes, program_symbols
+from tfraft.system.platforms import HAS_PROCESSES
+
+_PROGRAM: Final = program_symbols()
+_trim: Final = getattr(_PROGRAM, "malloc_trim", None)
+"""Only available in glibc."""
+_M_ARENA_MAX: Final = -8
+_MIN_HEAP_BYTES: Final = 1 << 20
+"""If the heap of glibc is smaller, another allocator has replaced it."""
+_IN_SMALL_OBJECTS: Final = re.compile(rb"# bytes in allocated blocks *= *([0-9,]+)")
+
+
+class _HeapInfo(ctypes.Structure):
+    """The result of `mallinfo2` in glibc. `hblkhd` and `uordblks` are the bytes in use, in large and small blocks."""
+
+    _fields_ = tuple(
+        (name, ctypes.c_size_t)
+        for name in "arena ordblks smblks hblks hblkhd usmblks fsmblks uordblks fordblks keepcost".split()  # noqa: SIM905
+    )
+
+
+def trim_heap() -> None:
+    """Return free memory between allocated blocks to the operating system.
+
+    Otherwise, the C library keeps it: after a log of 60 MB was dropped, all of it."""
+    if _trim is not None:
+        _trim(0)
+
+
+def use_one_heap() -> None:
+    """Let all threads that start later share a heap. glibc would reserve 64 MiB of address space for each of them."""
+    if _trim is not None:
+        _PROGRAM.mallopt(_M_ARENA_MAX, 1)
+
+
+def return_free_memory() -> None:
+    """Run `trim_heap` in a thread: with a million keys it takes 25 ms."""
+    if _trim is not None:
+        with suppress(RuntimeError):  # The system has no room for another thread.
+            start_new_thread(trim_heap, ())  # `Thread.start` would wait for it, even if it has no memory to begin.
+
+
+def mapped_bytes() -> int:
+    """The size of the address space of this process."""
+    return memory_sizes().mapped
+
+
+def resident_bytes() -> int:
+    """The memory that the operating system has given to this process."""
+    return memory_sizes().resident
+
+
+def used_bytes() -> int:
+    """The resident memory without the free blocks in the heaps of C and Python, if both report them.
+
+    A page can only be returned when all of it is free. So after every other key was deleted, the process is as large as
+    before, but has room for as many new ones."""
+    _, resident, code = memory_sizes()
+    in_c = _used_in_c_heap()
+    in_python = _used_in_python_heap() if in_c >= _MIN_HEAP_BYTES else 0
+    return min(resident, code + in_c + in_python) if in_python else resident
+
+
+def _used_in_c_heap() -> int:
+    if not hasattr(_PROGRAM, "mallinfo2"):
+        return 0
+    info = ctypes.CFUNCTYPE(_HeapInfo)(("mallinfo2", _PROGRAM))()
+    return int(info.hblkhd + info.uordblks)
+
+
+def _used_in_python_heap() -> int:
+    """Python only prints this number. `sys._debugmallocstats` would print it to the standard error."""
+    if not hasattr(ctypes.pythonapi, "_PyObject_DebugMallocStats"):
+        return 0
+    text = ctypes.create_string_buffer(16 * 1024)
+    pointer = ctypes.c_void_p
+    open_text = ctypes.CFUNCTYPE(pointer, pointer, ctypes.c_size_t, ctypes.c_char_p)(("fmemopen", _PROGRAM))
+    if not (stream := open_text(text, len(text), b"w")):
+        return 0
+    ctypes.pythonapi["_PyObject_DebugMallocStats"](pointer(stream))
+    _PROGRAM.fclose(pointer(stream))
+    found = _IN_SMALL_OBJECTS.search(text.value)
+    return int(found[1].replace(b",", b"")) if found else 0
+
+
+class MemoryUse:
+    """A part of a node that measures the memory of the process, if the system reports it."""
+
+    def samples(self) -> Iterator[Sample]:
+        """The resident memory in bytes."""
+        if HAS_PROCESSES:
+            yield "process_resident_memory_bytes", {}, resident_bytes()

@@ -1,0 +1,290 @@
+"""The status of a node, and the events that explain what it did and why."""
+
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import field
+from enum import StrEnum
+
+from tfraft.core.configuration import ServerId
+from tfraft.core.entry import Entry, EntryKind
+from tfraft.core.progress import Progress
+from tfraft.core.state import RaftState
+from tfraft.node.clock import LogClock
+from tfraft.node.lag import Lag, saving_s
+from tfraft.node.reporting.counters import Sample
+from tfraft.record import inspected, record
+from tfraft.store.envelope import CommandEnvelope, EnvelopeError
+
+
+@record
+class PeerStatus:
+    """The leader's view of one follower. `heard_s` is the time since its last reply in seconds.
+
+    During the transfer of a snapshot, `snapshot_bytes` is its size, `snapshot_sent` the number of bytes received, and
+    `snapshots_overtaken` the number of earlier snapshots that were replaced by newer ones during their transfer."""
+
+    server_id: ServerId
+    match_index: int
+    next_index: int
+    inflight: int
+    heard_s: float | None
+    answered_s: float | None = None
+    """Seconds between the last acknowledged message and its reply, including the follower's disk."""
+    snapshot_sent: int = 0
+    snapshot_bytes: int = 0
+    snapshots_overtaken: int = 0
+
+
+class ObjectCondition(StrEnum):
+    """How the class of a replicated object on one node relates to the stored data."""
+
+    UNKNOWN = "unknown"
+    """The node is catching up, so it cannot judge yet."""
+    READY = "ready"
+    PENDING = "pending"
+    """The class has a higher schema. Its migration has not begun, or the next command will store the result."""
+    MIGRATING = "migrating"
+    FAILED = "failed"
+    """The migration has raised an exception, or exceeded a limit."""
+    REFUSED = "refused"
+    """The class has the schema of the data, but would misread them, or may have renamed an attribute."""
+    OUTDATED = "outdated"
+    """The class has a lower schema than the data."""
+
+
+@record
+class ObjectStatus:
+    """A replicated object on one node. `condition` is `unknown`, `ready`, `pending`, `migrating`, `failed`, `refused`
+    or `outdated`; later releases may add others. The `reason` for the last three may quote stored values."""
+
+    name: str
+    condition: str
+    reason: str = ""
+
+
+@record
+class SetupProblem:
+    """A problem that a server has found in its own files or settings. `kind` is its code in `tf-raft doctor`.
+
+    `summary` has a few words that follow the id of the server, as in "n2 cannot restart"."""
+
+    kind: str
+    summary: str
+    why: str
+    remedy: str
+
+
+@inspected
+@record
+class NodeStatus:
+    """The status of one node. `voters`, `old_voters` and `learners` map ids to addresses. `peers` is empty unless the
+    node is the leader. `snapshot_index` is the last index in the latest snapshot; 0 if there is none. `cluster_id` and
+    `version` are added by the network server. `metrics` are counted since the start of the node.
+
+    `heard_s` contains the seconds since the last message from each server. `clock_s` is the wall-clock time in seconds
+    since 1970, and log time is `log_time_ahead_s` ahead of it. `fingerprints` identify the state after the entries at
+    certain indexes (see `Fingerprints`).
+
+    `cluster_version` is that of the cluster as this node knows it, `newest_version` the newest that it supports, and
+    `accepted_version` the newest that its settings accept. Until the cluster has the newest, `member_versions` contains
+    the newest version of each member that has answered the node.
+
+    `catching_up` means that the node has not been up to date since it found its leader, or loads a snapshot. `lag_s` is
+    the time for which it has had a leader without being up to date, and `saving_s` the time for which it has waited for
+    its disk. It `is_behind` if one of these, or the wait for an answer of the leader, is longer than an election
+    explains. It then sends its clients away.
+
+    `objects` says for each class of a replicated object whether the node could serve the stored data.
+
+    `setup_problems` are what the server has found wrong with its own files and settings. `shared_settings` has what it
+    has loaded for each setting that must be equal on all servers, with a digest in place of the contents of a file.
+    `why_not_ready` is set while the setup of the server is a reason to keep clients away from it. `unreached_s` has
+    the voters to which its last attempt to connect has failed, with the seconds since that attempt began.
+
+    Fields that an older release does not send are empty or 0."""
+
+    server_id: ServerId
+    role: str
+    current_term: int
+    voted_for: ServerId | None
+    leader_id: ServerId | None
+    first_index: int
+    last_index: int
+    commit_index: int
+    last_applied: int
+    voters: dict[ServerId, str]
+    peers: list[PeerStatus]
+    learners: dict[ServerId, str] = field(default_factory=dict)
+    old_voters: dict[ServerId, str] = field(default_factory=dict)
+    removed: list[ServerId] = field(default_factory=list)
+    configuration_index: int = 0
+    snapshot_index: int = 0
+    snapshot_bytes: int = 0
+    snapshot_received: int = 0
+    repairing: bool = False
+    cluster_id: str = ""
+    metrics: list[Sample] = field(default_factory=list)
+    last_term: int = 0
+    heard_s: dict[ServerId, float] = field(default_factory=dict)
+    clock_s: float = 0.0
+    election_timeout_s: float = 0.0
+    heartbeat_interval_s: float = 0.0
+    version: str = ""
+    fingerprints: dict[int, str] = field(default_factory=dict)
+    log_time_ahead_s: float = 0.0
+    cluster_version: int = 0
+    newest_version: int = 0
+    accepted_version: int = 0
+    member_versions: dict[ServerId, int] = field(default_factory=dict)
+    catching_up: bool = False
+    lag_s: float = 0.0
+    saving_s: float = 0.0
+    is_behind: bool = False
+    objects: list[ObjectStatus] = field(default_factory=list)
+    setup_problems: list[SetupProblem] = field(default_factory=list)
+    shared_settings: dict[str, str] = field(default_factory=dict)
+    why_not_ready: str = ""
+    unreached_s: dict[ServerId, float] = field(default_factory=dict)
+    uptime_s: float = 0.0
+
+
+@inspected
+@record
+class LogEntry:
+    """One log entry in readable form. `kind` is `command`, `no-op`, `configuration` or `session`.
+
+    `data` of a command is what the client sent. `client_id` and `sequence_num` are 0 if the client has no session.
+    A no-op has data only if it sets the cluster version."""
+
+    index: int
+    term: int
+    kind: str
+    data: bytes
+    client_id: int = 0
+    sequence_num: int = 0
+
+
+class EventKind(StrEnum):
+    """The kinds of events that a node reports."""
+
+    STARTED = "started"
+    CANDIDATE = "candidate"
+    VOTED = "voted"
+    REFUSED_VOTE = "refused vote"
+    LEADER = "leader"
+    FOLLOWER = "follower"
+    CONFIGURATION = "configuration"
+    TRANSFER = "transfer"
+    SNAPSHOT = "snapshot"
+    REMOVED = "removed"
+    DAMAGED = "damaged"
+    REPAIRED = "repaired"
+    STORAGE_FAILED = "storage failed"
+    STOPPED = "stopped"
+    RETURNED = "returned"
+    """The node was unreachable, and responds again."""
+
+
+@inspected
+@record
+class Event:
+    """An event on `server_id`. `text` is a sentence for people, and `section` refers to the dissertation.
+
+    `at_s` is the wall-clock time in seconds since 1970, which orders the events of several processes for a reader."""
+
+    at_s: float
+    server_id: ServerId
+    kind: EventKind
+    term: int
+    text: str
+    section: str = ""
+
+
+KIND_NAMES = {
+    EntryKind.COMMAND: "command",
+    EntryKind.NO_OP: "no-op",
+    EntryKind.CONFIGURATION: "configuration",
+    EntryKind.REGISTER_CLIENT: "session",
+    EntryKind.VERSION: "no-op",
+}
+
+
+def status_of(
+    raft: RaftState,
+    now: float,
+    metrics: Iterable[Sample],
+    heard_s: dict[ServerId, float],
+    clock: LogClock,
+    fingerprints: dict[int, str],
+    lag: Lag,
+    snapshot_hanging_s: float,
+) -> NodeStatus:
+    """The status of the server whose state is `raft`, at loop time `now`."""
+    configuration = raft.configuration
+    snapshot = raft.snapshot
+    return NodeStatus(
+        server_id=raft.server_id,
+        role=raft.role.value,
+        current_term=raft.current_term,
+        voted_for=raft.voted_for,
+        leader_id=raft.leader_id,
+        first_index=raft.log.base_index + 1,
+        last_index=raft.log.last_index,
+        commit_index=raft.commit_index,
+        last_applied=raft.last_applied,
+        voters=dict(configuration.voters),
+        peers=[peer_status(server, one, now) for server, one in raft.progress.items()],
+        learners=dict(configuration.learners),
+        old_voters=dict(configuration.old_voters),
+        removed=list(configuration.removed),
+        configuration_index=raft.configuration_index,
+        snapshot_index=snapshot.base.index if snapshot else 0,
+        snapshot_bytes=snapshot.size_bytes if snapshot else 0,
+        snapshot_received=raft.receiving.written if raft.receiving else 0,
+        repairing=raft.repairing,
+        metrics=list(metrics),
+        last_term=raft.log.last_term,
+        heard_s=heard_s,
+        clock_s=clock.wall_clock(),
+        log_time_ahead_s=clock.ahead_s(),
+        election_timeout_s=raft.config.election_timeout_s,
+        heartbeat_interval_s=raft.config.heartbeat_interval_s,
+        fingerprints=fingerprints,
+        catching_up=not lag.was_up_to_date or raft.installing is not None,
+        lag_s=lag.seconds,
+        saving_s=max(saving_s(raft, now), snapshot_hanging_s),
+        is_behind=lag.is_behind or snapshot_hanging_s > 0,
+    )
+
+
+def peer_status(server: ServerId, progress: Progress, now: float) -> PeerStatus:
+    """The leader's view of this server at loop time `now`."""
+    sending = progress.sending
+    return PeerStatus(
+        server,
+        progress.match_index,
+        progress.next_index,
+        len(progress.inflight),
+        now - progress.heard_at,
+        progress.heard_at - progress.acked_sent_at if progress.acked_sent_at > 0 else None,
+        snapshot_sent=sending.acked if sending else 0,
+        snapshot_bytes=sending.snapshot.size_bytes if sending else 0,
+        snapshots_overtaken=sending.overtaken if sending else 0,
+    )
+
+
+def log_entries(raft: RaftState, first: int, last: int) -> list[LogEntry]:
+    """The entries from `first` to `last`, as far as they are in the log."""
+    first = max(first, raft.log.base_index + 1)
+    return [log_entry(first + row, entry) for row, entry in enumerate(raft.log.read(first, last))]
+
+
+def log_entry(index: int, entry: Entry) -> LogEntry:
+    """One entry in readable form, without the envelope of a command."""
+    if entry.kind is EntryKind.COMMAND:
+        with suppress(EnvelopeError):
+            command = CommandEnvelope.decode(entry.data)
+            name = KIND_NAMES[entry.kind]
+            return LogEntry(index, entry.term, name, command.command, command.client_id, command.sequence_num)
+    data = b"cluster version " + entry.data if entry.kind is EntryKind.VERSION else entry.data
+    return LogEntry(index, entry.term, KIND_NAMES[entry.kind], data)

@@ -1,0 +1,161 @@
+"""Log compaction on one node (ch. 5): takes snapshots, installs those from the leader, and trims the log."""
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from tfraft.core.base import Base, Snapshot
+from tfraft.core.effects import Committed, Effects
+from tfraft.core.log import Log
+from tfraft.core.raft import Raft
+from tfraft.errors import CorruptSnapshot, TfRaftError
+from tfraft.node.reporting.counters import Sample
+from tfraft.node.reporting.event_reporter import EventReporter
+from tfraft.node.reporting.memory_use import return_free_memory
+from tfraft.node.reporting.status import EventKind
+from tfraft.node.settings import NodeSettings
+from tfraft.node.snapshotting.pacing import LogPace
+from tfraft.node.snapshotting.snapshot_watch import SnapshotWatch, WatchedWriter
+from tfraft.node.snapshotting.snapshots import SnapshotReceiver, SnapshotTaker
+from tfraft.ports import OnSnapshot, Scheduler, SnapshotStore, StateManager
+from tfraft.store.sessions import Sessions
+
+LARGE_BYTES: Final = 4 * 1024 * 1024
+"""If trimming the log frees at least this much memory, it is returned to the operating system."""
+
+
+def _size_of(log: Log) -> int:
+    return log.size_bytes(log.base_index + 1, log.last_index)
+
+
+class Compaction:
+    """Carries out the effects of a turn that concern snapshots. `fail` is called with errors that stop the node."""
+
+    def __init__(
+        self,
+        store: SnapshotStore,
+        state: StateManager,
+        machine: Sessions,
+        raft: Raft,
+        settings: NodeSettings,
+        events: EventReporter,
+        loop: Scheduler,
+        schedule_turn: Callable[[], None],
+        fail: Callable[[TfRaftError], None],
+        pace: LogPace,
+    ) -> None:
+        self._pace = pace
+        self._store = store
+        self._state = state
+        self._machine = machine
+        self._raft = raft
+        self._events = events
+        self._fail = fail
+        self._stopped = False
+        self._call_soon = call_soon = loop.call_soon
+        self._schedule_turn = schedule_turn
+        self._installing: Iterator[None] | None = None
+        self.watch = SnapshotWatch(loop.time)
+        self.taker = SnapshotTaker(
+            self._create, machine, raft, settings, call_soon, self._on_taken, self._on_refused, fail, pace
+        )
+        self._receiver = SnapshotReceiver(self._create, raft, loop, schedule_turn, self._on_not_received, fail)
+
+    @property
+    def is_stuck(self) -> bool:
+        """Whether the log has used up its room beside a snapshot that hangs. The server then takes no more entries, and
+        does not want to lead: it would run out of memory, and the cluster would refuse writes for its sake."""
+        return self.taker.is_busy and self._pace.is_behind and self.watch.hanging_s > 0
+
+    def _create(self, base: Base) -> WatchedWriter:
+        return WatchedWriter(self._store.create(base), self.watch)
+
+    def received(self, effects: Effects) -> None:
+        """Write the received pieces of a snapshot, and install a complete one before any other entry is applied."""
+        if effects.pieces:
+            self._receiver.take(effects.pieces)
+        if effects.installed is not None:
+            self.taker.start_over()
+            self._install(effects.installed)
+
+    def applied(self, committed: Committed) -> None:
+        """Count the applied entries, and start a snapshot if one is due."""
+        # A save that fails immediately stops the node in the middle of a turn.
+        if not self._stopped:
+            self.taker.applied(committed)
+
+    def take_now(self, on_taken: OnSnapshot) -> None:
+        """Pass a durable snapshot of at least the current state to `on_taken`, or the error if there is none."""
+        self.taker.take_now(on_taken)
+
+    def read(self, snapshot: Snapshot) -> Iterator[bytes]:
+        """The bytes of `snapshot`, which must be the latest one. Blocks. Raises `CorruptSnapshot`."""
+        return self._store.pieces(snapshot)
+
+    def samples(self) -> Iterator[Sample]:
+        """The duration of the latest snapshot of this server."""
+        yield "snapshot_duration_seconds", {}, self.taker.took_s
+
+    def stop(self) -> None:
+        """Abort snapshots in progress, and start no others."""
+        self._stopped = True
+        self._installing = None
+        self.taker.cancel()
+        self._receiver.cancel()
+        self._pace.stop()
+
+    def _install(self, snapshot: Snapshot) -> None:
+        """Load the snapshot into the state machine. This cancels the installation of an earlier one."""
+        self._installing = self._machine.restoring(self._store.pieces(snapshot))
+        self._install_next(self._installing, snapshot)
+
+    def _install_next(self, steps: Iterator[None], snapshot: Snapshot) -> None:
+        """Run one step, and schedule the next. Turns run in between, so that the server still processes heartbeats."""
+        if steps is not self._installing:
+            return
+        try:
+            for _ in steps:
+                self._call_soon(self._install_next, steps, snapshot)
+                return
+        except TfRaftError as error:
+            self._fail(error)
+            return
+        except Exception as error:
+            # The state machine may have been partly overwritten.
+            self._fail(CorruptSnapshot(f"the state machine cannot restore the leader's snapshot: {error!r}"))
+            return
+        self._installing = None
+        self.taker.note_installed()
+        self._raft.snapshot_installed(snapshot)
+        self._schedule_turn()
+        name = self._raft.state.server_id
+        index = snapshot.base.index
+        text = f"{name} has installed the leader's snapshot up to index {index}"
+        self._events.report(EventKind.SNAPSHOT, text, "§5.1")
+
+    def _on_taken(self, taken: Snapshot) -> None:
+        """Trim the log, as a snapshot of this server is durable."""
+        if self._stopped:
+            return
+        size_before = _size_of(self._raft.state.log)
+        base = self._raft.snapshot_taken(taken)
+        if size_before - _size_of(self._raft.state.log) >= LARGE_BYTES:
+            self._call_soon(return_free_memory)
+        name = self._raft.state.server_id
+        index = taken.base.index
+        text = f"{name} has taken a snapshot up to index {index} ({taken.size_bytes:,} bytes)"
+        self._events.report(EventKind.SNAPSHOT, text, "§5.1")
+        if base is not None:
+            self._state.trim(base, self._on_trimmed)
+
+    def _on_refused(self, why: str) -> None:
+        """Report that the snapshot has failed. The log grows until the next one."""
+        text = f"{self._raft.state.server_id} could not take a snapshot, and did not compact its log: {why}"
+        self._events.report(EventKind.SNAPSHOT, text, "§5.1")
+
+    def _on_not_received(self, why: str) -> None:
+        text = f"{self._raft.state.server_id} could not store the leader's snapshot, and will try again: {why}"
+        self._events.report(EventKind.SNAPSHOT, text, "§5.1")
+
+    def _on_trimmed(self, error: TfRaftError | None) -> None:
+        if error is not None and not self._stopped:
+            self._fail(error)

@@ -1,0 +1,460 @@
+"""The settings of `tf-raft serve`. This record defines its options, variables, file keys, and the table in the docs."""
+
+from dataclasses import MISSING, fields
+from enum import StrEnum
+from itertools import combinations
+from pathlib import Path
+from typing import Annotated, Any, Final, get_type_hints
+
+import msgspec
+
+from tfraft.adapters.network.wire.names import ADDRESS_PATTERN
+from tfraft.core.config import RaftConfig
+from tfraft.core.configuration import ServerId
+from tfraft.errors import SettingError
+from tfraft.node.settings import NodeSettings
+from tfraft.record import record
+from tfraft.resp.redis_addresses import Advertised
+from tfraft.server.config.addresses import ADDRESS_FORM, host_of, is_everywhere, is_loopback, port_of
+from tfraft.server.config.transports import Transport
+
+ID_PATTERN: Final = r"[a-z0-9][a-z0-9-]{0,62}"
+"""Such an id is safe as a file name, in a log, and in a host name. It is stricter than the ids of `tf-raft start`."""
+
+OFF: Final = "off"
+"""Written in place of an address to disable the port."""
+
+_DAY_S = 86_400.0
+_YEAR_S = 365 * _DAY_S
+_RAFT: Final = RaftConfig()
+_NODE: Final = NodeSettings()
+
+
+class LogFormat(StrEnum):
+    """The format of log lines; `auto` means `human` on a terminal and `json` otherwise."""
+
+    AUTO = "auto"
+    HUMAN = "human"
+    JSON = "json"
+
+
+class LogLevel(StrEnum):
+    """The lowest level that is logged."""
+
+    DEBUG = "debug"
+    INFO = "info"
+    WARNING = "warning"
+    ERROR = "error"
+
+
+@record
+class About:
+    """The description of a setting for users: the `form` of its value, the `expected` values, and its purpose."""
+
+    form: str
+    expected: str
+    help: str
+
+
+Address = Annotated[str, msgspec.Meta(pattern=rf"^{ADDRESS_PATTERN}\Z")]
+AddressOrOff = Annotated[str, msgspec.Meta(pattern=rf"^(?:{ADDRESS_PATTERN}|{OFF})\Z")]
+FileName = Annotated[str, msgspec.Meta(min_length=1)]
+HostName = Annotated[str, msgspec.Meta(pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,252}\Z")]
+Seconds = Annotated[float, msgspec.Meta(gt=0, le=_DAY_S)]
+Count = Annotated[int, msgspec.Meta(ge=1, le=2**53)]
+CountFromZero = Annotated[int, msgspec.Meta(ge=0, le=2**53)]
+
+
+def _switch(help_: str) -> About:
+    return About("", "true or false", help_)
+
+
+def _file(help_: str) -> About:
+    return About("FILE", "a file", help_)
+
+
+def _seconds(help_: str, most_s: float = _DAY_S) -> About:
+    return About("S", f"seconds above 0 and up to {most_s:.0f}", help_)
+
+
+def _count(form: str, help_: str) -> About:
+    return About(form, "an integer above 0", help_)
+
+
+def _count_from_zero(help_: str) -> About:
+    return About("N", "an integer of at least 0", help_)
+
+
+@record
+class ServeSettings:
+    """The settings of one server of `tf-raft serve`. Those of the Raft core have the defaults of `RaftConfig`.
+
+    Raises SettingError if they contradict each other."""
+
+    id: Annotated[
+        ServerId,
+        msgspec.Meta(pattern=rf"^{ID_PATTERN}\Z"),
+        About("ID", "1 to 63 characters of a-z, 0-9 and -, not starting with -", "The id of this server."),
+    ]
+    data_dir: Annotated[
+        str,
+        msgspec.Meta(min_length=1),
+        About("DIR", "a directory", "The data directory, for this server alone; created if it does not exist."),
+    ]
+    listen: Annotated[Address, About("HOST:PORT", ADDRESS_FORM, "The address on which this server listens.")] = (
+        "127.0.0.1:7001"
+    )
+    advertise: Annotated[
+        Address | None,
+        About("HOST:PORT", ADDRESS_FORM, "The address at which others reach this server, if it is not listen."),
+    ] = None
+    resp_listen: Annotated[
+        AddressOrOff | None,
+        About(
+            "HOST:PORT|off",
+            f"{ADDRESS_FORM}, or off",
+            "The address for Redis clients, or off; by default a free local port.",
+        ),
+    ] = None
+    resp_advertise: Annotated[
+        Address | None,
+        About("HOST:PORT", ADDRESS_FORM, "The address at which Redis clients reach it, if ports are mapped."),
+    ] = None
+    sentinel_master: Annotated[
+        HostName | None,
+        About(
+            "NAME",
+            "letters, digits, '.', '_' and '-'",
+            "The only name of the master for Sentinel clients. Without it, mymaster is listed, and any name works.",
+        ),
+    ] = None
+    at_most_once_keys: Annotated[
+        tuple[Annotated[str, msgspec.Meta(min_length=1, max_length=200)], ...],
+        About(
+            "PATTERN,…",
+            "a pattern as in KEYS, or several with commas",
+            "Keys from which BLPOP and the like deliver at most once, instead of at least once.",
+        ),
+    ] = ()
+    objects: Annotated[
+        tuple[Annotated[str, msgspec.Meta(pattern=r"^[^:]+:[\w.]+\Z")], ...],
+        About(
+            "MODULE:CLASS,…",
+            "module:Class or file.py:Class, or several with commas",
+            "The classes of replicated objects. Their modules are imported, also from the current directory.",
+        ),
+    ] = ()
+    notify_keyspace_events: Annotated[
+        str,
+        msgspec.Meta(pattern=r"^[Ag$lshzxeKEtmdn]*\Z"),
+        About(
+            "CLASSES",
+            "letters of Ag$lshzxeKEtmdn, as in Redis",
+            "The keyspace notifications to publish, such as Ex, until CONFIG SET stores others in the cluster.",
+        ),
+    ] = ""
+    http_listen: Annotated[
+        AddressOrOff | None,
+        About(
+            "HOST:PORT|off",
+            f"{ADDRESS_FORM}, or off",
+            "The address of dashboard and metrics, or off; by default a free local port.",
+        ),
+    ] = None
+    http_hosts: Annotated[
+        tuple[HostName, ...],
+        About(
+            "NAME,…",
+            "a host name, or several with commas",
+            "Host names at which browsers reach the dashboard through a proxy.",
+        ),
+    ] = ()
+    trace: Annotated[
+        FileName | None, About("FILE", "a file", "Write a trace of this server to this file, for tf-raft replay.")
+    ] = None
+    otel: Annotated[bool, _switch("Trace writes with OpenTelemetry, configured by its OTEL_ variables.")] = False
+    transport: Annotated[
+        Transport, About("tcp|grpc", "tcp or grpc", "The protocol for messages to other servers; all accept both.")
+    ] = Transport.TCP
+    bootstrap: Annotated[bool, _switch("Without data: create a new cluster with this server alone.")] = False
+    join: Annotated[
+        tuple[Address, ...],
+        About(
+            "HOST:PORT,…", f"{ADDRESS_FORM}, or several with commas", "Without data: join the cluster of these servers."
+        ),
+    ] = ()
+    founders: Annotated[
+        tuple[Address, ...],
+        About(
+            "HOST:PORT,…",
+            f"{ADDRESS_FORM}, or several with commas",
+            "Without data: create a cluster with these servers once all are running, or join theirs.",
+        ),
+    ] = ()
+    tls_cert: Annotated[
+        str | None, _file("The certificate of this server, issued for its id. It enables TLS on all ports.")
+    ] = None
+    tls_key: Annotated[str | None, _file("The private key of the certificate, readable only by its owner.")] = None
+    tls_ca: Annotated[
+        str | None, _file("The certificate of the authority that signs those of servers and clients.")
+    ] = None
+    client_certificates: Annotated[
+        bool, _switch("Require certificates from clients, too. Without users they are always required.")
+    ] = False
+    users: Annotated[str | None, _file("The file of users who may log in, written by tf-raft user.")] = None
+    resp_tls: Annotated[bool, _switch("Use TLS for Redis clients, too, if there is a certificate.")] = True
+    insecure: Annotated[
+        bool, _switch("Allow other machines to connect without TLS: anyone there can use the port.")
+    ] = False
+    election_timeout_s: Annotated[
+        Seconds, _seconds("After one to two times this long without a leader, a server starts an election (§3.4).")
+    ] = _RAFT.election_timeout_s
+    heartbeat_interval_s: Annotated[
+        Seconds, _seconds("The interval of a leader's heartbeats; at most half of the election timeout.")
+    ] = _RAFT.heartbeat_interval_s
+    snapshot_log_bytes: Annotated[
+        Count,
+        _count(
+            "BYTES",
+            "Take a snapshot when the commands since the last one have this size (ch. 5). "
+            "The default grows with the last snapshot, up to 256 MiB.",
+        ),
+    ] = _NODE.snapshot_log_bytes
+    snapshot_log_entries: Annotated[
+        Count, _count("N", "Take a snapshot when there are this many entries since the last one (ch. 5).")
+    ] = _NODE.snapshot_log_entries
+    keep_entries: Annotated[
+        CountFromZero,
+        _count_from_zero("Maximum number of entries, up to 8 MiB, that a snapshot leaves in the log (§5.1)."),
+    ] = _RAFT.keep_entries
+    priority: Annotated[
+        CountFromZero,
+        _count_from_zero("A leader transfers leadership to a server with a higher priority, if possible (§3.10)."),
+    ] = _RAFT.priority
+    max_uncommitted_bytes: Annotated[
+        Count, _count("BYTES", "A leader accepts no more commands while this many bytes of them are uncommitted.")
+    ] = _RAFT.max_uncommitted_bytes
+    max_memory_bytes: Annotated[
+        CountFromZero,
+        _count_from_zero("Refuse to add data, with OOM, while this server uses more memory; 0: no limit."),
+    ] = 0
+    min_free_disk_bytes: Annotated[
+        CountFromZero,
+        _count_from_zero("Refuse to add data if the next snapshot would leave less free space; 0: no limit."),
+    ] = 64 * 1024 * 1024
+    session_timeout_s: Annotated[
+        float,
+        msgspec.Meta(gt=0, le=_YEAR_S),
+        _seconds("Client sessions expire when they have not been used for this long (§6.3).", _YEAR_S),
+    ] = _NODE.session_timeout_s
+    max_sessions: Annotated[
+        Count, _count("N", "Maximum number of client sessions; the least recently used ones expire (§6.3).")
+    ] = _NODE.max_sessions
+    script_time_limit_s: Annotated[
+        float,
+        msgspec.Meta(gt=0, le=3600),
+        _seconds("Stop a Lua script that uses more processor time, or a slower method.", 3600),
+    ] = _NODE.script_time_limit_s
+    migration_time_limit_s: Annotated[
+        float,
+        msgspec.Meta(gt=0, le=3600),
+        _seconds("Stop a migration of a replicated object that takes longer.", 3600),
+    ] = _NODE.migration_time_limit_s
+    script_memory_bytes: Annotated[
+        Count, _count("BYTES", "Stop a Lua script whose variables, or the values that it writes, need more memory.")
+    ] = _NODE.script_memory_bytes
+    script_effect_bytes: Annotated[
+        Count, _count("BYTES", "Stop a Lua script whose write commands and messages are larger in total.")
+    ] = _NODE.script_effect_bytes
+    watch_history_bytes: Annotated[
+        Count, _count("BYTES", "Memory for recent changes. A watch that is further behind gets a reset.")
+    ] = _NODE.watch_history_bytes
+    lease_reads: Annotated[bool, _switch("Allow lease reads (§6.4.1); must be the same on all servers.")] = (
+        _RAFT.lease_reads
+    )
+    clock_drift_bound: Annotated[
+        float,
+        msgspec.Meta(ge=1, le=10),
+        About(
+            "FACTOR", "a factor from 1 to 10", "For lease reads: the maximum ratio between the speeds of two clocks."
+        ),
+    ] = _RAFT.clock_drift_bound
+    log_format: Annotated[
+        LogFormat,
+        About(
+            "auto|human|json",
+            "auto, human or json",
+            "The format of log lines; auto: human on a terminal, otherwise json.",
+        ),
+    ] = LogFormat.AUTO
+    log_level: Annotated[
+        LogLevel, About("LEVEL", "debug, info, warning or error", "The lowest level that is logged.")
+    ] = LogLevel.INFO
+    max_cluster_version: Annotated[
+        CountFromZero,
+        _count_from_zero("Keep the cluster at this version, so that servers can be rolled back; 0: no limit."),
+    ] = _NODE.max_cluster_version
+    disconnect_on_outage: Annotated[
+        bool,
+        _switch("Close Redis connections instead of replying CLUSTERDOWN or UNKNOWN. Clients may then repeat writes."),
+    ] = False
+
+    def __post_init__(self) -> None:
+        if is_everywhere(host_of(self.address)):
+            raise SettingError(
+                f"{self.address} means all addresses of this machine, but other servers need a specific one: add "
+                "--advertise HOST:PORT"
+            )
+        tls = (self.tls_cert, self.tls_key, self.tls_ca)
+        if any(tls) and not all(tls):
+            raise SettingError("tls_cert, tls_key and tls_ca must be given together")
+        self._refuse_open_port("listen", self.listen, speaks_tls=all(tls))
+        self._refuse_open_port("resp_listen", self.redis, speaks_tls=all(tls) and self.resp_tls)
+        self._refuse_open_port("http_listen", self.http, speaks_tls=all(tls))
+        ports = {"listen": self.listen, "resp_listen": self.redis, "http_listen": self.http}
+        for (one, at), (other, also_at) in combinations(ports.items(), 2):
+            if at and at == also_at and port_of(at):
+                raise SettingError(f"{one} and {other} are both {at}: use different ports")
+        if bool(self.bootstrap) + bool(self.join) + bool(self.founders) > 1:
+            raise SettingError(
+                "bootstrap creates a cluster of one server, founders one of several, and join joins an existing one: "
+                "use only one of them"
+            )
+        self.raft_config()
+
+    def _refuse_open_port(self, key: str, listen: str, *, speaks_tls: bool) -> None:
+        """Raise SettingError for a port that anyone could use, unless `insecure` allows it."""
+        if not listen or speaks_tls or self.insecure or is_loopback(host_of(listen)):
+            return
+        raise SettingError(
+            f"{key} = {listen} accepts other machines, and anyone who can connect to the port controls the cluster. "
+            "Use TLS (--tls-cert, --tls-key, --tls-ca; tf-raft cert creates certificates), listen on 127.0.0.1, "
+            "or confirm that the network is trusted   (--insecure)"
+        )
+
+    @property
+    def address(self) -> str:
+        """The address at which others reach this server."""
+        return self.advertise or self.listen
+
+    @property
+    def seeds(self) -> tuple[str, ...]:
+        """The addresses in `join` without this server's own, so that all servers can have the same list."""
+        return tuple(address for address in self.join if address not in (self.listen, self.address))
+
+    @property
+    def known_addresses(self) -> tuple[str, ...]:
+        """Possible addresses of other servers in the cluster: those in `join` and `founders` without our own."""
+        own = (self.listen, self.address)
+        return tuple(address for address in dict.fromkeys((*self.join, *self.founders)) if address not in own)
+
+    @property
+    def other_founders(self) -> tuple[str, ...]:
+        """The founders except this server, which may or may not be one."""
+        return tuple(sorted(set(self.founders) - {self.address}))
+
+    @property
+    def redis(self) -> str:
+        """The address for Redis clients, with port 0 for any free port; empty if there is none."""
+        return "" if self.resp_listen == OFF else self.resp_listen or "127.0.0.1:0"
+
+    @property
+    def http(self) -> str:
+        """The address of the dashboard, with port 0 for any free port; empty if there is none."""
+        return "" if self.http_listen == OFF else self.http_listen or "127.0.0.1:0"
+
+    @property
+    def data_path(self) -> Path:
+        """The data directory."""
+        return Path(self.data_dir)
+
+    def redis_advertised(self) -> Advertised:
+        """What Redis clients are told about this server."""
+        host, port = (host_of(self.resp_advertise), port_of(self.resp_advertise)) if self.resp_advertise else ("", 0)
+        if self.sentinel_master is None:
+            return Advertised(host, port)
+        return Advertised(host, port, self.sentinel_master, answers_any_name=False)
+
+    def raft_config(self) -> RaftConfig:
+        """The settings of the Raft core. Raises SettingError for time limits that cannot work."""
+        return RaftConfig(
+            election_timeout_s=self.election_timeout_s,
+            heartbeat_interval_s=self.heartbeat_interval_s,
+            max_uncommitted_bytes=self.max_uncommitted_bytes,
+            lease_reads=self.lease_reads,
+            clock_drift_bound=self.clock_drift_bound,
+            keep_entries=self.keep_entries,
+            priority=self.priority,
+        )
+
+    def node_settings(self) -> NodeSettings:
+        """The settings of the node around the core."""
+        return NodeSettings(
+            snapshot_log_bytes=self.snapshot_log_bytes,
+            snapshot_log_entries=self.snapshot_log_entries,
+            session_timeout_s=self.session_timeout_s,
+            max_sessions=self.max_sessions,
+            max_cluster_version=self.max_cluster_version,
+            script_time_limit_s=self.script_time_limit_s,
+            migration_time_limit_s=self.migration_time_limit_s,
+            script_memory_bytes=self.script_memory_bytes,
+            script_effect_bytes=self.script_effect_bytes,
+            watch_history_bytes=self.watch_history_bytes,
+            pings_leader=True,
+        )
+
+
+@record
+class Setting:
+    """One field of `ServeSettings`. `key` is its name in a file; `default` is MISSING for a required setting."""
+
+    key: str
+    type: Any
+    default: object
+    about: About
+
+    @property
+    def option(self) -> str:
+        """Its name on the command line."""
+        return f"--{self.key.replace('_', '-')}"
+
+    @property
+    def variable(self) -> str:
+        """Its name in the environment."""
+        return f"TFRAFT_{self.key.upper()}"
+
+    @property
+    def is_required(self) -> bool:
+        """Whether it has no default."""
+        return self.default is MISSING
+
+    @property
+    def is_switch(self) -> bool:
+        """Whether it is a boolean."""
+        return isinstance(self.default, bool)
+
+    @property
+    def default_text(self) -> str:
+        """The default as users would write it; empty if there is none."""
+        match self.default:
+            case bool():
+                return str(self.default).lower()
+            case float():
+                return f"{self.default:g}"
+            case int() | str():
+                return str(self.default)
+            case _:
+                return ""
+
+
+def _settings() -> dict[str, Setting]:
+    hints = get_type_hints(ServeSettings, include_extras=True)
+    settings = {}
+    for field in fields(ServeSettings):
+        (about,) = (extra for extra in hints[field.name].__metadata__ if isinstance(extra, About))
+        settings[field.name] = Setting(field.name, hints[field.name], field.default, about)
+    return settings
+
+
+SETTINGS: Final = _settings()
+"""All settings by key, in the order in which they are shown."""

@@ -1,0 +1,1 @@
+"""What servers report about themselves, and the problems that these reports reveal."""

@@ -1,0 +1,64 @@
+"""Notices that the settings file of a running server has changed, which takes effect only at its next start."""
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Final
+
+from tfraft.errors import SettingError
+from tfraft.node.reporting.status import SetupProblem
+from tfraft.record import record
+from tfraft.security.secret_files import file_version
+from tfraft.server.access import Guards
+from tfraft.server.config.settings import SETTINGS, ServeSettings
+from tfraft.server.health.setup_checks import restart_fails
+
+_FIRST_START_SETTINGS: Final = ("bootstrap", "join", "founders")
+"""These may change without a restart, because a server with data has no need for them."""
+
+
+@record
+class SettingsFile:
+    """The file of `--config`. `read` returns the settings that a start would have now, or raises SettingError."""
+
+    path: Path
+    read: Callable[[], ServeSettings]
+
+
+class SettingsFileCheck:
+    """Compares a `file` with the settings that the server has `loaded`."""
+
+    def __init__(self, file: SettingsFile, loaded: ServeSettings) -> None:
+        self._file = file
+        self._loaded = loaded
+        self._matching_version: object = None
+
+    def problems(self) -> Iterator[SetupProblem]:
+        """A problem if a restart would fail, or would change a setting."""
+        version = file_version(self._file.path)
+        if version == self._matching_version:
+            return
+        try:
+            changed = self._changed_keys()
+        except SettingError as error:
+            yield restart_fails(f"It still has its previous settings, because {error}.")
+            return
+        if not changed:
+            self._matching_version = version
+            return
+        yield SetupProblem(
+            "restart-needed",
+            "has not loaded its changed settings",
+            f"{self._file.path} has changed since the start: {', '.join(changed)}.",
+            "Restart the server, or undo the change. Restart one server at a time.",
+        )
+
+    def _changed_keys(self) -> list[str]:
+        """Raises SettingError if the settings, or the files that they name, cannot be used."""
+        current = self._file.read()
+        keys = [key for key in SETTINGS if key not in _FIRST_START_SETTINGS]
+        changed = [key for key in keys if getattr(current, key) != getattr(self._loaded, key)]
+        if "id" in changed:
+            raise SettingError(f"{self._file.path} now has the id {current.id}")
+        if changed:
+            Guards.of(current)
+        return changed

@@ -1,0 +1,145 @@
+"""What a server reports about its setup: what it has loaded, and whether a restart would load the same.
+
+Open connections and loaded files hide a mistake until the next restart or failover. So at each request for its status,
+a server reads its files again if they have changed, and says what is wrong with them. `setup_problems.py` compares
+these reports."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from tfraft.adapters.state.worker import BoundedCall
+from tfraft.node.node import RaftNode
+from tfraft.node.reporting.status import SetupProblem
+from tfraft.server.access import Guards
+from tfraft.server.config.settings import ServeSettings
+from tfraft.server.health.setup_problems import CERTIFICATE_HOSTS
+from tfraft.server.moved_members import MovedMembers
+from tfraft.server.server_directory import ServerDirectory
+
+SHARED_SETTINGS: Final = (
+    "client_certificates",
+    "clock_drift_bound",
+    "election_timeout_s",
+    "lease_reads",
+    "max_memory_bytes",
+    "max_sessions",
+    "migration_time_limit_s",
+    "script_effect_bytes",
+    "script_memory_bytes",
+    "script_time_limit_s",
+    "session_timeout_s",
+)
+"""If these differ between servers, the outcome of a request depends on the server that it reaches, or on the leader."""
+SHARED_REDIS_SETTINGS: Final = (
+    "at_most_once_keys",
+    "disconnect_on_outage",
+    "notify_keyspace_events",
+    "resp_tls",
+    "sentinel_master",
+)
+"""The same, among the servers that have a port for Redis clients."""
+_DIGEST_LENGTH: Final = 12
+
+
+class SetupChecks:
+    """The checks of a `node` that was started with `settings`."""
+
+    def __init__(
+        self,
+        settings: ServeSettings,
+        guards: Guards,
+        directory: ServerDirectory,
+        moved_members: MovedMembers,
+        node: RaftNode,
+    ) -> None:
+        self._directory = directory
+        self._directory_check = BoundedCall("")
+        self._settings = settings
+        self._tls = guards.servers.tls
+        self._users = guards.servers.users
+        self._moved_members = moved_members
+        self._node = node
+        self._raft = node.raft.state
+
+    def attach(self) -> None:
+        """Add the results to each status of the node."""
+        self._node.reports.setup_checks.append(self.problems)
+        self._node.reports.shared_settings = self.shared_settings
+
+    def shared_settings(self) -> dict[str, str]:
+        """What this server has loaded for each setting that must be equal on all servers."""
+        keys = SHARED_SETTINGS + SHARED_REDIS_SETTINGS if self._settings.redis else SHARED_SETTINGS
+        values = {key: _as_text(key, getattr(self._settings, key)) for key in keys}
+        values["tls_ca"] = "" if self._tls is None else self._tls.authorities_digest()[:_DIGEST_LENGTH]
+        values["users"] = "" if self._users is None else self._users.digest()[:_DIGEST_LENGTH]
+        if self._tls is not None:
+            values[CERTIFICATE_HOSTS] = ",".join(self._tls.hosts())
+        return values
+
+    def problems(self) -> Iterator[SetupProblem]:
+        """What is wrong with the files of this server."""
+        yield from self._certificate_problems()
+        yield from self._user_problems()
+        yield from self._directory_problems()
+        yield from self._address_problems()
+
+    def _certificate_problems(self) -> Iterator[SetupProblem]:
+        if self._tls is None:
+            return
+        self._tls.refresh()
+        if self._tls.refusal:
+            yield restart_fails(f"It still uses its previous certificates, because {self._tls.refusal}.")
+        has_peers = len(self._raft.configuration.members) > 1
+        if has_peers and (reason := self._tls.why_unusable()):
+            yield SetupProblem(
+                "certificate-refused",
+                "has a certificate that other servers refuse",
+                f"Only connections that are already open work, because {reason}.",
+                "Replace the certificate and its key (tf-raft cert). No restart is needed.",
+            )
+
+    def _user_problems(self) -> Iterator[SetupProblem]:
+        if self._users is None:
+            return
+        self._users.refresh()
+        if self._users.refusal:
+            yield restart_fails(f"It still has its previous users, because {self._users.refusal}.")
+
+    def _directory_problems(self) -> Iterator[SetupProblem]:
+        if reason := self._directory_check.result_of(self._directory.why_restart_fails):
+            yield restart_fails(f"Its data directory cannot be used: {reason}.")
+
+    def _address_problems(self) -> Iterator[SetupProblem]:
+        server = self._raft.server_id
+        stored = self._raft.configuration.address_of(server)
+        current = self._moved_members.current_address(server, stored)
+        if current != stored:
+            yield SetupProblem(
+                "address-outdated",
+                "has an outdated address in the cluster",
+                f"It runs at {current}, but the cluster has stored {stored}. A restarted server may not find it.",
+                f"Run tf-raft update {server} {current}",
+            )
+
+
+def restart_fails(why: str) -> SetupProblem:
+    """The problem of a server whose files are wrong, while it runs with what it has loaded before."""
+    remedy = "Correct the files before you stop this server. It notices that within a second."
+    return SetupProblem("restart-fails", "would fail to restart", why, remedy)
+
+
+def _as_text(key: str, value: object) -> str:
+    """A value as users would write it. Values that mean the same have the same text."""
+    match value:
+        case None:
+            return ""
+        case bool():
+            return str(value).lower()
+        case float():
+            return repr(value).removesuffix(".0")
+        case tuple():
+            return ",".join(sorted(set(value)))
+        case str() if key == "notify_keyspace_events":
+            return "".join(sorted(set(value)))
+        case _:
+            return str(value)

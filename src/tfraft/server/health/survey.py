@@ -1,0 +1,180 @@
+"""What the servers of a cluster report about themselves, found from the address of any one of them."""
+
+import asyncio
+from collections.abc import Collection, Mapping, Sequence
+
+from tfraft.adapters.network.absence import StillStarting
+from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
+from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.core.configuration import ServerId
+from tfraft.errors import NotLetIn, SettingError, Unavailable
+from tfraft.node.reporting.event_steps import STOP_KINDS
+from tfraft.node.reporting.status import Event, EventKind, NodeStatus
+from tfraft.server.health.cluster_status import ClusterStatus, members_of
+
+STATUS_TIMEOUT_S = 1.0
+FIRST_CONTACT_TIMEOUT_S = 5.0
+"""The timeout for answers without which a command would fail. A server may be busy, or its machine overloaded."""
+
+
+class Survey:
+    """Queries the servers at `seeds`, then the members that these report. A server that answered at a seed keeps that
+    address: we may reach it through a proxy, while other servers use its advertised address."""
+
+    def __init__(self, seeds: Sequence[str], cluster_id: str = "", credentials: Credentials = NO_CREDENTIALS) -> None:
+        self._seeds = tuple(seeds)
+        self._by_seed: dict[ServerId, str] = {}
+        self._known: dict[ServerId, str] = {}
+        self._admins: dict[str, AdminClient] = {}
+        self._cluster_id = cluster_id
+        self._credentials = credentials
+        self.obstacles: dict[str, NotLetIn | StillStarting] = {}
+        """Why the latest query got no status, for each address at which a server has shown the reason."""
+        self.starting_addresses: set[str] = set()
+        """Addresses whose servers were loading their data or catching up at the latest query. They get more time."""
+        self._rivals: dict[str, str] = {}
+        """The cluster id at each seed where another cluster with a leader has answered."""
+        self.foreign_addresses: frozenset[str] = frozenset()
+        """Addresses at which a node of another cluster has answered."""
+
+    @property
+    def seeds(self) -> tuple[str, ...]:
+        """The initial addresses."""
+        return self._seeds
+
+    @property
+    def failure_reason(self) -> str:
+        """The reason why no server has answered."""
+        return next(map(str, self.obstacles.values()), f"no server answers at {', '.join(self._seeds)}")
+
+    @property
+    def ambiguity(self) -> str:
+        """Says which seeds lead to another cluster that has a leader; empty if there are none."""
+        if not self._rivals:
+            return ""
+        others = ", ".join(f"{cluster_id[:8]} at {seed}" for seed, cluster_id in self._rivals.items())
+        return f"the addresses lead to several clusters: first to {self._cluster_id[:8]}, but also to {others}"
+
+    def require_one_cluster(self) -> None:
+        """Raise SettingError if another cluster may be the one that is meant."""
+        if self.ambiguity:
+            raise SettingError(f"{self.ambiguity}. Give only those of one; tf-raft doctor tells more")
+
+    def admin(self, address: str) -> AdminClient:
+        """The admin client for the node at `address`."""
+        if address not in self._admins:
+            self._admins[address] = AdminClient(address, self._credentials)
+        return self._admins[address]
+
+    async def first_query(self) -> ClusterStatus:
+        """Like `query`, but asks again with a longer timeout if no server answers, or one that the others hear from."""
+        status = await self.query()
+        is_complete = bool(status.statuses) and (status.leader is not None or not status.followed)
+        is_any_busy = any(status.addresses[server] not in self.obstacles for server in status.busy)
+        if is_any_busy or not (is_complete or self.obstacles):
+            return await self.query(FIRST_CONTACT_TIMEOUT_S)
+        return status
+
+    async def query(self, timeout_s: float | None = None) -> ClusterStatus:
+        """Query all known servers at the same time; by default, it takes about a second if one does not answer."""
+        timeout_s = timeout_s or STATUS_TIMEOUT_S
+        queried = {*self._seeds, *self._known.values()}
+        by_address = await self._request_statuses(queried, timeout_s)
+        for address in self._seeds:
+            if address in by_address:
+                self._by_seed[by_address[address].server_id] = address
+        self._update_members(by_address)
+        foreign_addresses = set(self._known.values()) - queried
+        if foreign_addresses:
+            by_address |= await self._request_statuses(foreign_addresses, timeout_s)
+            self._update_members(by_address)
+        return ClusterStatus(dict(self._known), {status.server_id: status for status in by_address.values()})
+
+    def is_ours(self, status: NodeStatus) -> bool:
+        """Whether the node belongs to this cluster, as far as its id is known."""
+        return not self._cluster_id or status.cluster_id in ("", self._cluster_id)
+
+    async def close(self) -> None:
+        """Close all connections."""
+        for admin in self._admins.values():
+            await admin.close()
+        self._admins.clear()
+
+    def _update_members(self, by_address: Mapping[str, NodeStatus]) -> None:
+        """Update the known members from the most recent status. If no server answers, they stay the same."""
+        latest = ClusterStatus({}, {status.server_id: status for status in by_address.values()}).latest
+        if latest is not None:
+            members = members_of(latest)
+            self._known = {name: self._by_seed.get(name, members[name]) for name in sorted(members, key=_by_number)}
+
+    async def _request_statuses(self, addresses: Collection[str], timeout_s: float) -> dict[str, NodeStatus]:
+        """The status of each node that answers at these addresses."""
+        ordered = sorted(addresses)
+        answers = await asyncio.gather(*(self._status(address, timeout_s) for address in ordered))
+        return self._exclude_foreign(
+            {address: one for address, one in zip(ordered, answers, strict=True) if one is not None}
+        )
+
+    def _exclude_foreign(self, by_address: dict[str, NodeStatus]) -> dict[str, NodeStatus]:
+        """Filter out nodes of other clusters. Unless the cluster id is given, it is that of the first seed that
+        answers.
+
+        Servers of a restored or recovered cluster may use addresses of the old one."""
+        cluster_ids = (by_address[seed].cluster_id for seed in self._seeds if seed in by_address)
+        self._cluster_id = self._cluster_id or next(filter(None, cluster_ids), "")
+        ours = {address: one for address, one in by_address.items() if self.is_ours(one)}
+        self.foreign_addresses = self.foreign_addresses.difference(ours).union(by_address.keys() - ours.keys())
+        for seed in self._seeds:
+            if seed in self.foreign_addresses and seed in by_address and by_address[seed].leader_id:
+                self._rivals[seed] = by_address[seed].cluster_id
+        return ours
+
+    async def _status(self, address: str, timeout_s: float) -> NodeStatus | None:
+        if address in self.starting_addresses:
+            timeout_s = max(timeout_s, FIRST_CONTACT_TIMEOUT_S)
+        status = None
+        try:
+            status = await self.admin(address).status(timeout_s)
+            self.obstacles.pop(address, None)
+        except (NotLetIn, StillStarting) as error:
+            self.obstacles[address] = error
+        except Unavailable:
+            self.obstacles.pop(address, None)
+        if isinstance(self.obstacles.get(address), StillStarting) or (status and status.catching_up):
+            self.starting_addresses.add(address)
+        else:
+            self.starting_addresses.discard(address)
+        return status
+
+
+def _by_number(server_id: ServerId) -> tuple[int, str]:
+    """Sort key that puts n2 before n10."""
+    return len(server_id), server_id
+
+
+class Presence:
+    """Detects which servers have stopped or started to answer between surveys."""
+
+    def __init__(self) -> None:
+        self._silent: set[ServerId] = set()
+        """Servers whose end has been reported, by this object or by the server."""
+
+    def observe(self, event: Event) -> None:
+        """Process an event of a server, so that an end which it has reported itself is not reported again."""
+        if event.kind in STOP_KINDS:
+            self._silent.add(event.server_id)
+
+    def changes(self, status: ClusterStatus, at_s: float) -> Sequence[Event]:
+        """Events for all servers that have stopped or started to answer since the last survey."""
+        silent = {server_id for server_id in status.addresses if server_id not in status.statuses}
+        term = status.latest.current_term if status.latest else 0
+        lost = [
+            Event(at_s, one, EventKind.STOPPED, term, f"{one} does not answer at {status.addresses[one]}")
+            for one in sorted(silent - self._silent)
+        ]
+        back = [
+            Event(at_s, one, EventKind.RETURNED, status.statuses[one].current_term, f"{one} answers again")
+            for one in sorted(self._silent.intersection(status.statuses))
+        ]
+        self._silent = silent
+        return [*lost, *back]

@@ -1,0 +1,1 @@
+"""How a server finds its cluster and becomes a member."""

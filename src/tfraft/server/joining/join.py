@@ -1,0 +1,285 @@
+"""Adds a server to a cluster, and detects whether it was removed while it was away.
+
+New servers can found a cluster together (bootstrap). Later ones join a running cluster: first as learners and, once
+they have caught up, as voters (§4.2.1). A server that was away asks whether it was removed in the meantime (§4.2.2).
+"""
+
+import asyncio
+import logging
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import asynccontextmanager
+from functools import partial
+from typing import Final
+
+from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
+from tfraft.adapters.network.access.guard import Guard
+from tfraft.adapters.network.grpc.server import identify
+from tfraft.adapters.network.tcp.server import TcpServer
+from tfraft.backoff import Backoff
+from tfraft.client.sending.routing import ClusterClient
+from tfraft.core.configuration import ServerId
+from tfraft.core.messages import Message
+from tfraft.core.requests import AddServer, Answer, AnswerStatus, NodeRequest
+from tfraft.core.state import RaftState
+from tfraft.errors import SettingError, Unavailable
+from tfraft.node.reporting.status import NodeStatus
+from tfraft.ports import OnAnswer, OnReply, PeerFactory
+from tfraft.server.access import Guards
+from tfraft.server.config.addresses import host_of, port_of
+from tfraft.server.config.settings import ServeSettings
+from tfraft.server.health.cluster_status import ClusterStatus, members_of
+from tfraft.server.joining.leader_search import ANSWER_TIMEOUT_S, LeaderSearch, Rounds
+from tfraft.server.logs import untrusted
+
+
+async def find_cluster_of_founders(settings: ServeSettings, guards: Guards, on_ready: Callable[[], None]) -> str | None:
+    """The id of the cluster that another founder already belongs to. None if this server must create the cluster.
+
+    Raises SettingError if this server has no data but its id is that of a member."""
+    first = min(settings.founders)
+    others = settings.other_founders
+    if not others:
+        return None
+    retry_pauses = RetryPauses(settings.id, FOUNDER_PAUSE_S)
+    rounds = Rounds(partial(_cluster_id_at, credentials=guards.credentials))
+    async with report_not_joined(settings, guards.servers, on_ready):
+        try:
+            while True:
+                await rounds.run(lambda: others, lambda: any(rounds.answers.values()))
+                if any(rounds.answers.values()):
+                    return await find_cluster(others, settings.id, guards.credentials)
+                silent = [address for address in others if address not in rounds.answers]
+                if first == settings.address and not silent:
+                    return None
+                missing = f"no answer from {', '.join(silent)}" if silent else "all are running"
+                await retry_pauses.next(f"{first} creates the cluster when all founders are running; {missing}")
+        finally:
+            await rounds.reset()
+
+
+async def _cluster_id_at(address: str, credentials: Credentials) -> str | None:
+    """The id of the cluster of the server at `address`; empty if it has none yet, None if it does not answer."""
+    try:
+        return (await identify(address, ANSWER_TIMEOUT_S, credentials)).cluster_id
+    except Unavailable:
+        return None
+
+
+@asynccontextmanager
+async def report_not_joined(settings: ServeSettings, guard: Guard, on_ready: Callable[[], None]) -> AsyncIterator[None]:
+    """Until the end of the block, listen and report that this server has not joined a cluster yet."""
+    host = host_of(settings.listen)
+    port = port_of(settings.listen)
+    server = TcpServer(host, port, advertise=settings.address, server_id=settings.id, guard=guard)
+    await server.start(_NotJoinedHandler())
+    on_ready()
+    try:
+        yield
+    finally:
+        await server.stop()
+
+
+class _NotJoinedHandler:
+    """The Handler of a server that has no node yet."""
+
+    def receive(self, message: Message, on_reply: OnReply | None = None) -> None:
+        """Ignore the message: it was meant for another server that had this address before."""
+
+    def request(self, request: NodeRequest, on_answer: OnAnswer) -> None:
+        on_answer(Answer(AnswerStatus.NOT_LEADER, reason="this server has not joined a cluster yet"))
+
+
+logger = logging.getLogger(__name__)
+
+FIRST_PAUSE_S: Final = 0.1
+LONGEST_PAUSE_S: Final = 5.0
+"""The pause between two attempts doubles from the first value to the second."""
+FOUNDER_PAUSE_S: Final = 0.25
+"""The longest pause of founders. Until the others have joined, the first one accepts writes alone."""
+
+CHANGE_TIMEOUT_S: Final = 30.0
+"""How long the leader may take for one change, since it first brings the server up to date."""
+
+
+ID_USED_BEFORE: Final = "its id cannot be reused"
+"""Part of the leader's reason for refusing the id of a removed server (core/membership.py): retrying is useless."""
+
+
+async def find_cluster(seeds: Sequence[str], server_id: ServerId, credentials: Credentials = NO_CREDENTIALS) -> str:
+    """The id of the cluster at `seeds`, which the new server `server_id` can join. Waits until it has a leader.
+
+    Raises SettingError if a member already has this id: that server has lost its data, including its vote."""
+    search = LeaderSearch(server_id, seeds, "", credentials)
+    retry_pauses = RetryPauses(server_id)
+    try:
+        while True:
+            status = await search.query()
+            leader = status.leader
+            if leader is None or leader.server_id not in status.addresses:
+                await retry_pauses.next(search.why_no_leader(status))
+                continue
+            refuse_existing_member(leader, server_id)
+            address = status.addresses[leader.server_id]
+            if cluster_id := leader.cluster_id or await _cluster_id_at(address, credentials):
+                return cluster_id
+            await retry_pauses.next(f"the node at {address} does not answer")
+    finally:
+        await search.close()
+
+
+class JoinProcess:
+    """Makes the server `server_id` at `address` a voter of the cluster at `seeds`.
+
+    A server that `is_new` must not be a member yet; one that continues an interrupted join may be. With a `cluster_id`,
+    seeds of other clusters are ignored."""
+
+    def __init__(
+        self,
+        server_id: ServerId,
+        address: str,
+        seeds: Sequence[str],
+        connect: PeerFactory,
+        *,
+        is_new: bool,
+        cluster_id: str = "",
+        credentials: Credentials = NO_CREDENTIALS,
+    ) -> None:
+        self._server_id = server_id
+        self._address = address
+        self._search = LeaderSearch(server_id, seeds, cluster_id, credentials)
+        self._client = ClusterClient(connect, {})
+        self._retry_pauses = RetryPauses(server_id)
+        self._has_asked = not is_new
+
+    async def run(self) -> None:
+        """Return once this server votes. Raises SettingError if it never can with this id or address."""
+        try:
+            while True:
+                status = await self._search.query()
+                if status.leader is None:
+                    await self._retry_pauses.next(self._search.why_no_leader(status))
+                    continue
+                if not self._has_asked:
+                    refuse_existing_member(status.leader, self._server_id)
+                request = next_request(status.leader, self._server_id, self._address)
+                if request is None:
+                    return
+                await self._request(request, status)
+        finally:
+            await self._client.close()
+            await self._search.close()
+
+    async def _request(self, request: AddServer, status: ClusterStatus) -> None:
+        """Request one step from the leader. The next query shows whether it has happened."""
+        self._has_asked = True
+        self._client.set_members(status.addresses)
+        answer = await self._client.ask(request, CHANGE_TIMEOUT_S)
+        if answer.status is AnswerStatus.OK:
+            self._retry_pauses.reset()
+            logger.info("%s", success_message(request))
+        elif answer.status is AnswerStatus.REFUSED and ID_USED_BEFORE in answer.reason:
+            raise SettingError(answer.reason)
+        else:
+            await self._retry_pauses.next(refusal_reason(answer))
+
+
+class RetryPauses:
+    """The growing pauses between attempts. Logs each reason once."""
+
+    def __init__(self, server_id: ServerId, longest_s: float = LONGEST_PAUSE_S) -> None:
+        self._server_id = server_id
+        self._backoff = Backoff(FIRST_PAUSE_S, longest_s)
+        self._last_reason = ""
+
+    def reset(self) -> None:
+        """Begin with the shortest pause again."""
+        self._backoff.reset()
+
+    async def next(self, reason: str) -> None:
+        """Log `reason`, unless it was the last reason logged, and wait before the next attempt."""
+        if reason != self._last_reason:
+            logger.warning("%s has not joined yet: %s. It keeps trying", self._server_id, reason.rstrip("."))
+            self._last_reason = reason
+        await asyncio.sleep(self._backoff.next_s())
+
+
+def next_request(leader: NodeStatus, server_id: ServerId, address: str) -> AddServer | None:
+    """The next request to the leader on the way to a vote; None once the server votes.
+
+    Raises SettingError if another member has its address, or the cluster has another address for it."""
+    members = members_of(leader)
+    others = [member for member, at in members.items() if at == address and member != server_id]
+    if others:
+        raise SettingError(f"{address} is already the address of {others[0]} in the cluster: advertise another one")
+    known = members.get(server_id)
+    if known is not None and known != address:
+        raise SettingError(
+            f"{server_id} has the address {untrusted(known)} in the cluster, not {address}: advertise that address, or "
+            f"change it in the cluster first   (UPDATE {server_id} {address})"
+        )
+    if server_id in leader.voters:
+        return None
+    return AddServer(server_id, address, learner=known is None)
+
+
+def refuse_existing_member(leader: NodeStatus, server_id: ServerId) -> None:
+    """Raise SettingError if this id is that of a member: a server without data must not use it."""
+    if server_id in members_of(leader):
+        raise SettingError(
+            f"{server_id} is already a member; if its data is lost, remove {server_id} and join with a new id"
+        )
+
+
+def success_message(request: AddServer) -> str:
+    """The log message for a completed request."""
+    if request.learner:
+        return f"{request.new_server} is now a learner, and becomes a voter when it has caught up (§4.2.1)"
+    return f"{request.new_server} is now a voter"
+
+
+def refusal_reason(answer: Answer) -> str:
+    """The leader's reason for refusing a request."""
+    return answer.reason or ("there is no leader now" if answer.status is AnswerStatus.NOT_LEADER else "no answer")
+
+
+ASK_AFTER_TIMEOUTS: Final = 5
+"""A server asks the others after this many election timeouts without a leader, and again after the same time."""
+
+
+async def removed_while_away(
+    raft: RaftState, cluster_id: str, credentials: Credentials = NO_CREDENTIALS, known: Sequence[str] = ()
+) -> bool:
+    """Whether the cluster has removed this server. Returns False as soon as this server knows a leader.
+
+    Accepts the answer only from a leader of this cluster that has committed a later configuration than ours:
+    configurations are committed one after the other, and the id of a removed server is never used again.
+
+    Asks the members that we know, and at the `known` addresses, in case all members have moved."""
+    addresses = [raft.configuration.address_of(server) for server in raft.configuration.members]
+    own = raft.configuration.address_of(raft.server_id)
+    others = [address for address in dict.fromkeys((*addresses, *known)) if address != own]
+    search = LeaderSearch(raft.server_id, others, cluster_id, credentials)
+    try:
+        while raft.leader_id is None:
+            await asyncio.sleep(ASK_AFTER_TIMEOUTS * raft.config.election_timeout_s)
+            status = await search.query() if others and raft.leader_id is None else ClusterStatus({}, {})
+            if status.leader is not None and excludes(status.leader, raft):
+                address = status.addresses.get(status.leader.server_id, "")
+                if address and await belongs_to_cluster(cluster_id, address, credentials):
+                    logger.info("%s says that %s was removed", status.leader.server_id, raft.server_id)
+                    return True
+    finally:
+        await search.close()
+    return False
+
+
+def excludes(leader: NodeStatus, raft: RaftState) -> bool:
+    """Whether this leader has committed a later configuration than ours, without this server."""
+    is_later = leader.current_term >= raft.current_term and leader.configuration_index > raft.configuration_index
+    is_committed = leader.commit_index >= leader.configuration_index
+    return is_later and is_committed and raft.server_id not in members_of(leader)
+
+
+async def belongs_to_cluster(cluster_id: str, address: str, credentials: Credentials = NO_CREDENTIALS) -> bool:
+    """Whether the server at `address` belongs to this cluster: another cluster may have taken over the address."""
+    return await _cluster_id_at(address, credentials) == cluster_id

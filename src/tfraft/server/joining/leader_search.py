@@ -1,0 +1,163 @@
+"""Asks servers while joining or founding a cluster, so that neither a busy server nor a dead one holds that up.
+
+With one timeout, either a busy server never answers in time, or each attempt waits long for a dead one. So there are
+two: a round of requests waits only briefly, and a request that is still open then stays open for the next rounds.
+"""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from typing import Final, Generic, TypeVar
+
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.wire.identity import are_related
+from tfraft.core.configuration import ServerId
+from tfraft.errors import NotLetIn, Unavailable
+from tfraft.node.reporting.status import NodeStatus
+from tfraft.server.health.cluster_status import ClusterStatus, members_of
+
+T = TypeVar("T")
+
+ROUND_S: Final = 1.0
+ANSWER_TIMEOUT_S: Final = 30.0
+
+
+class Rounds(Generic[T]):
+    """Rounds of requests. `ask` returns None for no answer; `answers` has the latest one from each address."""
+
+    def __init__(self, ask: Callable[[str], Awaitable[T | None]]) -> None:
+        self.answers: dict[str, T] = {}
+        self._ask = ask
+        self._open: dict[str, asyncio.Task[None]] = {}
+
+    async def run(self, addresses: Callable[[], Iterable[str]], is_enough: Callable[[], bool]) -> None:
+        """Ask at each address once, also at those that an answer adds. Returns when all have answered or failed, when
+        the answers are enough, or after ROUND_S."""
+        loop = asyncio.get_running_loop()
+        end_at = loop.time() + ROUND_S
+        asked = set(self._open)
+        while not is_enough():
+            for address in set(addresses()) - asked:
+                asked.add(address)
+                self._open[address] = asyncio.create_task(self._record_answer(address))
+            if not self._open or loop.time() >= end_at:
+                return
+            await asyncio.wait(self._open.values(), timeout=end_at - loop.time(), return_when=asyncio.FIRST_COMPLETED)
+            for address, request in list(self._open.items()):
+                if request.done():
+                    del self._open[address]
+                    request.result()
+
+    async def reset(self) -> None:
+        """Cancel the open requests, and forget the answers."""
+        requests = list(self._open.values())
+        self._open.clear()
+        for request in requests:
+            request.cancel()
+        await asyncio.gather(*requests, return_exceptions=True)
+        self.answers.clear()
+
+    async def _record_answer(self, address: str) -> None:
+        answer = await self._ask(address)
+        if answer is None:
+            self.answers.pop(address, None)
+        else:
+            self.answers[address] = answer
+
+
+class LeaderSearch:
+    """Finds the leader for the server `server_id`, by asking at `seeds` and the members that these report.
+
+    Without a `cluster_id`, the seeds may lead to several clusters; see `choose_cluster`."""
+
+    def __init__(self, server_id: ServerId, seeds: Sequence[str], cluster_id: str, credentials: Credentials) -> None:
+        self._server_id = server_id
+        self._seeds = tuple(seeds)
+        self._cluster_id = cluster_id
+        self._credentials = credentials
+        self._rounds = Rounds(self._request_status)
+        self._admins: dict[str, AdminClient] = {}
+        self._refusals: dict[str, str] = {}
+        self._members: dict[ServerId, str] = {}
+
+    async def query(self) -> ClusterStatus:
+        """The answers so far, after one more round. Once that has a leader, the next query gets only newer answers."""
+        await self._rounds.run(self._addresses, self._has_found_leader)
+        status = self._status()
+        self._members = status.addresses
+        if status.leader is not None:
+            await self._rounds.reset()
+        return status
+
+    def why_no_leader(self, status: ClusterStatus) -> str:
+        """Why the query with this result has found no leader."""
+        if status.statuses:
+            return f"there is no leader now, according to {' '.join(sorted(status.statuses))}"
+        answers = self._rounds.answers
+        clusters = [f"{answers[seed].cluster_id[:8]} at {seed}" for seed in self._seeds if seed in answers]
+        if clusters and not self._cluster_id:
+            return f"there are several clusters, {', '.join(clusters)}: stop the servers of all but one"
+        return next(iter(self._refusals.values()), f"no server answers at {', '.join(self._seeds)}")
+
+    async def close(self) -> None:
+        """Close all connections."""
+        await self._rounds.reset()
+        for admin in self._admins.values():
+            await admin.close()
+
+    def _addresses(self) -> list[str]:
+        return [*self._seeds, *self._status().addresses.values()]
+
+    def _has_found_leader(self) -> bool:
+        """Without a cluster id, the round continues: a further answer may change the choice of the cluster."""
+        return bool(self._cluster_id) and self._status().leader is not None
+
+    def _status(self) -> ClusterStatus:
+        """The answers of our cluster. A server that has answered at a seed keeps that address, as in a `Survey`."""
+        answers = self._rounds.answers
+        at_seeds = {seed: answers[seed] for seed in self._seeds if seed in answers}
+        cluster_id = self._cluster_id or choose_cluster(list(at_seeds.values()), self._server_id)
+        ours = {address: one for address, one in answers.items() if one.cluster_id in ("", cluster_id)}
+        statuses = {one.server_id: one for one in ours.values()}
+        latest = ClusterStatus({}, statuses).latest
+        members = self._members if latest is None else members_of(latest)
+        seed_of = {one.server_id: seed for seed, one in at_seeds.items() if seed in ours}
+        return ClusterStatus({server: seed_of.get(server, address) for server, address in members.items()}, statuses)
+
+    async def _request_status(self, address: str) -> NodeStatus | None:
+        if address not in self._admins:
+            self._admins[address] = AdminClient(address, self._credentials, ANSWER_TIMEOUT_S)
+        try:
+            status = await self._admins[address].status(ANSWER_TIMEOUT_S)
+        except NotLetIn as error:
+            self._refusals[address] = str(error)
+            return None
+        except Unavailable:
+            status = None
+        self._refusals.pop(address, None)
+        return status
+
+
+def choose_cluster(statuses: Sequence[NodeStatus], server_id: ServerId) -> str:
+    """The id of the cluster that the new server `server_id` should join; empty if there is none, or if that is unclear.
+
+    It is that of the first status, without servers that are left over from before a restore. Another cluster with a
+    leader and as many voters makes the choice unclear: a wrong one would create a majority with the wrong data."""
+    current = [one for one in statuses if not any(_is_left_over(one, other, server_id) for other in statuses)]
+    if not current:
+        return ""
+    first = current[0]
+    for other in current:
+        is_rival = other.leader_id and other.cluster_id not in ("", first.cluster_id)
+        if is_rival and len(other.voters) >= len(first.voters):
+            return ""
+    return first.cluster_id
+
+
+def _is_left_over(old: NodeStatus, new: NodeStatus, server_id: ServerId) -> bool:
+    """Whether `new` was restored or recovered from the cluster of `old`, and is taking over its ids or addresses."""
+    old_members = members_of(old)
+    new_members = members_of(new)
+    if not are_related(old.cluster_id, new.cluster_id) or len(old_members) <= len(new_members):
+        return False
+    return server_id in old_members or not set(old_members.values()).isdisjoint(new_members.values())

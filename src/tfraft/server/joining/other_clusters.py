@@ -1,0 +1,179 @@
+"""Notices that an address in `founders` or `join` leads to another cluster, as after a restore on each machine.
+
+A load balancer takes these servers for one cluster, so a write that one of them has answered is missing at the next.
+Each server therefore keeps asking at these addresses. A server of another cluster that can accept writes is a *rival*,
+and is reported in the log and in the status.
+
+A server is ready only if its cluster has more voters than it has rivals. So a stray server takes only itself out of
+service, and of two clusters of equal size neither is ready. After the start, each address counts as a rival until the
+first request to it has ended. Servers listen before they ask, so of two that start together, one sees the other.
+
+A server that was started with `--bootstrap` after it has lost its data has no addresses to ask at. So the members of
+its former cluster tell it theirs when they find it.
+
+An address without an answer is no rival, since its machine may be gone for good.
+"""
+
+import asyncio
+import logging
+from collections.abc import Sequence
+from typing import Final
+
+from tfraft.adapters.network.grpc.server import identify
+from tfraft.adapters.network.wire.identity import Identification, are_related
+from tfraft.core.configuration import Configuration, ServerId
+from tfraft.errors import Unavailable
+from tfraft.node.node import RaftNode
+from tfraft.node.reporting.status import SetupProblem
+from tfraft.server.health.survey import FIRST_CONTACT_TIMEOUT_S
+from tfraft.server.logs import printable, untrusted
+from tfraft.server.node_host import HostSettings
+
+logger = logging.getLogger(__name__)
+
+SHORT_PAUSE_S: Final = 0.5
+"""The pause between two requests to an address whose answer may decide whether this server is ready."""
+LONG_PAUSE_S: Final = 5.0
+MAX_ADDRESSES: Final = 32
+"""No further addresses are accepted from other servers once there are this many."""
+FORGET_AFTER_S: Final = 10.0
+"""A rival still counts for this long after it has stopped or lost its leader, because it may only be restarting.
+That does not apply to one that is left over from before a restore or a recovery."""
+
+_REMEDY: Final = (
+    "Keep the cluster that clients have written to, or any one if each has only the same backup. Stop all servers of "
+    "the others, move their data directories away, and start them again, so that they join. One whose id the kept "
+    "cluster has or had needs a new id. If the other cluster is intended, remove its addresses from founders and join."
+)
+
+
+class OtherClusters:
+    """What the server `server_id` at `own_address` has found at the `addresses` of its settings. No I/O here."""
+
+    def __init__(self, server_id: ServerId, cluster_id: str, own_address: str, addresses: Sequence[str]) -> None:
+        self._server_id = server_id
+        self._cluster_id = cluster_id
+        self._own_address = own_address
+        self._unasked = set(addresses)
+        self._foreign: dict[str, Identification] = {}
+        self._seen_at: dict[str, float] = {}
+
+    def record(self, address: str, answer: Identification | None, now: float) -> None:
+        """Record the answer at `address`, or that there was none."""
+        self._unasked.discard(address)
+        if answer is not None and answer.cluster_id in ("", self._cluster_id):
+            self._foreign.pop(address, None)
+        elif answer is not None and _may_accept_writes(answer):
+            self._foreign[address] = answer
+            self._seen_at[address] = now
+        elif not self._may_be_restarting_rival(address, answer, now):
+            self._foreign.pop(address, None)
+
+    def is_lost_member(self, address: str, configuration: Configuration) -> bool:
+        """Whether the server at this address is a member in `configuration`, but runs in another cluster."""
+        return address in self._foreign and configuration.address_of(self._foreign[address].server_id) == address
+
+    def is_foreign(self, address: str) -> bool:
+        """Whether this address leads to another cluster."""
+        return address in self._foreign
+
+    def why_not_ready(self, configuration: Configuration) -> str:
+        """Why clients must not use this server, which has this configuration; empty if they may."""
+        rivals = len(self._foreign)
+        voters = sum(address not in self._foreign for _, address in configuration.voters)
+        if rivals and rivals >= voters:
+            return f"{self._describe()} {_REMEDY}"
+        if self._unasked and rivals + len(self._unasked) >= voters:
+            return f"{self._server_id} is checking that no other cluster runs at {', '.join(sorted(self._unasked))}"
+        return ""
+
+    def problems(self) -> list[SetupProblem]:
+        """The problem for the status, if another cluster was found."""
+        if not self._foreign:
+            return []
+        return [SetupProblem("two-clusters", "finds another cluster", self._describe(), _REMEDY)]
+
+    def _may_be_restarting_rival(self, address: str, answer: Identification | None, now: float) -> bool:
+        if address not in self._foreign or self._is_left_over(answer or self._foreign[address]):
+            return False
+        return now - self._seen_at[address] < FORGET_AFTER_S
+
+    def _is_left_over(self, answer: Identification) -> bool:
+        """Whether the other cluster has the same origin as ours, and still counts our address among its members."""
+        peers = [address for server, address in answer.members if server != answer.server_id]
+        return are_related(self._cluster_id, answer.cluster_id) and self._own_address in peers
+
+    def _describe(self) -> str:
+        others = ", and ".join(
+            f"{untrusted(answer.server_id)} at {address} to cluster {printable(answer.cluster_id[:8])}"
+            for address, answer in sorted(self._foreign.items())
+        )
+        return (
+            f"{self._server_id} belongs to cluster {self._cluster_id[:8]}, but {others}. A write to one cluster is "
+            "missing in the other. Each restore, recover and --bootstrap creates a separate cluster."
+        )
+
+
+def _may_accept_writes(answer: Identification) -> bool:
+    """Whether the server has a leader, or needs no other server to become one."""
+    return bool(answer.leader_hint) or len(answer.members) <= 1
+
+
+class OtherClusterWatch:
+    """Makes the status and the readiness of `node` depend on what `run` finds at `addresses`."""
+
+    def __init__(self, node: RaftNode, host: HostSettings, addresses: Sequence[str]) -> None:
+        self._node = node
+        self._addresses = addresses
+        self._host = host
+        self._found = OtherClusters(node.server_id, host.cluster_id, host.advertise, addresses)
+        self._logged = ""
+        node.reports.setup_checks.append(self._found.problems)
+        node.reports.why_not_ready = self._why_not_ready
+
+    async def run(self) -> None:
+        """Keep asking at all addresses, until cancelled."""
+        asked: set[str] = set()
+        async with asyncio.TaskGroup() as tasks:
+            while True:
+                reported = sorted(self._host.rivals - asked)[: max(0, MAX_ADDRESSES - len(asked))]
+                self._host.rivals.clear()
+                for address in {*self._addresses, *reported} - asked:
+                    asked.add(address)
+                    tasks.create_task(self._keep_asking(address))
+                await asyncio.sleep(SHORT_PAUSE_S)
+
+    def _why_not_ready(self) -> str:
+        return self._found.why_not_ready(self._node.raft.state.configuration)
+
+    async def _keep_asking(self, address: str) -> None:
+        while True:
+            answer = await self._ask(address)
+            self._found.record(address, answer, asyncio.get_running_loop().time())
+            self._log_change()
+            configuration = self._node.raft.state.configuration
+            is_alone = len(configuration.voters) <= 1
+            is_member_down = answer is None and address in dict(configuration.voters).values()
+            is_urgent = is_alone or is_member_down or self._found.is_foreign(address)
+            await asyncio.sleep(SHORT_PAUSE_S if is_urgent else LONG_PAUSE_S)
+
+    async def _ask(self, address: str) -> Identification | None:
+        is_lost = self._found.is_lost_member(address, self._node.raft.state.configuration)
+        rival_at = self._host.advertise if is_lost else ""
+        try:
+            return await identify(address, FIRST_CONTACT_TIMEOUT_S, self._host.guards.credentials, rival_at=rival_at)
+        except Unavailable:
+            return None
+
+    def _log_change(self) -> None:
+        message = ""
+        for problem in self._found.problems():
+            readiness = ", and is not ready" if self._why_not_ready() else ""
+            message = f"{self._node.server_id} {problem.summary}{readiness}: {problem.why} {problem.remedy}"
+        if message == self._logged:
+            return
+        self._logged = message
+        if message:
+            logger.error("%s", message)
+        else:
+            logger.info("%s no longer finds another cluster", self._node.server_id)

@@ -1,0 +1,257 @@
+"""Intersections, unions and differences of sorted sets. Plain sets are accepted, too: all their scores are 1."""
+
+from collections.abc import Callable, Mapping
+from itertools import islice
+from math import isnan
+from typing import Final
+
+from tfraft.record import record
+from tfraft.store import replies
+from tfraft.store.arguments import to_double, to_integer, to_limit
+from tfraft.store.command import AS_TWIN, COUNTED_KEYS, Declarations, counted_keys
+from tfraft.store.commands.sorted_set.members import places_reply, store_scores
+from tfraft.store.failures import BadSyntax, CommandFailed, WrongType
+from tfraft.store.state.database import Database
+from tfraft.store.types.sorted_set_value import SortedSetValue
+from tfraft.store.types.values import SetValue
+
+command = Declarations("sorted set")
+
+Scores = Mapping[bytes, float | None]
+"""The scores of members; None, in plain sets, is 1."""
+Aggregate = Callable[[float, float], float]
+
+
+def _sum(left: float, right: float) -> float:
+    total = left + right
+    return 0.0 if isnan(total) else total
+
+
+# `right` can be infinity multiplied by 0, which is not a number. It never replaces `left`.
+_AGGREGATES: Final[dict[bytes, Aggregate]] = {
+    b"SUM": _sum,
+    b"MIN": lambda left, right: right if right < left else left,
+    b"MAX": lambda left, right: right if right > left else left,
+}
+
+
+@record
+class Operands:
+    """The sets of a command with their weights, and its options."""
+
+    sets: list[tuple[Scores, float]]
+    aggregate: Aggregate = _sum
+    with_scores: bool = False
+    limit: int = 0
+
+    def by_size(self) -> list[tuple[Scores, float]]:
+        """The smallest set first. The sums of floating-point numbers depend on their order, which is that of Redis."""
+        return sorted(self.sets, key=lambda pair: len(pair[0]))
+
+
+def _destination_and_sources(args: list[bytes]) -> list[bytes]:
+    sources = counted_keys(args, 2)
+    return [args[1], *sources] if sources else []
+
+
+@command(
+    "ZUNION numkeys zset [zset …] [WEIGHTS weight [weight …]] [AGGREGATE (SUM | MIN | MAX)] [WITHSCORES]",
+    since=2,
+    arity=-3,
+    flags="readonly movablekeys",
+    keys=COUNTED_KEYS,
+    example="2 scores best WITHSCORES",
+    in_resp2=AS_TWIN,
+    in_resp2_from=3,
+)
+def zunion(database: Database, args: list[bytes]) -> bytes:
+    """Return the union of sorted sets. The scores of a member are added, unless AGGREGATE is given."""
+    return _answer(database, args, _parse(database, args, 1, b"WEIGHTS", b"AGGREGATE", b"WITHSCORES"), union)
+
+
+@command(
+    "ZUNIONSTORE destination numkeys zset [zset …] [WEIGHTS weight [weight …]] [AGGREGATE (SUM | MIN | MAX)]",
+    since=2,
+    arity=-4,
+    flags="write denyoom expands movablekeys",
+    access="OW update, RO access",
+    example="total 2 scores best WEIGHTS 1 0.5",
+    find_keys=_destination_and_sources,
+)
+def zunionstore(database: Database, args: list[bytes]) -> bytes:
+    """Store the union of sorted sets. Returns its number of members."""
+    return store_scores(database, args[1], union(_parse(database, args, 2, b"WEIGHTS", b"AGGREGATE")), b"zunionstore")
+
+
+@command(
+    "ZINTER numkeys zset [zset …] [WEIGHTS weight [weight …]] [AGGREGATE (SUM | MIN | MAX)] [WITHSCORES]",
+    since=2,
+    arity=-3,
+    flags="readonly movablekeys",
+    keys=COUNTED_KEYS,
+    example="2 scores best AGGREGATE MAX",
+    in_resp2=AS_TWIN,
+    in_resp2_from=3,
+)
+def zinter(database: Database, args: list[bytes]) -> bytes:
+    """Return the intersection of sorted sets. The scores of a member are added, unless AGGREGATE is given."""
+    return _answer(database, args, _parse(database, args, 1, b"WEIGHTS", b"AGGREGATE", b"WITHSCORES"), intersection)
+
+
+@command(
+    "ZINTERSTORE destination numkeys zset [zset …] [WEIGHTS weight [weight …]] [AGGREGATE (SUM | MIN | MAX)]",
+    since=2,
+    arity=-4,
+    flags="write denyoom expands movablekeys",
+    access="OW update, RO access",
+    example="both 2 scores best",
+    find_keys=_destination_and_sources,
+)
+def zinterstore(database: Database, args: list[bytes]) -> bytes:
+    """Store the intersection of sorted sets. Returns its number of members."""
+    return store_scores(
+        database, args[1], intersection(_parse(database, args, 2, b"WEIGHTS", b"AGGREGATE")), b"zinterstore"
+    )
+
+
+@command(
+    "ZINTERCARD numkeys zset [zset …] [LIMIT limit]",
+    since=2,
+    arity=-3,
+    flags="readonly movablekeys",
+    keys=COUNTED_KEYS,
+    example="2 scores best LIMIT 10",
+)
+def zintercard(database: Database, args: list[bytes]) -> bytes:
+    """Return the number of members in the intersection of sorted sets, counting up to the limit."""
+    operands = _parse(database, args, 1, b"LIMIT")
+    (smallest, _), *others = operands.by_size()
+    shared = (member for member in smallest if all(member in scores for scores, _ in others))
+    return replies.integer(sum(1 for _ in islice(shared, operands.limit or None)))
+
+
+@command(
+    "ZDIFF numkeys zset [zset …] [WITHSCORES]",
+    since=2,
+    arity=-3,
+    flags="readonly movablekeys",
+    keys=COUNTED_KEYS,
+    example="2 scores best",
+    in_resp2=AS_TWIN,
+    in_resp2_from=3,
+)
+def zdiff(database: Database, args: list[bytes]) -> bytes:
+    """Return the members of the first sorted set that are in none of the others."""
+    return _answer(database, args, _parse(database, args, 1, b"WITHSCORES"), difference)
+
+
+@command(
+    "ZDIFFSTORE destination numkeys zset [zset …]",
+    since=2,
+    arity=-4,
+    flags="write denyoom expands movablekeys",
+    access="OW update, RO access",
+    example="others 2 scores best",
+    find_keys=_destination_and_sources,
+)
+def zdiffstore(database: Database, args: list[bytes]) -> bytes:
+    """Store the members of the first sorted set that are in none of the others. Returns their number."""
+    return store_scores(database, args[1], difference(_parse(database, args, 2)), b"zdiffstore")
+
+
+def _answer(
+    database: Database, args: list[bytes], operands: Operands, combine: Callable[[Operands], dict[bytes, float]]
+) -> bytes:
+    places = sorted((score, member) for member, score in combine(operands).items())
+    return places_reply(database, args, places, operands.with_scores)
+
+
+def intersection(operands: Operands) -> dict[bytes, float]:
+    """The members of all sets, with their combined scores."""
+    (smallest, weight), *others = operands.by_size()
+    found = {}
+    for member, score in smallest.items():
+        if all(member in scores for scores, _ in others):
+            total = _weighted(score, weight)
+            for scores, other_weight in others:
+                total = operands.aggregate(total, _score(scores[member]) * other_weight)
+            found[member] = total
+    return found
+
+
+def union(operands: Operands) -> dict[bytes, float]:
+    """The members of any set, with their combined scores."""
+    found: dict[bytes, float] = {}
+    for scores, weight in operands.by_size():
+        for member, score in scores.items():
+            addend = _weighted(score, weight)
+            found[member] = operands.aggregate(found[member], addend) if member in found else addend
+    return found
+
+
+def difference(operands: Operands) -> dict[bytes, float]:
+    """The members of the first set that are not in any other, with their scores."""
+    (first, _), *others = operands.sets
+    return {
+        member: _score(score) for member, score in first.items() if not any(member in scores for scores, _ in others)
+    }
+
+
+def _score(score: float | None) -> float:
+    return 1.0 if score is None else score
+
+
+def _weighted(score: float | None, weight: float) -> float:
+    product = _score(score) * weight
+    return 0.0 if isnan(product) else product
+
+
+def _parse(database: Database, args: list[bytes], start: int, *allowed: bytes) -> Operands:
+    """The operands, with the number of keys at `start`, and the `allowed` options."""
+    key_count = to_integer(args[start])
+    if key_count < 1:
+        raise CommandFailed(
+            b"ERR at least 1 input key is needed for '%b' command" % args[0].lower().removeprefix(b"tf.")
+        )
+    options_start = start + 1 + key_count
+    if options_start > len(args):
+        raise BadSyntax
+    sets: list[tuple[Scores, float]] = []
+    for key in args[start + 1 : options_start]:
+        match database.get(key):
+            case None:
+                sets.append(({}, 1.0))
+            case SortedSetValue() as value:
+                sets.append((value.scores, 1.0))
+            case SetValue() as members:
+                sets.append((members, 1.0))
+            case _:
+                raise WrongType
+    return _parse_options(args[options_start:], sets, allowed)
+
+
+def _parse_options(words: list[bytes], sets: list[tuple[Scores, float]], allowed: tuple[bytes, ...]) -> Operands:
+    aggregate: Aggregate = _sum
+    with_scores = False
+    limit = 0
+    place = 0
+    while place < len(words):
+        option = words[place].upper()
+        values = words[place + 1 : place + 1 + (len(sets) if option == b"WEIGHTS" else 1)]
+        match option if option in allowed else b"":
+            case b"WEIGHTS" if len(values) >= len(sets):
+                weights = [to_double(text, b"ERR weight value is not a float") for text in values[: len(sets)]]
+                sets = [(scores, weight) for (scores, _), weight in zip(sets, weights, strict=True)]
+                place += len(sets)
+            case b"AGGREGATE" if values and values[0].upper() in _AGGREGATES:
+                aggregate = _AGGREGATES[values[0].upper()]
+                place += 1
+            case b"WITHSCORES":
+                with_scores = True
+            case b"LIMIT" if values:
+                limit = to_limit(values[0])
+                place += 1
+            case _:
+                raise BadSyntax
+        place += 1
+    return Operands(sets, aggregate, with_scores, limit)

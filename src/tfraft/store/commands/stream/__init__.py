@@ -1,0 +1,1 @@
+"""The commands for streams and their consumer groups."""

@@ -1,0 +1,458 @@
+"""The commands for consumer groups, and for their pending entries: those that were delivered, but not acknowledged.
+
+XREADGROUP is in `stream_reads`.
+"""
+
+from itertools import islice
+from typing import Final
+
+from tfraft.record import record
+from tfraft.store import replies
+from tfraft.store.arguments import to_integer, wrong_subcommand
+from tfraft.store.command import AFTER_SUBCOMMAND, AS_TWIN, Declarations, is_twin
+from tfraft.store.commands.stream.entries import entry_reply, stream_at, stream_for_change
+from tfraft.store.compat import redis70
+from tfraft.store.failures import BadSyntax, CommandFailed
+from tfraft.store.numbers import MAX_INTEGER, parse_integer
+from tfraft.store.state.database import Database
+from tfraft.store.types.consumer_group import UNKNOWN, ConsumerGroup, Pending
+from tfraft.store.types.stream_ids import c_string, id_reply, parse_end, parse_id, parse_start, to_id, to_id_or_limit
+from tfraft.store.types.stream_value import StreamValue, awaited_in
+
+command = Declarations("stream")
+
+_NO_STREAM: Final = (
+    b"ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM "
+    b"option to create an empty stream automatically."
+)
+_NUMBERS: Final = (b"IDLE", b"TIME", b"RETRYCOUNT")
+_USUAL_COUNT: Final = 100
+_ATTEMPTS_PER_ENTRY: Final = 10
+_MAX_COUNT: Final = MAX_INTEGER // 16
+
+
+def group_at(database: Database, key: bytes, name: bytes, addition: bytes = b"") -> ConsumerGroup:
+    """A consumer group of the stream at `key`, read-only. If there is none, the error ends with `addition`."""
+    value = stream_at(database, key)
+    if value is None or name not in value.groups:
+        raise CommandFailed(
+            b"NOGROUP No such key '%b' or consumer group '%b'%b" % (c_string(key), c_string(name), addition)
+        )
+    return value.groups[name]
+
+
+def named_group(value: StreamValue, args: list[bytes]) -> ConsumerGroup:
+    """The group that a subcommand names after the key of the stream `value`."""
+    if args[3] not in value.groups:
+        raise CommandFailed(
+            b"NOGROUP No such consumer group '%b' for key name '%b'" % (c_string(args[3]), c_string(args[2]))
+        )
+    return value.groups[args[3]]
+
+
+def note_consumer(database: Database, key: bytes, group: ConsumerGroup, consumer: bytes) -> None:
+    """Add a consumer without giving it new entries, or note that it is still there."""
+    if consumer not in group.consumers:
+        database.note(key, b"xgroup-createconsumer")
+    note = group.note_delivery if redis70.applies(database) else group.note_attempt  # 7.0 has only one time.
+    note(consumer, database.time_ms)
+
+
+# --- XGROUP ---
+
+
+@command(
+    "XGROUP CREATE stream group (ID | $) [MKSTREAM] [ENTRIESREAD count]",
+    since=2,
+    arity=-5,
+    flags="write denyoom",
+    keys=AFTER_SUBCOMMAND,
+    access="RW insert",
+    example="events readers $ MKSTREAM",
+)
+def xgroup_create(database: Database, args: list[bytes]) -> bytes:
+    """Create a consumer group that reads the entries after an ID; `$` is the last one. MKSTREAM creates the stream,
+    too."""
+    may_create, entries_read = _parse_options(args, may_create=True)
+    _, _, key, name, word = args[:5]
+    present = stream_at(database, key) if may_create else _managed_stream(database, key)
+    if len(args) > 8:
+        raise wrong_subcommand(args)
+    value = StreamValue() if present is None else present
+    last_id = value.last_id if word == b"$" else to_id(word)
+    if name in value.groups:
+        raise CommandFailed(b"BUSYGROUP Consumer Group name already exists")
+    if present is None:
+        database.create(key, value)
+    stream_for_change(database, key).add_group(name, ConsumerGroup(last_id, entries_read))
+    database.note(key, b"xgroup-create")
+    return replies.OK
+
+
+def _parse_options(args: list[bytes], may_create: bool) -> tuple[bool, int]:
+    """Whether there is MKSTREAM, and the number after ENTRIESREAD."""
+    creates = False
+    entries_read = UNKNOWN
+    place = 5
+    while place < len(args):
+        name = args[place].upper()
+        if name == b"MKSTREAM" and may_create:
+            creates = True
+        elif name == b"ENTRIESREAD" and place + 1 < len(args):
+            place += 1
+            entries_read = to_integer(args[place])
+            if entries_read < UNKNOWN:
+                raise CommandFailed(b"ERR value for ENTRIESREAD must be positive or -1")
+        else:
+            raise wrong_subcommand(args)
+        place += 1
+    return creates, entries_read
+
+
+def _managed_stream(database: Database, key: bytes) -> StreamValue:
+    value = stream_at(database, key)
+    if value is None:
+        raise CommandFailed(_NO_STREAM)
+    return value
+
+
+def _group_for_change(database: Database, args: list[bytes]) -> ConsumerGroup:
+    named_group(_managed_stream(database, args[2]), args)
+    return stream_for_change(database, args[2]).groups[args[3]]
+
+
+@command(
+    "XGROUP SETID stream group (ID | $) [ENTRIESREAD count]",
+    since=2,
+    arity=-5,
+    flags="write",
+    keys=AFTER_SUBCOMMAND,
+    access="RW update",
+    example="events workers 0",
+)
+def xgroup_setid(database: Database, args: list[bytes]) -> bytes:
+    """Set the last ID that counts as delivered to a consumer group."""
+    _, entries_read = _parse_options(args, may_create=False)
+    group = _group_for_change(database, args)
+    if len(args) > 7:
+        raise wrong_subcommand(args)
+    group.last_id = _managed_stream(database, args[2]).last_id if args[4] == b"$" else to_id_or_limit(args[4])
+    group.entries_read = entries_read
+    database.note(args[2], b"xgroup-setid")
+    return replies.OK
+
+
+@command(
+    "XGROUP DESTROY stream group",
+    since=2,
+    arity=4,
+    flags="write",
+    keys=AFTER_SUBCOMMAND,
+    access="RW delete",
+    example="events workers",
+)
+def xgroup_destroy(database: Database, args: list[bytes]) -> bytes:
+    """Remove a consumer group. Returns 1 if it existed, else 0."""
+    _, _, key, name = args
+    if name not in _managed_stream(database, key).groups:
+        return replies.integer(0)
+    database.free(stream_for_change(database, key).groups.pop(name).dissolve())
+    database.shared.old_queues.end((database, key, awaited_in(name)))
+    database.shared.waiters.signal((database.number, key))
+    database.note(key, b"xgroup-destroy")
+    return replies.integer(1)
+
+
+@command(
+    "XGROUP CREATECONSUMER stream group consumer",
+    since=2,
+    arity=5,
+    flags="write denyoom",
+    keys=AFTER_SUBCOMMAND,
+    access="RW insert",
+    example="events workers ada",
+)
+def xgroup_createconsumer(database: Database, args: list[bytes]) -> bytes:
+    """Add a consumer to a consumer group. Returns 1 if it is new, else 0."""
+    group = _group_for_change(database, args)
+    if args[4] in group.consumers:
+        return replies.integer(0)
+    note_consumer(database, args[2], group, args[4])
+    return replies.integer(1)
+
+
+@command(
+    "XGROUP DELCONSUMER stream group consumer",
+    since=2,
+    arity=5,
+    flags="write",
+    keys=AFTER_SUBCOMMAND,
+    access="RW delete",
+    example="events workers ada",
+)
+def xgroup_delconsumer(database: Database, args: list[bytes]) -> bytes:
+    """Remove a consumer from a consumer group. Returns the number of its pending entries."""
+    group = _group_for_change(database, args)
+    if args[4] not in group.consumers:
+        return replies.integer(0)
+    count = group.count_pending(args[4])
+    database.free(group.remove_consumer(args[4]))
+    database.note(args[2], b"xgroup-delconsumer")
+    return replies.integer(count)
+
+
+@command("XGROUP HELP", since=2, arity=2, flags="loading stale", keys=None)
+def xgroup_help(database: Database, args: list[bytes]) -> bytes:
+    """List the XGROUP commands."""
+    return replies.subcommands(
+        args[0],
+        b"CREATE <key> <groupname> <id|$> [option]",
+        b"    Create a new consumer group. Options are:",
+        b"    * MKSTREAM",
+        b"      Create the empty stream if it does not exist.",
+        b"    * ENTRIESREAD entries_read",
+        b"      Set the group's entries_read counter (internal use).",
+        b"CREATECONSUMER <key> <groupname> <consumer>",
+        b"    Create a new consumer in the specified group.",
+        b"DELCONSUMER <key> <groupname> <consumer>",
+        b"    Remove the specified consumer.",
+        b"DESTROY <key> <groupname>",
+        b"    Remove the specified group.",
+        b"SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]",
+        b"    Set the current group ID and entries_read counter.",
+        b"HELP",
+        redis70.help_of_help(database),
+    )
+
+
+# --- Pending entries ---
+
+
+@command(
+    "XACK stream group ID [ID …]",
+    since=2,
+    arity=-4,
+    flags="write fast",
+    access="RW update",
+    example="events workers 1526919030474-55",
+)
+def xack(database: Database, args: list[bytes]) -> bytes:
+    """Acknowledge that entries were processed. Returns how many of them were pending."""
+    _, key, name, *words = args
+    present = stream_at(database, key)
+    if present is None or name not in present.groups:
+        return replies.integer(0)
+    ids = list(map(to_id, words))
+    return replies.integer(sum(map(stream_for_change(database, key).groups[name].acknowledge, ids)))
+
+
+@command(
+    "XPENDING stream group [[IDLE min-idle-time] start end count [consumer]]",
+    since=2,
+    arity=-3,
+    flags="readonly uses_time",
+    example="events workers - + 10",
+    in_resp2=AS_TWIN,
+)
+def xpending(database: Database, args: list[bytes]) -> bytes:
+    """Return the entries that a consumer group has received but not acknowledged, or a summary of them."""
+    if len(args) == 3:
+        return _summary(group_at(database, args[1], args[2]), in_resp2=is_twin(args))
+    if not 6 <= len(args) <= 9:
+        raise BadSyntax
+    min_idle_ms = 0
+    rest = args[3:]
+    if rest[0].upper() == b"IDLE":
+        min_idle_ms = to_integer(rest[1])
+        rest = rest[2:]
+        if len(rest) < 3:
+            raise BadSyntax
+    count = to_integer(rest[2])
+    start = parse_start(rest[0])
+    end = parse_end(rest[1])
+    group = group_at(database, args[1], args[2])
+    delivered = group.pending_between(start, end) if len(rest) < 4 else group.all_pending_of(rest[3], start, end)
+    if min_idle_ms:
+        latest_ms = database.time_ms - min_idle_ms
+        delivered = (pending for pending in delivered if pending[2] <= latest_ms)
+    return replies.array([_pending_reply(pending, database.time_ms) for pending in islice(delivered, max(count, 0))])
+
+
+def _summary(group: ConsumerGroup, in_resp2: bool) -> bytes:
+    """The number of pending entries, the first and the last ID, and the number for each consumer."""
+    count = len(group.pending)
+    if not count:
+        return replies.array(
+            [replies.integer(0), replies.NIL, replies.NIL, replies.NULL_ARRAY if in_resp2 else replies.NIL]
+        )
+    counts = [(consumer, group.count_pending(consumer)) for consumer in sorted(group.consumers)]
+    return replies.array(
+        [
+            replies.integer(count),
+            id_reply(group.pending[0][0]),
+            id_reply(group.pending[count - 1][0]),
+            replies.array([replies.strings([consumer, b"%d" % number]) for consumer, number in counts if number]),
+        ]
+    )
+
+
+def _pending_reply(pending: Pending, now_ms: int) -> bytes:
+    entry_id, consumer, delivered_ms, deliveries = pending
+    idle_ms = max(now_ms - delivered_ms, 0)
+    return b"*4\r\n%b%b:%d\r\n:%d\r\n" % (id_reply(entry_id), replies.bulk(consumer), idle_ms, deliveries)
+
+
+@record
+class _Claim:
+    """How to claim entries. `deliveries` is the new number of deliveries, or negative to count one more."""
+
+    consumer: bytes
+    min_idle_ms: int
+    delivered_ms: int
+    deliveries: int = -1
+    is_forced: bool = False
+    only_ids: bool = False
+    last_id: int = 0
+
+
+@command(
+    "XCLAIM stream group consumer min-idle-time ID [ID …] [IDLE milliseconds | TIME unix-time-milliseconds] "
+    "[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID ID]",
+    since=2,
+    arity=-6,
+    flags="write fast",
+    access="RW update",
+    example="events workers grace 60000 1526919030474-55",
+)
+def xclaim(database: Database, args: list[bytes]) -> bytes:
+    """Give pending entries to another consumer if they were delivered at least so many milliseconds ago. Returns the
+    claimed entries."""
+    _, key, name, consumer, idle, *words = args
+    group_at(database, key, name)  # Checks that it exists.
+    min_idle_ms = to_integer(idle, b"ERR Invalid min-idle-time argument for XCLAIM")
+    ids: list[int] = []
+    while len(ids) < len(words) and (entry_id := parse_id(words[len(ids)])) is not None:
+        ids.append(entry_id)
+    claim = _parse_claim(consumer, min_idle_ms, words[len(ids) :], database.time_ms)
+    value = stream_for_change(database, key)
+    group = value.groups[name]
+    group.last_id = max(group.last_id, claim.last_id)
+    if not redis70.applies(database):
+        note_consumer(database, key, group, consumer)
+    claimed = []
+    for entry_id in ids:
+        pending = group.find(entry_id)
+        if pending is None and claim.is_forced:
+            pending = (entry_id, consumer, -min_idle_ms, 1)
+        if pending is not None and value.find(entry_id) is None:
+            group.acknowledge(entry_id)
+        elif pending is not None and _is_idle(pending, claim, database.time_ms):
+            claimed.append(_claim(value, group, pending, claim, database.time_ms))
+    return replies.array(claimed)
+
+
+def _parse_claim(consumer: bytes, min_idle_ms: int, options: list[bytes], now_ms: int) -> _Claim:
+    delivered_ms = now_ms
+    deliveries = -1
+    last_id = 0
+    is_forced = only_ids = False
+    place = 0
+    while place < len(options):
+        name = options[place].upper()
+        words = options[place + 1 : place + 2]
+        if name == b"FORCE":
+            is_forced = True
+        elif name == b"JUSTID":
+            only_ids = True
+        elif name in _NUMBERS and words:
+            number = to_integer(words[0], b"ERR Invalid %b option argument for XCLAIM" % name)
+            if name == b"RETRYCOUNT":
+                deliveries = number
+            else:
+                delivered_ms = number if name == b"TIME" else now_ms - number
+            place += 1
+        elif name == b"LASTID" and words:
+            last_id = to_id(words[0])
+            place += 1
+        else:
+            raise CommandFailed(b"ERR Unrecognized XCLAIM option '%b'" % c_string(options[place]))
+        place += 1
+    if not 0 <= delivered_ms <= now_ms:
+        delivered_ms = now_ms  # Clients may compute it with a clock that is ahead.
+    return _Claim(consumer, min_idle_ms, delivered_ms, deliveries, is_forced, only_ids, last_id)
+
+
+@command(
+    "XAUTOCLAIM stream group consumer min-idle-time start [COUNT count] [JUSTID]",
+    since=2,
+    arity=-6,
+    flags="write fast",
+    access="RW delete",
+    example="events workers grace 60000 0 COUNT 10",
+)
+def xautoclaim(database: Database, args: list[bytes]) -> bytes:
+    """The same as XCLAIM for all pending entries from an ID on. Returns the ID to continue with, the claimed entries,
+    and the IDs of deleted ones."""
+    _, key, name, consumer, idle, word, *options = args
+    min_idle_ms = to_integer(idle, b"ERR Invalid min-idle-time argument for XAUTOCLAIM")
+    start = parse_start(word)
+    count, only_ids = _parse_count(options)
+    group_at(database, key, name)  # Checks that it exists.
+    claim = _Claim(consumer, min_idle_ms, database.time_ms, only_ids=only_ids)
+    value = stream_for_change(database, key)
+    group = value.groups[name]
+    if not redis70.applies(database):
+        note_consumer(database, key, group, consumer)
+    claimed: list[bytes] = []
+    deleted: list[bytes] = []
+    cursor = 0
+    attempts = _ATTEMPTS_PER_ENTRY * count
+    for attempt, pending in enumerate(list(islice(group.pending_from(start), attempts + 1))):
+        if attempt == attempts or len(claimed) + len(deleted) == count:
+            cursor = pending[0]
+            break
+        if value.find(pending[0]) is None:
+            group.acknowledge(pending[0])
+            deleted.append(id_reply(pending[0]))
+        elif _is_idle(pending, claim, database.time_ms):
+            claimed.append(_claim(value, group, pending, claim, database.time_ms))
+    return replies.array([id_reply(cursor), replies.array(claimed), replies.array(deleted)])
+
+
+def _parse_count(options: list[bytes]) -> tuple[int, bool]:
+    """The maximum number of entries, and whether there is JUSTID."""
+    count = _USUAL_COUNT
+    only_ids = False
+    place = 0
+    while place < len(options):
+        name = options[place].upper()
+        if name == b"COUNT" and place + 1 < len(options):
+            place += 1
+            number = parse_integer(options[place])
+            if number is None or not 1 <= number <= _MAX_COUNT:
+                raise CommandFailed(b"ERR COUNT must be > 0")
+            count = number
+        elif name == b"JUSTID":
+            only_ids = True
+        else:
+            raise BadSyntax
+        place += 1
+    return count, only_ids
+
+
+def _is_idle(pending: Pending, claim: _Claim, now_ms: int) -> bool:
+    return now_ms - pending[2] >= claim.min_idle_ms
+
+
+def _claim(value: StreamValue, group: ConsumerGroup, pending: Pending, claim: _Claim, now_ms: int) -> bytes:
+    """Give an entry to the consumer, and return it as a reply."""
+    entry_id, _, _, deliveries = pending
+    if claim.deliveries >= 0:
+        deliveries = claim.deliveries
+    elif not claim.only_ids:
+        deliveries += 1
+    group.note_delivery(claim.consumer, now_ms)
+    group.put((entry_id, claim.consumer, claim.delivered_ms, deliveries))
+    entry = value.find(entry_id)
+    assert entry is not None, "the caller has checked this"
+    return id_reply(entry_id) if claim.only_ids else entry_reply(entry)

@@ -1,0 +1,68 @@
+"""Finds the bucket of the database with the earliest deadline.
+
+The heap contains buckets, not keys, so its size and the time to rebuild it are limited, even with a million deadlines.
+Items can be outdated, because a key may have been removed or have a later deadline now. An item only guarantees that
+its bucket has no earlier deadline; the caller must look into the bucket.
+"""
+
+from heapq import heapify, heappop, heappush
+from typing import Final
+
+from tfraft.store.state.buckets import Bucket
+
+Item = tuple[int, int]
+"""A deadline, in milliseconds since 1970, and the position of a bucket."""
+
+_OUTDATED: Final = 4
+"""The heap is rebuilt without outdated items when it has more than this many items per bucket."""
+
+
+class Deadlines:
+    """One valid item for each bucket with deadlines, at or before its earliest deadline."""
+
+    __slots__ = ("_counts", "_heap")
+
+    def __init__(self) -> None:
+        self._heap: list[Item] = []
+        self._counts: dict[int, int] = {}
+
+    def __copy__(self) -> "Deadlines":
+        copy = Deadlines()
+        copy._heap, copy._counts = self._heap.copy(), self._counts.copy()
+        return copy
+
+    def add(self, deadline_ms: int, place: int) -> None:
+        """Make sure that the valid item of the bucket at `place` is not later than `deadline_ms`."""
+        earliest_ms = self._counts.get(place)
+        if earliest_ms is not None and earliest_ms <= deadline_ms:
+            return
+        self._counts[place] = deadline_ms
+        heappush(self._heap, (deadline_ms, place))
+        if len(self._heap) > _OUTDATED * len(self._counts):
+            self._heap = [(earliest_ms, place) for place, earliest_ms in self._counts.items()]
+            heapify(self._heap)
+
+    def first(self) -> Item | None:
+        """The earliest valid item: no bucket has an earlier deadline. None if there are no deadlines."""
+        while self._heap:
+            deadline_ms, place = self._heap[0]
+            if self._counts.get(place) == deadline_ms:
+                return deadline_ms, place
+            heappop(self._heap)
+        return None
+
+    def drop(self, place: int) -> None:
+        """Invalidate the item of the bucket at `place`."""
+        del self._counts[place]
+
+    def update(self, place: int, buckets: list[Bucket]) -> None:
+        """Set the item of the bucket at `place` to its earliest deadline, if any."""
+        self.drop(place)
+        if deadlines := buckets[place].deadlines:
+            self.add(min(deadlines.values()), place)
+
+
+def is_current(item: Item, buckets: list[Bucket]) -> bool:
+    """Whether `item` is the earliest deadline of its bucket, and not an outdated one."""
+    deadline_ms, place = item
+    return min(buckets[place].deadlines.values(), default=None) == deadline_ms

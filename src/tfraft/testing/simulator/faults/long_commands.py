@@ -1,0 +1,92 @@
+"""Long commands: a node uses the processor without running its event loop, and sends the notices of its `BusyWatch`.
+
+If the plan has no other reason for an election, the leader must stay in office.
+"""
+
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from tfraft.core.busy import GRACE_S
+from tfraft.core.configuration import ServerId
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
+from tfraft.testing.simulator.machine.network import SimulatedNetwork
+from tfraft.testing.simulator.plan import Plan
+from tfraft.testing.simulator.random_streams import RandomStreams, about, between, pick
+from tfraft.testing.simulator.simulated_host import SimulatedHost
+from tfraft.testing.simulator.violation import Violation
+
+DURATION_S: Final = (0.1, 5.0)
+LONG_CALLS: Final = 0.1
+"""The probability that a notice is followed by a call in C, during which no other can be sent."""
+
+
+class LongCommands:
+    """Keeps one node busy, as a read does, or the leader and then all others, as a write does."""
+
+    def __init__(
+        self,
+        loop: VirtualLoop,
+        streams: RandomStreams,
+        plan: Plan,
+        hosts: Mapping[ServerId, SimulatedHost],
+        network: SimulatedNetwork,
+        leader: Callable[[], SimulatedHost | None],
+    ) -> None:
+        self._loop = loop
+        self._draw = streams.stream("long commands")
+        self._plan = plan
+        self._hosts = hosts
+        self._network = network
+        self._leader = leader
+        self._term = 0
+        """The term in which the first command ran."""
+
+    def begin(self) -> None:
+        """Start the next command after a while, unless the plan has none, or is over by then."""
+        if (every_s := self._plan.long_command_every_s) is not None:
+            at_s = self._loop.now + about(self._draw, every_s)
+            self._loop.call_at(min(at_s, self._plan.duration_s), self._start_one)
+
+    def _start_one(self) -> None:
+        leader = self._leader()
+        if self._plan.is_peaceful and self._term and (leader is None or leader.raft.current_term != self._term):
+            raise Violation("long commands cause no election", f"the leader of term {self._term} is gone")
+        if self._loop.now >= self._plan.duration_s:
+            return
+        if leader is not None and all(host.node.busy.may_notify for host in self._hosts.values() if host.node):
+            self._term = self._term or leader.raft.current_term
+            duration_s = between(self._draw, *DURATION_S)
+            first = pick(self._draw, [leader, leader, *self._hosts.values()])
+            self.compute(first, duration_s)
+            if first is leader and self._draw() < 0.5:
+                for host in (one for one in self._hosts.values() if one is not leader):
+                    delay_s = duration_s + between(self._draw, 0.0, 2 * self._plan.config.heartbeat_interval_s)
+                    self._loop.call_later(delay_s, self.compute, host, duration_s * between(self._draw, 0.5, 1.5))
+        self.begin()
+
+    def compute(self, host: SimulatedHost, duration_s: float) -> None:
+        """Keep the node of `host` busy for this time."""
+        if host.running and not host.paused and self._loop.now < self._plan.duration_s:
+            self.block(host, self._loop.now + duration_s)
+
+    def block(self, host: SimulatedHost, until: float) -> None:
+        """Like `compute`, for a node that has just run a command, which takes its time even during the recovery."""
+        host.pause()
+        self._step(host, host.life, until, 0.0)
+
+    def _step(self, host: SimulatedHost, life: int, ends_at: float, used_s: float) -> None:
+        """What the second thread does after the command has run for another `used_s` seconds."""
+        if host.node is None or host.life != life or not host.paused:
+            return
+        host.processor_s += used_s
+        if self._loop.now >= ends_at:
+            host.resume()
+            return
+        step_s = host.node.busy.pause_s()
+        if (notice := host.node.busy.notice()) is not None:
+            for server in host.raft.peers:
+                self._network.send(host.server_id, server, notice)
+            if self._draw() < LONG_CALLS:
+                step_s = between(self._draw, 0.0, 0.7 * GRACE_S)
+        next_at = min(self._loop.now + step_s, ends_at)
+        self._loop.call_at(next_at, self._step, host, life, ends_at, next_at - self._loop.now)

@@ -1,0 +1,198 @@
+"""Operators that change the membership and transfer leadership at random times."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Final
+
+from tfraft.core.configuration import ServerId
+from tfraft.core.requests import (
+    AddServer,
+    Answer,
+    AnswerStatus,
+    ChangeServers,
+    MembershipChange,
+    RemoveServer,
+    TransferLeadership,
+    UpdateServer,
+)
+from tfraft.testing.simulator.checks.request_checker import RequestChecker
+from tfraft.testing.simulator.coverage import Coverage, RareState
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
+from tfraft.testing.simulator.membership_changes import RandomChanges
+from tfraft.testing.simulator.plan import Plan
+from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, pick
+from tfraft.testing.simulator.simulated_host import SimulatedHost
+
+MAX_VOTERS: Final = 7
+MAX_HOSTS: Final = 40
+"""Ids are never reused, so a run needs many more servers than there are at any moment."""
+STOP_PROBABILITY: Final = 0.3
+"""The probability that a removed server is stopped by the operator. The others must shut down by themselves."""
+EARLY_PROBABILITY: Final = 0.2
+"""The probability that an operator sends a request within milliseconds after an election."""
+EARLY_WITHIN_S: Final = 0.004
+SECOND_PROBABILITY: Final = 0.5
+"""The probability that the operator requests another change before the first one is complete."""
+SECOND_WITHIN_S: Final = 0.02
+REPEAT_PROBABILITY: Final = 0.3
+"""The probability that the operator repeats a request, after about an election timeout."""
+
+
+class PeriodicOperator(ABC):
+    """Sends requests to the leader at random times, and sometimes immediately after an election."""
+
+    def __init__(
+        self,
+        loop: VirtualLoop,
+        plan: Plan,
+        every_s: float | None,
+        when: Draw,
+        early: Draw,
+        request_checker: RequestChecker,
+        leader: Callable[[], SimulatedHost | None],
+    ) -> None:
+        self._loop = loop
+        self._plan = plan
+        self._every_s = every_s
+        self._when = when
+        self._early = early
+        self._request_checker = request_checker
+        self._leader = leader
+        self._stopped = False
+
+    def begin(self) -> None:
+        """Start sending requests, if the plan includes them."""
+        if self._every_s is not None:
+            at_s = self._plan.near_a_burst(self._loop.now + about(self._when, self._every_s), self._when)
+            self._loop.call_at(at_s, self._send_periodically)
+
+    def stop(self) -> None:
+        """Send no further requests."""
+        self._stopped = True
+
+    def leader_elected(self) -> None:
+        """Process an election. The new leader may get a request before it has committed anything."""
+        if self._every_s is not None and self._early() < EARLY_PROBABILITY:
+            self._loop.call_later(self._early() * EARLY_WITHIN_S, self._send_now)
+
+    def _send_periodically(self) -> None:
+        self._send_now()
+        if not self._stopped:
+            self.begin()
+
+    def _send_now(self) -> None:
+        leader = self._leader()
+        if leader is not None and not self._stopped:
+            self._send_to(leader)
+
+    @abstractmethod
+    def _send_to(self, leader: SimulatedHost) -> None:
+        """Send a request to this leader."""
+
+
+class MembershipOperator(PeriodicOperator):
+    """Requests membership changes from the current leader."""
+
+    def __init__(
+        self,
+        loop: VirtualLoop,
+        streams: RandomStreams,
+        plan: Plan,
+        hosts: Mapping[ServerId, SimulatedHost],
+        request_checker: RequestChecker,
+        leader: Callable[[], SimulatedHost | None],
+        new_host: Callable[[], SimulatedHost],
+        coverage: Coverage,
+    ) -> None:
+        when = streams.stream("operator", "when")
+        early = streams.stream("operator", "hurry")
+        super().__init__(loop, plan, plan.change_every_s, when, early, request_checker, leader)
+        self._what = streams.stream("operator", "what")
+        self._second = streams.stream("operator", "twice")
+        self._repeat = streams.stream("operator", "again")
+        self._stop_stream = streams.stream("operator", "switch off")
+        self._hosts = hosts
+        self._new_host = new_host
+        self._coverage = coverage
+        self._changes = RandomChanges(self._what, plan.fewest_voters, MAX_VOTERS, self._newcomer)
+
+    def add_slow_server(self) -> None:
+        """Add a new server that does not answer at first, if the plan has membership changes, and there is room."""
+        leader = self._leader()
+        if self._every_s is None or leader is None or len(leader.raft.configuration.members) >= MAX_VOTERS:
+            return
+        host = self._hosts[self._newcomer()]
+        host.pause()
+        self._loop.call_later(about(self._what, 2 * self._plan.config.election_timeout_s), host.resume)
+        self._send_change(AddServer(host.server_id, host.server_id))
+
+    def _send_to(self, leader: SimulatedHost) -> None:
+        request = self._draw_request(leader)
+        self._send_change(request)
+        if self._second() < SECOND_PROBABILITY:
+            self._loop.call_later(self._second() * SECOND_WITHIN_S, self._send_change, self._draw_request(leader))
+        if self._repeat() < REPEAT_PROBABILITY:
+            self._loop.call_later(about(self._repeat, self._plan.config.election_timeout_s), self._send_change, request)
+
+    def _draw_request(self, leader: SimulatedHost) -> MembershipChange:
+        raft = leader.raft
+        return self._changes.next(raft.configuration, raft.configuration_index, leader.server_id)
+
+    def _send_change(self, request: MembershipChange) -> None:
+        leader = self._leader()
+        if leader is not None and not self._stopped:
+            self._request_checker.send(leader, request, partial(self._answered, request))
+
+    def _newcomer(self) -> ServerId:
+        """A new server, or one that is running but was never added."""
+        free = [name for name, host in self._hosts.items() if host.running and self._is_unused(name)]
+        if free and (len(self._hosts) >= MAX_HOSTS or self._what() < 0.5):
+            return pick(self._what, free)
+        host = self._new_host()
+        host.start()
+        return host.server_id
+
+    def _is_unused(self, server: ServerId) -> bool:
+        leader = self._leader()
+        known = leader.raft.configuration if leader is not None else None
+        return known is None or (server not in known.members and server not in known.removed)
+
+    def _answered(self, request: MembershipChange, answer: Answer) -> None:
+        done = answer.status is AnswerStatus.OK
+        self._coverage[RareState.CHANGE_REFUSED] += answer.status is AnswerStatus.REFUSED
+        match request:
+            case AddServer(learner=learner):
+                self._coverage[RareState.LEARNER_ADDED if learner else RareState.SERVER_ADDED] += done
+            case RemoveServer(old_server=server):
+                self._coverage[RareState.SERVER_REMOVED] += done
+                if done and self._stop_stream() < STOP_PROBABILITY:
+                    self._loop.call_later(self._stop_stream(), self._hosts[server].shutdown.begin)
+            case ChangeServers() | UpdateServer():
+                pass
+
+
+class TransferOperator(PeriodicOperator):
+    """Requests leadership transfers (§3.10)."""
+
+    def __init__(
+        self,
+        loop: VirtualLoop,
+        streams: RandomStreams,
+        plan: Plan,
+        hosts: Mapping[ServerId, SimulatedHost],
+        request_checker: RequestChecker,
+        leader: Callable[[], SimulatedHost | None],
+    ) -> None:
+        self._draw = streams.stream("mover")
+        super().__init__(
+            loop, plan, plan.transfer_every_s, self._draw, streams.stream("mover", "hurry"), request_checker, leader
+        )
+        self._hosts = hosts
+
+    def _send_to(self, leader: SimulatedHost) -> None:
+        voters = leader.raft.configuration.ids
+        target = "" if self._draw() < 0.3 or not voters else pick(self._draw, voters)
+        if self._draw() < 0.05:
+            target = pick(self._draw, list(self._hosts))
+        self._request_checker.send(leader, TransferLeadership(target), lambda answer: None)

@@ -1,0 +1,122 @@
+"""Lets servers run out of memory or disk space for a while, and checks that a full leader refuses only growth."""
+
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from tfraft.core.configuration import ServerId
+from tfraft.core.requests import Answer, ClientRequest
+from tfraft.node.service.limits import ROOM_QUESTION
+from tfraft.store import codec, replies
+from tfraft.store.transactions import together
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
+from tfraft.testing.simulator.plan import Plan
+from tfraft.testing.simulator.random_streams import RandomStreams, about, pick
+from tfraft.testing.simulator.simulated_host import SimulatedHost
+from tfraft.testing.simulator.violation import Violation
+
+_GROWTH: Final = codec.encode([b"SET", b"growth", b"1"])
+_SCRIPT: Final = codec.encode([b"EVAL", b"return redis.call('SET', KEYS[1], 1)", b"1", b"growth"])
+_MORE_GROWTH: Final = (_GROWTH, _SCRIPT, together([codec.encode([b"DEL", b"growth"]), _GROWTH]))
+"""The response to each of them ends with OK if it has added data."""
+_NO_GROWTH: Final = (b"", codec.encode([b"DEL", b"growth"]), codec.encode([b"TTL", b"growth"]))
+SPARE_BYTES: Final = (-1, 0, 0, 50)
+"""What a full server has left. Unless that is negative, it is full only with the entries that it has not applied."""
+PROBE_EVERY_S: Final = 0.3
+RECENT_S: Final = 3.0
+"""A leader must consider an answer for this long, on the fastest clock."""
+
+
+class ShortageInjector:
+    """Fills a server at the average interval of the plan, for half of that time."""
+
+    def __init__(
+        self,
+        loop: VirtualLoop,
+        streams: RandomStreams,
+        plan: Plan,
+        hosts: Mapping[ServerId, SimulatedHost],
+        leader: Callable[[], SimulatedHost | None],
+    ) -> None:
+        self._loop = loop
+        self._draw = streams.stream("shortages")
+        self._every_s = plan.shortage_every_s
+        self._probes = _MORE_GROWTH if plan.has_whole_servers else (_GROWTH,)
+        self._hosts = hosts
+        self._leader = leader
+        self._short_since: dict[ServerId, float] = {}
+
+    def begin(self) -> None:
+        """Schedule the next shortage."""
+        if self._every_s is not None:
+            self._loop.call_later(about(self._draw, self._every_s), self._fill_one)
+
+    def stop(self) -> None:
+        """End all shortages."""
+        self._every_s = None
+        for host in self._hosts.values():
+            self._free(host)
+
+    def _fill_one(self) -> None:
+        if self._every_s is None:
+            return
+        host = pick(self._draw, list(self._hosts.values()))
+        host.disk.lacks = pick(self._draw, ("memory", "disk"))
+        host.disk.spare_bytes = pick(self._draw, SPARE_BYTES)
+        self._short_since[host.server_id] = self._loop.now
+        host.call("shortage", self._probe, host)
+        self._watch(host, self._loop.now)
+        self._loop.call_later(about(self._draw, self._every_s / 2), self._free, host)
+        self.begin()
+
+    def _free(self, host: SimulatedHost) -> None:
+        host.disk.lacks = ""
+
+    def _probe(self, host: SimulatedHost) -> None:
+        host.service.limits.check()
+        self._probe_growth(host, host)
+        if refused := [command for command in _NO_GROWTH if _is_refused(host, command)]:
+            raise Violation("a full server refuses only what adds data", f"{host.server_id} refuses {refused}")
+
+    def _watch(self, full: SimulatedHost, since: float) -> None:
+        """Probe the leader again and again, until this shortage ends."""
+        if full.disk.lacks and self._short_since[full.server_id] == since:
+            if (leader := self._leader()) is not None:
+                leader.call("shortage", self._probe_growth, leader, full)
+            self._loop.call_later(about(self._draw, PROBE_EVERY_S), self._watch, full, since)
+
+    def _probe_growth(self, host: SimulatedHost, full: SimulatedHost) -> None:
+        """Raise Violation if `host` accepts more data, although it knows that its log does not fit into `full`."""
+        assert host.node is not None
+        log = host.raft.log
+        if not (full.disk.lacks and full.running and (host is full or self._has_asked(host, full))):
+            return
+        if log.size_bytes(max(full.raft.last_applied, log.base_index) + 1, log.last_index) <= full.disk.spare_bytes:
+            return
+        host.service.limits.check()
+        probe = pick(self._draw, self._probes)
+        since = self._short_since[full.server_id]
+        facts = f"{full.server_id} lacks {full.disk.lacks}, but {host.server_id} accepts {probe!r}"
+
+        def on_answer(answer: Answer) -> None:
+            # A script is judged when it runs, and the shortage may be over by then.
+            is_short = host is full and full.disk.lacks and self._short_since[full.server_id] == since
+            if answer.response.endswith(replies.OK) and (probe != _SCRIPT or (is_short and full.disk.spare_bytes < 0)):
+                raise Violation("a full server adds no data", facts)
+
+        if host.service.version.logged and not host.node._pace.is_active:  # Otherwise, it may wait.
+            host.node.request(ClientRequest(probe), on_answer)
+
+    def _has_asked(self, host: SimulatedHost, full: SimulatedHost) -> bool:
+        """Whether `host` has a recent answer from the voter `full` about its shortage, since that was last started."""
+        heard = host.heard.get((full.server_id, ROOM_QUESTION))
+        since = max(self._short_since[full.server_id], full.awake_since, self._loop.now - RECENT_S)
+        return heard is not None and heard.asked_at > since and full.server_id in host.raft.configuration.ids
+
+
+def _is_refused(host: SimulatedHost, command: bytes) -> bool:
+    """Send `command`, and return whether it was refused because of a shortage."""
+    answers: list[Answer] = []
+    assert host.node is not None
+    host.node.request(ClientRequest(command), answers.append)
+    shortage = host.service.limits.shortage
+    return shortage is not None and any(one.reason == shortage.reason for one in answers)

@@ -1,0 +1,137 @@
+"""An operator who upgrades servers to an invented next release, and rolls them back, while all other faults go on.
+
+The next release (`NextStore`) has a new command, and changes the effect of all others. If servers switched at
+different indexes, or an old one applied entries of the new version, their states would differ.
+"""
+
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from tfraft.core.configuration import ServerId
+from tfraft.core.entry import EntryKind
+from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
+from tfraft.core.state import RaftState, Role
+from tfraft.node.service.cluster_version import QUESTION
+from tfraft.store import codec
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
+from tfraft.testing.simulator.plan import Plan
+from tfraft.testing.simulator.random_streams import RandomStreams, about, pick
+from tfraft.testing.simulator.simulated_host import SimulatedHost
+from tfraft.testing.simulator.state_machine_checker import NEXT_COMMAND, NEXT_COUNTER, NEXT_VERSION
+from tfraft.testing.simulator.violation import Violation
+
+ROLLBACKS: Final = 0.3
+"""The probability that the operator installs the old release instead of the new one."""
+USE_EVERY_S: Final = 0.2
+"""The average time between two uses of the new command."""
+JOINS: Final = 0.5
+"""The probability that a server is added with such a use, if all members are upgraded, but the version is still old."""
+ROLLBACKS_AT_THE_RISE: Final = 0.5
+"""The probability that a follower is rolled back while the entry with the new version is on its way to it."""
+FRESH_S: Final = 2.0
+"""Maximum duration of a round of questions, on the slowest clock."""
+
+
+class UpgradeOperator:
+    """Restarts a random server with one of the releases at the average interval of the plan.
+
+    `add_server` adds one of the old release. It is called at the worst moment: when the version is about to rise."""
+
+    def __init__(
+        self,
+        loop: VirtualLoop,
+        streams: RandomStreams,
+        plan: Plan,
+        hosts: Mapping[ServerId, SimulatedHost],
+        add_server: Callable[[], None],
+    ) -> None:
+        self._loop = loop
+        self._draw = streams.stream("upgrades")
+        self._every_s = plan.upgrade_every_s
+        self._hurries = plan.has_whole_servers
+        """Whether it prefers servers that are not upgraded, so that the version rises within a short run."""
+        self._hosts = hosts
+        self._is_stopped = False
+        self._acknowledged = 0
+        self._add_server = add_server
+        self._raised_in: set[int] = set()
+        """The terms of the entries that raise the version."""
+
+    def begin(self) -> None:
+        """Start to replace servers, and to use the new command."""
+        if self._every_s is not None:
+            self._loop.call_later(about(self._draw, self._every_s), self._replace_one, self._every_s)
+            self._use_new_command()
+
+    def stop(self) -> None:
+        """Finish the upgrade."""
+        self._is_stopped = True
+        for host in self._hosts.values() if self._every_s is not None else ():
+            if not host.is_upgraded:
+                host.install(upgraded=True)
+
+    def observe(self, host: SimulatedHost) -> None:
+        """Raise Violation if the node has just raised the version without the consent of all members and newcomers."""
+        raft = host.raft
+        if not host.is_upgraded and host.node is not None and host.service.version.logged >= NEXT_VERSION:
+            raise Violation("a server stores no version that it does not support", f"{host.server_id} does")
+        if raft.role is not Role.LEADER or raft.current_term in self._raised_in:
+            return
+        index = raft.log.last_index_with(EntryKind.VERSION)
+        if not index or raft.log.term_at(index) != raft.current_term or int(raft.log.entry(index).data) < NEXT_VERSION:
+            return
+        self._raised_in.add(raft.current_term)
+        for server in _concerned(raft) if index > 1 else ():
+            heard = host.heard.get((server, QUESTION))
+            has_agreed = heard is not None and heard.response == b"+%d %d\r\n" % (NEXT_VERSION, NEXT_VERSION)
+            if heard is None or not has_agreed or min(self._loop.now - heard.asked_at, host.awake_s) > FRESH_S:
+                facts = f"{host.server_id} appends version {NEXT_VERSION}, and the last answer of {server} is {heard}"
+                raise Violation("the version rises only when all servers support it", facts)
+        if self._hurries and raft.others and self._draw() < ROLLBACKS_AT_THE_RISE:
+            self._loop.call_soon(self._roll_back, self._hosts[pick(self._draw, list(raft.others))])
+
+    def _roll_back(self, host: SimulatedHost) -> None:
+        if not self._is_stopped:
+            host.install(upgraded=False)
+
+    def what_is_missing(self, leader: SimulatedHost) -> str:
+        """Why the upgrade is not complete; empty if it is. Raises Violation if a new command was lost."""
+        if self._every_s is None:
+            return ""
+        if leader.node is None or not leader.service.version.is_newest:
+            return f"all servers are upgraded, but the cluster has not moved to version {NEXT_VERSION}"
+        reply = leader.query(codec.encode([b"STRLEN", NEXT_COUNTER]))
+        if (executed := int(reply[1:])) < self._acknowledged:
+            facts = f"{self._acknowledged} new commands were acknowledged, {leader.server_id} has {executed}"
+            raise Violation("an upgrade loses no write", facts)
+        return ""
+
+    def _replace_one(self, every_s: float) -> None:
+        if not self._is_stopped:
+            old = [host for host in self._hosts.values() if self._hurries and host.running and not host.is_upgraded]
+            pick(self._draw, old or list(self._hosts.values())).install(upgraded=self._draw() >= ROLLBACKS)
+            self._loop.call_later(about(self._draw, every_s / 3 if old else every_s), self._replace_one, every_s)
+
+    def _use_new_command(self) -> None:
+        if self._is_stopped:
+            return
+        host = pick(self._draw, list(self._hosts.values()))
+        if host.node is not None:
+            host.call("new command", host.node.request, ClientRequest(NEXT_COMMAND), self._on_answer)
+            if self._is_about_to_raise(host) and self._draw() < JOINS:
+                self._add_server()
+        self._loop.call_later(about(self._draw, USE_EVERY_S), self._use_new_command)
+
+    def _is_about_to_raise(self, host: SimulatedHost) -> bool:
+        if host.node is None or host.service.version.logged >= NEXT_VERSION:
+            return False
+        return all(self._hosts[server].is_upgraded for server in host.raft.configuration.members)
+
+    def _on_answer(self, answer: Answer) -> None:
+        self._acknowledged += answer.status is AnswerStatus.OK and not answer.response.startswith(b"-")
+
+
+def _concerned(raft: RaftState) -> list[ServerId]:
+    """The other members, and the servers that are about to become members."""
+    joining = raft.change.goal.members if raft.change is not None else ()
+    return [server for server in (*raft.configuration.members, *joining) if server != raft.server_id]

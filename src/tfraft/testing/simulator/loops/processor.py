@@ -1,0 +1,91 @@
+"""Slow calls: methods and scripts that take virtual time at the server that runs them.
+
+Virtual time stands still while a node runs. So a slow call only states its duration in its token, and returns at once.
+The clocks of the node jump ahead by that time. After the event, the node is blocked until virtual time has caught up
+(see `long_commands.py`), and only then do its messages and answers leave.
+"""
+
+import re
+from collections.abc import Callable
+from typing import Any, Final
+
+import msgspec
+
+from tfraft.objects.definition import ReplicatedBase, command
+from tfraft.store.command import Command
+from tfraft.store.state.database import Database
+from tfraft.testing.judge.history import Words
+
+SLOW_TOKEN: Final = re.compile(rb"<\S+ takes (\d+) ms>")
+TICK_S: Final = 0.001
+"""The work clock also advances by this much whenever it is read, so that an endless script is stopped."""
+
+_SCRIPT: Final = b"redis.call('INCR', KEYS[1]) redis.call('SET', KEYS[2], ARGV[1]) return ARGV[1]"
+"""A client may first try it as a query. Its first write ends that attempt, before it takes any time."""
+
+
+class SlowObject(ReplicatedBase):
+    """An object with a slow method."""
+
+    calls: int = 0
+
+    @command
+    def work(self, token: str) -> str:
+        """Takes the time that `token` states, and returns it."""
+        self.calls += 1
+        return token
+
+
+def slow_token(name: bytes, duration_s: float) -> bytes:
+    """The token of a call that takes this time. `name` must be unique, and have no spaces."""
+    return b"<%b takes %d ms>" % (name, round(1000 * duration_s))
+
+
+def slow_call(token: bytes, *, is_script: bool) -> Words:
+    """The command for a slow call. Its reply contains the token."""
+    if is_script:
+        return b"EVAL", _SCRIPT, b"2", b"slow calls", b"last slow call", token
+    return b"EVALMETHOD", b"SlowObject", b"work", msgspec.json.encode({"token": token.decode()})
+
+
+class Processor:
+    """Notices the slow calls that one node runs."""
+
+    def __init__(self) -> None:
+        self.begun: list[bytes] = []
+        """The tokens of the calls in the current event."""
+        self.owed_s = 0.0
+        """The time that they take."""
+        self.busy_until = 0.0
+        """When the calls of the last event end. The clock of the node would go back if it continued earlier."""
+        self._worked_s = 0.0
+        self._ticks_s = -TICK_S
+
+    def work_clock(self) -> float:
+        """How long the node has worked, in seconds."""
+        self._ticks_s += TICK_S
+        return self._ticks_s + self._worked_s
+
+    def run_method(self, work: Callable[[], Any]) -> Any:
+        """See `MethodRunner.within_time_limit`."""
+        result, writes = work()
+        if isinstance(result, bytes):
+            self._spend_on(result)
+        return result, writes
+
+    def on_command_of_script(self, database: Database, command: Command, words: list[bytes]) -> None:
+        """See `ScriptServer.on_command`."""
+        self._spend_on(words[-1])
+
+    def end_event(self, now: float) -> None:
+        """Record that the calls of the current event take their time from `now` on."""
+        self.busy_until = now + self.owed_s
+        self.begun = []
+        self.owed_s = 0.0
+
+    def _spend_on(self, data: bytes) -> None:
+        if found := SLOW_TOKEN.search(data):
+            duration_s = int(found[1]) / 1000
+            self.begun.append(found[0])
+            self.owed_s += duration_s
+            self._worked_s += duration_s

@@ -1,0 +1,1 @@
+"""The simulated hardware of a server: its network, its disk and its free memory."""

@@ -1,0 +1,129 @@
+"""Worker threads for virtual files, simulated in virtual time: as slow as the disk, and stopped by a crash.
+
+The real log and snapshot store each have a thread for blocking operations. In the simulator, each has a pair of these
+objects.
+"""
+
+from collections import deque
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, Final, TypeVar
+
+from tfraft.adapters.state.worker import Work, do_nothing
+from tfraft.testing.simulator.loops.node_loop import Run
+from tfraft.testing.simulator.loops.virtual_loop import Timer, VirtualLoop
+from tfraft.testing.simulator.machine.disk import VirtualDisk
+from tfraft.testing.simulator.machine.vfs import VirtualFiles
+from tfraft.testing.simulator.random_streams import Draw
+
+T = TypeVar("T")
+
+STEPS_BEFORE_A_CRASH: Final = 8
+"""A crash interrupts the operation in progress after fewer than this many file operations."""
+
+
+class ImmediateWorker:
+    """Executes everything immediately."""
+
+    def submit(self, work: Callable[[], T], on_done: Callable[[T], None], afterwards: Work = do_nothing) -> None:
+        """See `Hands`."""
+        on_done(work())
+        afterwards()
+
+    def wait(self) -> None:
+        """No effect, as nothing is ever in progress."""
+
+    def close(self) -> None:
+        """No effect, as nothing is ever in progress."""
+
+
+@dataclass(slots=True)
+class Task:
+    """An operation with its name and its callbacks."""
+
+    kind: str
+    work: Callable[[], Any]
+    on_done: Callable[[Any], None]
+    afterwards: Work
+
+
+class VirtualWorker:
+    """The worker of a node between a start and a crash. `kind` is the name of the next operation.
+
+    `is_done` is called with each result as soon as it exists, even if the node never receives it. It returns the kind
+    of event for the node's callback."""
+
+    def __init__(
+        self,
+        disk: VirtualDisk,
+        files: VirtualFiles,
+        loop: VirtualLoop,
+        run: Run,
+        time_s: Callable[[], float],
+        is_done: Callable[[str, Any], str],
+    ) -> None:
+        self.kind = ""
+        self._disk = disk
+        self._files = files
+        self._loop = loop
+        self._run = run
+        self._time_s = time_s
+        self._is_done = is_done
+        self._tasks: deque[Task] = deque()
+        self._timer: Timer | None = None
+
+    @property
+    def busy(self) -> bool:
+        """Whether an operation is in progress."""
+        return bool(self._tasks)
+
+    def submit(self, work: Callable[[], T], on_done: Callable[[T], None], afterwards: Work = do_nothing) -> None:
+        """See `Hands`."""
+        self._tasks.append(Task(self.kind, work, on_done, afterwards))
+        if len(self._tasks) == 1:
+            self._begin()
+
+    def wait(self) -> None:
+        """No effect: virtual time does not advance during a call."""
+
+    def _begin(self) -> None:
+        self._timer = self._loop.call_later(self._time_s() * self._disk.slowness, self._complete)
+
+    def _complete(self) -> None:
+        if self._loop.now < self._disk.stalled_until:
+            self._timer = self._loop.call_at(self._disk.stalled_until, self._complete)
+            return
+        task = self._tasks.popleft()
+        if self._disk.failing:
+            self._disk.failing = False
+            self._files.failing = "any"
+        outcome = task.work()
+        self._files.failing = ""
+        kind = self._is_done(task.kind, outcome)
+        if self._tasks:
+            self._begin()
+        self._run(kind, task.on_done, outcome)
+        task.afterwards()
+
+    def crash(self, draw: Draw) -> None:
+        """Interrupt the operations in progress, as in a crash of the process or the machine."""
+        self._stop()
+        self._files.steps_left = int(draw() * STEPS_BEFORE_A_CRASH)
+        while self._tasks and self._files.steps_left > 0:
+            task = self._tasks.popleft()
+            task.work()
+            task.afterwards()
+        self._tasks.clear()
+
+    def close(self) -> None:
+        """Complete the operations in progress without notifying the node."""
+        self._stop()
+        while self._tasks:
+            task = self._tasks.popleft()
+            self._is_done(task.kind, task.work())
+            task.afterwards()
+
+    def _stop(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None

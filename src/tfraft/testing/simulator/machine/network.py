@@ -1,0 +1,222 @@
+"""The simulated network. It loses, duplicates, delays and reorders messages, and delivers some copies seconds later.
+
+Each link from one server to another has its own random streams. All messages are checked when they are sent.
+"""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from functools import partial
+from typing import Final, Protocol
+
+from tfraft.adapters.network.wire.identity import Versions
+from tfraft.core.configuration import ServerId
+from tfraft.core.messages import AppendEntriesReply, InstallSnapshotReply, Message, Reply, RequestVoteReply
+from tfraft.core.requests import NodeRequest
+from tfraft.ports import OnAnswer, OnReply
+from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
+from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, between
+from tfraft.testing.simulator.violation import Violation
+
+LATE_COPY_S: Final = (0.3, 6.0)
+"""The range of the delay for late copies ("zombies"), which arrive after elections and truncations."""
+
+
+@dataclass(slots=True)
+class LinkQuality:
+    """The normal behaviour of all links: probabilities per message, and delays."""
+
+    latency_s: float
+    jitter_s: float
+    loss: float = 0.0
+    duplication: float = 0.0
+    zombies: float = 0.0
+
+    def make_reliable(self) -> None:
+        """Stop losing, duplicating and repeating messages."""
+        self.loss = self.duplication = self.zombies = 0.0
+
+
+CALL_TIMEOUT_S: Final = 1.0
+"""Timeout of a unary call."""
+
+
+class Destination(Protocol):
+    """A receiver of messages. `life` is the number of starts of its node."""
+
+    @property
+    def life(self) -> int: ...
+
+    @property
+    def running(self) -> bool: ...
+
+    @property
+    def versions(self) -> Versions: ...
+
+    def deliver(self, message: Message, on_reply: OnReply | None) -> None: ...
+
+    def ask(self, request: NodeRequest, on_answer: OnAnswer) -> None: ...
+
+
+@dataclass(slots=True)
+class Link:
+    """The connection from one server to another, with its faults. Several can overlap, so blocks and delays add up."""
+
+    lost: Draw
+    jitter: Draw
+    doubled: Draw
+    copy_jitter: Draw
+    returns: Draw
+    return_time: Draw
+    blocks: int = 0
+    extra_delay_s: float = 0.0
+
+    def block(self) -> None:
+        """Add a block. Messages pass only if there is none."""
+        self.blocks += 1
+
+    def unblock(self) -> None:
+        """Remove a block."""
+        self.blocks -= 1
+
+    def slow_down(self, seconds: float) -> None:
+        """Increase the delay of all messages; decrease it if `seconds` is negative."""
+        self.extra_delay_s += seconds
+
+
+class SimulatedNetwork:
+    """All links between the servers of a world."""
+
+    def __init__(
+        self,
+        loop: VirtualLoop,
+        streams: RandomStreams,
+        link_quality: LinkQuality,
+        servers: Mapping[ServerId, Destination],
+        *,
+        unary_calls: bool,
+        recode: Callable[[Message], Message] | None,
+        on_send: Callable[[ServerId, ServerId, Message], None],
+        on_event: Callable[[str, ServerId, ServerId, Message], None] | None = None,
+    ) -> None:
+        self.link_quality = link_quality
+        self.has_handshakes = False
+        """Whether nodes refuse those that do not support their cluster version, as they do over TCP."""
+        self._loop = loop
+        self._streams = streams
+        self._servers = servers
+        self._unary_calls = unary_calls
+        self._recode = recode
+        self._on_send = on_send
+        self._on_event = on_event
+        self._links: dict[tuple[ServerId, ServerId], Link] = {}
+
+    def link(self, source: ServerId, target: ServerId) -> Link:
+        """The link from `source` to `target`."""
+        link = self._links.get((source, target))
+        if link is None:
+            name = f"{source}>{target}"
+            stream = self._streams.stream
+            link = self._links[source, target] = Link(
+                lost=stream("loss", name),
+                jitter=stream("delay", name),
+                doubled=stream("duplicate", name),
+                copy_jitter=stream("delay of the duplicate", name),
+                returns=stream("zombie", name),
+                return_time=stream("delay of the zombie", name),
+            )
+        return link
+
+    @property
+    def now(self) -> float:
+        """The true time."""
+        return self._loop.now
+
+    @property
+    def links(self) -> Mapping[tuple[ServerId, ServerId], Link]:
+        """All links that have been used, by source and target."""
+        return self._links
+
+    def heal(self) -> None:
+        """Restore all links. Messages in transit still arrive."""
+        self.link_quality.make_reliable()
+        for link in self._links.values():
+            link.blocks = 0
+            link.extra_delay_s = 0.0
+
+    def send(self, source: ServerId, target: ServerId, message: Message) -> None:
+        """Send a message from `source` to the address `target`.
+
+        Requests may have no address if the receiver left the configuration while they waited for the disk. Replies must
+        always have one, whatever the configuration says."""
+        if not target and isinstance(message, RequestVoteReply | AppendEntriesReply | InstallSnapshotReply):
+            raise Violation("a reply has an address", f"{source} does not know where to send {message}")
+        self._on_send(source, target, message)
+        self._transmit(source, target, message)
+
+    def request(self, source: ServerId, target: ServerId, request: NodeRequest, on_answer: OnAnswer) -> None:
+        """Send a request of one node to another. If a link is blocked, there is no answer."""
+
+        def transmit(one: ServerId, other: ServerId, arrive: Callable[..., None], *args: object) -> None:
+            link = self.link(one, other)
+            if not link.blocks:
+                self._loop.call_later(self.link_quality.latency_s + link.extra_delay_s, arrive, *args)
+
+        if target in self._servers:
+            transmit(source, target, self._servers[target].ask, request, partial(transmit, target, source, on_answer))
+
+    def _transmit(self, source: ServerId, target: ServerId, message: Message) -> None:
+        """Determine how many copies of a message will arrive, from none to three."""
+        link = self.link(source, target)
+        link_quality = self.link_quality
+        # Draw the delay even if the message is lost, so that message n of a link always has the same delay.
+        delay_s = link_quality.latency_s + about(link.jitter, link_quality.jitter_s) + link.extra_delay_s
+        is_lost = link_quality.loss and link.lost() < link_quality.loss
+        if is_lost or link.blocks or target not in self._servers:
+            if self._on_event is not None:
+                self._on_event("DropMessage", source, target, message)
+            return
+        if self._recode is not None:
+            message = self._recoded(self._recode, message)
+        call = (self._deliver, source, self._servers[source].life, target, message)
+        self._loop.call_later(delay_s, *call)
+        if link_quality.duplication and link.doubled() < link_quality.duplication:
+            self._loop.call_later(delay_s + about(link.copy_jitter, link_quality.jitter_s), *call)
+            if self._on_event is not None:
+                self._on_event("DuplicateMessage", source, target, message)
+        if link_quality.zombies and link.returns() < link_quality.zombies:
+            self._loop.call_later(between(link.return_time, *LATE_COPY_S), *call)
+
+    @staticmethod
+    def _recoded(recode: Callable[[Message], Message], message: Message) -> Message:
+        decoded = recode(message)
+        if decoded != message:
+            raise Violation("encoding does not change a message", f"{message} came out as {decoded}")
+        return decoded
+
+    def _deliver(self, source: ServerId, life: int, target: ServerId, message: Message) -> None:
+        destination = self._servers[target]
+        if destination.running and not self.link(source, target).blocks and not self._is_refused(source, target):
+            destination.deliver(message, self._reply_callback(source, life, target) if self._unary_calls else None)
+
+    def _is_refused(self, source: ServerId, target: ServerId) -> bool:
+        if not (self.has_handshakes and self._servers[source].running):
+            return False
+        one = self._servers[source].versions
+        other = self._servers[target].versions
+        return one.excludes(other) or other.excludes(one)
+
+    def _reply_callback(self, source: ServerId, life: int, target: ServerId) -> OnReply:
+        """The callback for the reply to a unary call. It works once, for one second, while the caller is running."""
+        called_at = self._loop.now
+        answered = False
+
+        def answer(reply: Reply) -> None:
+            nonlocal answered
+            if answered:
+                raise Violation("each message gets one reply", f"{target} answers {source} twice, now with {reply}")
+            answered = True
+            self._on_send(target, source, reply)
+            if self._servers[source].life == life and self._loop.now - called_at < CALL_TIMEOUT_S:
+                self._transmit(target, source, reply)
+
+        return answer
