@@ -10,7 +10,7 @@ import pytest
 
 from tests.objects.hosts import Hosts
 from tfraft import Replicated, command
-from tfraft.doctor.class_check import MigrationLimits, Verdict, check_class
+from tfraft.doctor.class_check import DeployVerdict, MigrationLimits, check_class
 from tfraft.doctor.object_copy import ObjectCopy
 from tfraft.objects.definition import type_of
 from tfraft.objects.values.markers import StoredAs
@@ -72,7 +72,7 @@ def checked(cls, database=None, limits=LIMITS):
 
 
 def findings(check):
-    return {one.name: (one.verdict, *one.dropped) for one in check.fields if one.verdict is not Verdict.SAFE}
+    return {one.name: (one.verdict, *one.dropped) for one in check.fields if one.verdict is not DeployVerdict.SAFE}
 
 
 @dataclass
@@ -85,7 +85,7 @@ WITH_SLOGAN = shop_with(without=["motto"], slogan=Annotated[str, StoredAs("motto
 
 @pytest.mark.parametrize("cls", [Shop, accounts_of(WithNote), WITH_SLOGAN, shop_with(tags=set[str]), WithNumbers])
 def test_class_that_keeps_all_data_is_safe(cls):
-    assert checked(cls).verdict is Verdict.SAFE
+    assert checked(cls).verdict is DeployVerdict.SAFE
 
 
 @dataclass
@@ -97,9 +97,9 @@ class WithoutCredits:
 @pytest.mark.parametrize(
     ("cls", "expected"),
     [
-        (accounts_of(WithoutCredits), {"accounts": (Verdict.DROPS, "accounts.credits")}),
-        (shop_with(without=["motto"]), {"motto": (Verdict.DROPS, "motto")}),
-        (shop_with(without=["orders"]), {"orders": (Verdict.DROPS, "orders")}),
+        (accounts_of(WithoutCredits), {"accounts": (DeployVerdict.DROPS, "accounts.credits")}),
+        (shop_with(without=["motto"]), {"motto": (DeployVerdict.DROPS, "motto")}),
+        (shop_with(without=["orders"]), {"orders": (DeployVerdict.DROPS, "orders")}),
     ],
 )
 def test_removed_attribute_or_field_is_dropped(cls, expected, has_shapes):
@@ -145,11 +145,11 @@ class WithoutGold:
     ],
 )
 def test_field_that_cannot_be_read_as_it_is_needs_a_migration(cls, field):
-    assert findings(checked(cls)) == {field: (Verdict.NEEDS_MIGRATION,)}
+    assert findings(checked(cls)) == {field: (DeployVerdict.NEEDS_MIGRATION,)}
 
 
 def test_renamed_field_needs_a_migration():
-    assert checked(shop_with(without=["motto"], slogan=str)).verdict is Verdict.NEEDS_MIGRATION
+    assert checked(shop_with(without=["motto"], slogan=str)).verdict is DeployVerdict.NEEDS_MIGRATION
 
 
 def test_migration_that_raises_for_a_stored_value_fails():
@@ -159,7 +159,7 @@ def test_migration_that_raises_for_a_stored_value_fails():
 
 def test_migration_that_forgets_a_changed_field_is_not_safe():
     check = checked(shop_with(schema=2, prices=MutableMapping[str, int]))
-    assert findings(check) == {"prices": (Verdict.NEEDS_MIGRATION,)}
+    assert findings(check) == {"prices": (DeployVerdict.NEEDS_MIGRATION,)}
 
 
 def test_migration_that_writes_too_much_fails():
@@ -174,17 +174,17 @@ def test_migration_that_does_not_end_fails():
 
 
 def test_migrate_without_a_raised_schema_fails():
-    assert checked(shop_with(lambda self, old: None)).verdict is Verdict.FAILS
+    assert checked(shop_with(lambda self, old: None)).verdict is DeployVerdict.FAILS
 
 
 def test_class_with_a_lower_schema_than_the_data_fails():
     database = stored()
     checked(WithNumbers, database)
-    assert checked(Shop, database).verdict is Verdict.FAILS
+    assert checked(Shop, database).verdict is DeployVerdict.FAILS
 
 
 def test_class_with_another_name_has_no_data():
-    assert checked(type("Store", (Shop,), {})).verdict is Verdict.NO_DATA
+    assert checked(type("Store", (Shop,), {})).verdict is DeployVerdict.NO_DATA
 
 
 def test_changes_during_the_copy_are_noted():

@@ -5,14 +5,14 @@ from dataclasses import replace
 from tests.support.node_lab import CONFIG, Lab
 from tests.support.script_lab import encoded
 from tfraft.core.requests import AnswerStatus, ClientRequest, RegisterClient
-from tfraft.node.service.backlog import Backlog, Queued
+from tfraft.node.service.backlog import Backlog, QueuedRequest
 from tfraft.node.service.drafts import MAX_ROUND_TRIPS
 
 
 def clients_after_turn_of(served, *arrivals):
     backlog = Backlog(lambda: 0.0)
     for client, arrived_at in arrivals:
-        backlog.add(Queued(print, client, arrived_at))
+        backlog.add(QueuedRequest(print, client, arrived_at))
     backlog.end_turn_of(served)
     return [request.client for request in backlog.requests]
 
@@ -49,7 +49,7 @@ def test_a_late_request_takes_the_rest_of_its_batch_along_but_no_pipeline_with_m
     now = [0.0]
     backlog = Backlog(lambda: now[0])
     for arrived_at, timeout_s in ((0.0, 2.0), (0.001, 2.0), (0.001, 10.0)):
-        backlog.add(Queued(print, "a", arrived_at, timeout_s, in_order=True))
+        backlog.add(QueuedRequest(print, "a", arrived_at, timeout_s, in_order=True))
     backlog.recent_s = now[0] = 0.75
     backlog._first_late_at = 0.0
     assert [request.timeout_s for request in backlog.remove_late()] == [2.0, 2.0]

@@ -25,7 +25,7 @@ from tfraft import (
     command,
     query,
 )
-from tfraft.objects.deploys.comparison import Change, compare
+from tfraft.objects.deploys.comparison import ShapeChange, compare
 from tfraft.objects.values.shapes import shape_of
 
 RECORDS = [
@@ -92,7 +92,7 @@ class Point:
     ],
 )
 def test_an_attribute_of_a_fitting_type_may_be_the_lost_one(types):
-    assert replaced(*types) is replaced(*reversed(types)) is Change.AMBIGUOUS
+    assert replaced(*types) is replaced(*reversed(types)) is ShapeChange.AMBIGUOUS
 
 
 @pytest.mark.parametrize(
@@ -100,16 +100,16 @@ def test_an_attribute_of_a_fitting_type_may_be_the_lost_one(types):
     [(int, str), (int, bool), (int, list[int]), (UUID, datetime), (list[int], list[str]), (Point, int | None)],
 )
 def test_an_attribute_of_another_type_is_new(types):
-    assert replaced(*types) is replaced(*reversed(types)) is Change.REMOVALS
+    assert replaced(*types) is replaced(*reversed(types)) is ShapeChange.REMOVALS
 
 
 def test_attributes_of_different_members_of_a_union_are_unrelated():
     def union(booked, cancelled):
         return make_dataclass("Booked", [("id", str), *booked]) | make_dataclass("Cancelled", [("id", str), *cancelled])
 
-    assert verdict(union([("price", int)], []), union([], [("fee", int)])) is Change.REMOVALS
+    assert verdict(union([("price", int)], []), union([], [("fee", int)])) is ShapeChange.REMOVALS
     old = union([("price", int)], [("price", int)])
-    assert verdict(old, union([("fee", int)], [("price", int)])) is Change.AMBIGUOUS
+    assert verdict(old, union([("fee", int)], [("price", int)])) is ShapeChange.AMBIGUOUS
 
 
 @pytest.mark.parametrize(
@@ -124,18 +124,18 @@ def test_attributes_of_different_members_of_a_union_are_unrelated():
 def test_a_record_is_found_by_its_class_if_the_type_around_it_changes_too(wrap):
     old = make_dataclass("Cat", [("lives", int, 0)])
     new = make_dataclass("Cat", [("age", int, 0)])
-    assert verdict(wrap(old)[0], wrap(new)[1]) is Change.AMBIGUOUS
+    assert verdict(wrap(old)[0], wrap(new)[1]) is ShapeChange.AMBIGUOUS
 
 
 def test_the_rule_applies_to_a_typed_dict():
-    assert verdict(TypedDict("Item", {"old": int}), TypedDict("Item", {"new": int})) is Change.AMBIGUOUS
+    assert verdict(TypedDict("Item", {"old": int}), TypedDict("Item", {"new": int})) is ShapeChange.AMBIGUOUS
 
 
 def test_an_attribute_that_would_read_the_position_of_a_lost_one_is_never_new():
     class Item(NamedTuple):
         new: Annotated[int, NotRenamedFrom("old")]
 
-    assert verdict(NamedTuple("Item", [("old", int)]), Item) is Change.AMBIGUOUS
+    assert verdict(NamedTuple("Item", [("old", int)]), Item) is ShapeChange.AMBIGUOUS
 
 
 # --- Attributes of records ---

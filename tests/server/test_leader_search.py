@@ -14,7 +14,7 @@ from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
 from tfraft.adapters.network.grpc.channel import CONNECT_TIMEOUT_MS
 from tfraft.adapters.network.wire.identity import related_id
 from tfraft.server.joining.join import find_cluster
-from tfraft.server.joining.leader_search import ROUND_S, LeaderSearch, Rounds, choose_cluster
+from tfraft.server.joining.leader_search import ROUND_S, LeaderFinder, Rounds, choose_cluster
 
 
 async def answer_after(address):
@@ -56,7 +56,7 @@ def test_leader_is_found_through_a_follower_beside_a_frozen_seed_and_another_clu
             async with Relay(hosted.address(leader)) as frozen:
                 frozen.flowing.clear()
                 seeds = [other.address("m1"), frozen.address, hosted.address(follower)]
-                search = LeaderSearch("n3", seeds, CLUSTER, NO_CREDENTIALS)
+                search = LeaderFinder("n3", seeds, CLUSTER, NO_CREDENTIALS)
                 status = await search.query()
                 for _ in range(30):
                     if status.leader is None:

@@ -115,7 +115,7 @@ def _spawn(program: list[str]) -> "subprocess.Popen[bytes]":
     return _spawn(["/bin/sh", "--", path, *program[1:]])
 
 
-class Guard:
+class LockGuard:
     """Runs `program` as the lines from `channel` allow."""
 
     def __init__(self, channel: socket.socket, grace_s: float, program: list[str]) -> None:
@@ -212,7 +212,7 @@ def main(descriptor: str, grace_s: str, *program: str) -> None:
     adopt_orphans()
     with socket.socket(fileno=int(descriptor)) as channel:
         channel.set_inheritable(False)
-        Guard(channel, float(grace_s), list(program)).run(wakeups)
+        LockGuard(channel, float(grace_s), list(program)).run(wakeups)
 
 
 if __name__ == "__main__":

@@ -18,7 +18,7 @@ from tfraft.client.typed.return_types import as_it_is
 from tfraft.errors import CommandError, TfRaftError
 
 
-class Queued:
+class QueuedCommands:
     """The commands of one use of a queue, and their results."""
 
     def __init__(self) -> None:
@@ -40,8 +40,8 @@ class CommandQueue(Commands, Queueing):
     def __init__(self, cluster: ClusterClient, settings: CallSettings) -> None:
         self._cluster = cluster
         self._call = settings
-        self._queued = Queued()
-        self._finished = Queued()
+        self._queued = QueuedCommands()
+        self._finished = QueuedCommands()
         """What was sent at the end of the last block."""
 
     def send(self, request: Request[T]) -> QueuedResult[T]:
@@ -81,15 +81,15 @@ class CommandQueue(Commands, Queueing):
         return self._queued.outcomes or self._finished.outcomes
 
     @abstractmethod
-    async def _send(self, queued: Queued, *, raise_on_error: bool) -> list[Any]:
+    async def _send(self, queued: QueuedCommands, *, raise_on_error: bool) -> list[Any]:
         """Send these commands, set their results, and return them."""
 
     async def _execute(self, raise_on_error: bool) -> list[Any]:
         return await self._send(self._take(), raise_on_error=raise_on_error)
 
-    def _take(self) -> Queued:
+    def _take(self) -> QueuedCommands:
         queued = self._queued
-        self._queued = Queued()
+        self._queued = QueuedCommands()
         return queued
 
     def _drop(self) -> None:

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, TypeAlias
 
-from tfraft.client.retry import Verdict, verdict_of_error
+from tfraft.client.retry import WriteOutcome, verdict_of_error
 from tfraft.errors import CommandError, ResultUnknown
 
 Text: TypeAlias = str | bytes
@@ -107,7 +107,7 @@ def of_transaction(values: list[Any]) -> list[Any]:
     """The results of a transaction, with `LostReply` for those that were too large."""
     return [
         LostReply("the transaction was executed, but this result is lost: the results are too large")
-        if isinstance(value, CommandError) and verdict_of_error(value, is_atomic=True) is Verdict.EXECUTED
+        if isinstance(value, CommandError) and verdict_of_error(value, is_atomic=True) is WriteOutcome.EXECUTED
         else value
         for value in values
     ]

@@ -18,7 +18,7 @@ from functools import partial
 from itertools import chain, groupby
 from typing import Any, Final
 
-from tfraft.client.command_queue import AsyncQueue, BlockingQueue, CommandQueue, Queued
+from tfraft.client.command_queue import AsyncQueue, BlockingQueue, CommandQueue, QueuedCommands
 from tfraft.client.conversion import value_of
 from tfraft.client.encoded_command import EncodedCommand
 from tfraft.client.retry import Result, has_changed_nothing
@@ -52,7 +52,7 @@ class Pipeline(CommandQueue):
     async def begin(self) -> None:
         """Nothing to prepare."""
 
-    async def _send(self, queued: Queued, *, raise_on_error: bool) -> list[Any]:
+    async def _send(self, queued: QueuedCommands, *, raise_on_error: bool) -> list[Any]:
         run = _PipelineRun(self._cluster, self._call, queued, self._adapt_retry)
         await run.start()
         return run.results_or_raise(raise_on_error) if self._raise_errors else queued.outcomes
@@ -62,7 +62,11 @@ class _PipelineRun:
     """The commands of one use of a pipeline. `adapt_retry` gets each error among their results that can be retried."""
 
     def __init__(
-        self, cluster: ClusterClient, call: CallSettings, queued: Queued, adapt_retry: Callable[[TfRaftError], None]
+        self,
+        cluster: ClusterClient,
+        call: CallSettings,
+        queued: QueuedCommands,
+        adapt_retry: Callable[[TfRaftError], None],
     ) -> None:
         self._cluster = cluster
         self._call = call

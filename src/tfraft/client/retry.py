@@ -57,7 +57,7 @@ LOST_REPLIES: Final = (b"-ERR reply exceeds maximum allowed size", b"-BUSY too m
 _RUN_LUA: Final = (b"EVAL", b"EVALSHA", b"FCALL")
 
 
-class Verdict(Enum):
+class WriteOutcome(Enum):
     """Whether a write was executed."""
 
     EXECUTED = auto()
@@ -69,7 +69,7 @@ class Verdict(Enum):
 
 def verdict_of(
     answer: Answer, maybe_executed: bool = False, *, in_order: bool = False, is_atomic: bool = False
-) -> Verdict:
+) -> WriteOutcome:
     """What the last answer says about all attempts of a write. With `maybe_executed`, an earlier one had no answer.
 
     `in_order` says that all attempts had that mark. A command `is_atomic` if it changes nothing when it fails. All
@@ -79,18 +79,20 @@ def verdict_of(
             reply = answer.response
             is_refusal = reply.startswith(REFUSAL_REPLIES) and not reply.endswith(AFTER_WRITES)
             has_failed = is_atomic and reply.startswith(b"-") and not reply.startswith(LOST_REPLIES)
-            return Verdict.NOT_EXECUTED if is_refusal or has_failed else Verdict.EXECUTED
+            return WriteOutcome.NOT_EXECUTED if is_refusal or has_failed else WriteOutcome.EXECUTED
         case AnswerStatus.FAILED:
-            return Verdict.EXECUTED
+            return WriteOutcome.EXECUTED
         case AnswerStatus.TIMEOUT:
-            return Verdict.UNKNOWN
+            return WriteOutcome.UNKNOWN
         case _:
             return (
-                Verdict.UNKNOWN if maybe_executed and not (in_order and is_overtaken(answer)) else Verdict.NOT_EXECUTED
+                WriteOutcome.UNKNOWN
+                if maybe_executed and not (in_order and is_overtaken(answer))
+                else WriteOutcome.NOT_EXECUTED
             )
 
 
-def verdict_of_error(error: CommandError, *, is_atomic: bool) -> Verdict:
+def verdict_of_error(error: CommandError, *, is_atomic: bool) -> WriteOutcome:
     """`verdict_of` for an error reply that is already parsed."""
     return verdict_of(Answer(AnswerStatus.OK, f"-{error}\r\n".encode()), is_atomic=is_atomic)
 
@@ -100,7 +102,7 @@ def has_changed_nothing(command: bytes, value: object) -> bool:
     if type(value) is not CommandError:
         return isinstance(value, Refused | Unavailable)
     is_atomic = msgspec.msgpack.decode(command)[0].upper() not in _RUN_LUA
-    return verdict_of_error(value, is_atomic=is_atomic) is Verdict.NOT_EXECUTED
+    return verdict_of_error(value, is_atomic=is_atomic) is WriteOutcome.NOT_EXECUTED
 
 
 @record
@@ -153,7 +155,7 @@ def may_retry(request: NodeRequest) -> bool:
 
 def outcome_of_write(answer: Answer, maybe_executed: bool) -> Answer:
     """The last answer to a write, or a TIMEOUT if its verdict is unknown."""
-    if answer.status is AnswerStatus.TIMEOUT or verdict_of(answer, maybe_executed) is not Verdict.UNKNOWN:
+    if answer.status is AnswerStatus.TIMEOUT or verdict_of(answer, maybe_executed) is not WriteOutcome.UNKNOWN:
         return answer
     earlier = "an earlier attempt may have been executed, but " if answer.status in REFUSALS else ""
     return Answer(AnswerStatus.TIMEOUT, reason=earlier + answer.reason)

@@ -15,7 +15,7 @@ from functools import partial
 from itertools import chain
 from typing import Any
 
-from tfraft.client.command_queue import AsyncQueue, BlockingQueue, CommandQueue, Queued
+from tfraft.client.command_queue import AsyncQueue, BlockingQueue, CommandQueue, QueuedCommands
 from tfraft.client.conversion import Text, each_of, result_in, words_of
 from tfraft.client.encoded_command import EncodedCommand, prepare_transaction, transaction, values_in
 from tfraft.client.locking.leases import BaseLease
@@ -90,7 +90,7 @@ class Transaction(CommandQueue):
             with suppress(TfRaftError):
                 await self.begin()
 
-    async def _send(self, queued: Queued, *, raise_on_error: bool) -> list[Any]:
+    async def _send(self, queued: QueuedCommands, *, raise_on_error: bool) -> list[Any]:
         """Execute all commands, or raise `WatchedKeyChanged` or `LeaseLost`.
 
         A command that fails does not prevent the others from being executed. All results are then available, and the

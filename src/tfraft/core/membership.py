@@ -20,7 +20,7 @@ from tfraft.core.requests import (
     UpdateServer,
 )
 from tfraft.core.roles import new_catch_up, new_progress, tell_who_left
-from tfraft.core.state import CatchUp, Change, RaftState, Role
+from tfraft.core.state import CatchUp, PendingChange, RaftState, Role
 
 LAST_HEARTBEATS = 3
 """Number of heartbeats after which a removed server that has its removal in its log is no longer contacted."""
@@ -175,7 +175,7 @@ def begin(raft: RaftState, request: MembershipChange, token: Token) -> None:
     for server in newcomers:
         raft.progress.setdefault(server, new_progress(raft, server))
     catching_up = {server: new_catch_up(raft, server, goal.address_of(server)) for server in newcomers}
-    raft.change = Change(subject_of(request), goal, token, catching_up)
+    raft.change = PendingChange(subject_of(request), goal, token, catching_up)
     raft.broadcast_due = True
 
 
@@ -256,7 +256,7 @@ def let_go(raft: RaftState) -> None:
 # --- Catching up (§4.2.1) ---
 
 
-def advance_catch_up(raft: RaftState, change: Change) -> None:
+def advance_catch_up(raft: RaftState, change: PendingChange) -> None:
     """Replicate the log to new servers in rounds, each up to the end of the log when the round started (§4.2.1).
 
     A server has caught up when a round took less than an election timeout. The change is abandoned if a server makes no
@@ -298,7 +298,7 @@ def too_slow(raft: RaftState, catch_up: CatchUp) -> str:
     return ""
 
 
-def give_up(raft: RaftState, change: Change, reason: str) -> None:
+def give_up(raft: RaftState, change: PendingChange, reason: str) -> None:
     """Abandon a change whose new servers cannot catch up. They never had a vote."""
     raft.change = None
     for server in change.goal.ids:

@@ -11,7 +11,7 @@ changes without it.
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.roles import new_catch_up
-from tfraft.core.state import Change, RaftState, Role
+from tfraft.core.state import PendingChange, RaftState, Role
 
 # --- The leader's side ---
 
@@ -26,7 +26,7 @@ def restore_votes(raft: RaftState) -> None:
     for server in lost:
         incarnation = raft.progress[server].incarnation
         if server in configuration and configuration.incarnation_of(server) < incarnation:
-            raft.change = Change(server, configuration.without_vote(server, incarnation), token=None)
+            raft.change = PendingChange(server, configuration.without_vote(server, incarnation), token=None)
             return
     waiting = [server for server in lost if configuration.awaits_vote(server) and answers(raft, server)]
     if waiting and raft.change is None:
@@ -42,7 +42,7 @@ def give_vote(raft: RaftState, server: ServerId) -> None:
     """Make a learner a voter once it is up to date."""
     address = raft.configuration.address_of(server)
     goal = raft.configuration.with_server(server, address)
-    raft.change = Change(server, goal, None, {server: new_catch_up(raft, server, address)})
+    raft.change = PendingChange(server, goal, None, {server: new_catch_up(raft, server, address)})
 
 
 # --- On the server itself ---

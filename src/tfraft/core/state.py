@@ -70,7 +70,7 @@ class CatchUp:
 
 
 @dataclass(slots=True)
-class Change:
+class PendingChange:
     """A membership change that is not in the log yet. `goal` is appended once all in `catching_up` are up to date."""
 
     subject: str
@@ -170,7 +170,7 @@ class RaftState:
     """The rounds of reads that a majority has not answered yet, oldest first."""
     overlap: Overlap = field(init=False)
     """When the next of these rounds may be opened."""
-    change: Change | None = None
+    change: PendingChange | None = None
     """The membership change that is not in the log yet; at most one (§4.1)."""
     delayed_changes: list[tuple[MembershipChange, Token]] = field(default_factory=list)
     """Requests received before we know whether the last change is committed (see `membership`)."""

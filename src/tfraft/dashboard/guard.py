@@ -20,7 +20,7 @@ from starlette.datastructures import Headers, MutableHeaders
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from tfraft.adapters.network.access.access_watch import AccessEnded, while_admitted
-from tfraft.adapters.network.access.guard import FULL_ACCESS, NO_GUARD, Admission
+from tfraft.adapters.network.access.guard import FULL_ACCESS, NO_GUARD, AccessGrant
 from tfraft.adapters.network.access.guard import Guard as NodeGuard
 from tfraft.dashboard.problems import RequestRefused
 from tfraft.dashboard.responses import problem_response
@@ -136,7 +136,7 @@ class HttpGuard:
             hint = f"send {TOKEN_HEADER}; the page at / contains it: <meta name=tfraft-token>"
             raise RequestRefused(403, "the token is missing", "changes need the token of this run", hint)
 
-    async def _log_in(self, scope: Scope, headers: Headers, required: Rank) -> Admission:
+    async def _log_in(self, scope: Scope, headers: Headers, required: Rank) -> AccessGrant:
         """The user and the rank of the client. Raises `RequestRefused` if it is unknown or below `required`."""
         host, _ = scope["client"] or ("", 0)
         try:

@@ -40,7 +40,7 @@ _NEW_FACTORY: Final = (
 )
 
 
-class Verdict(StrEnum):
+class DeployVerdict(StrEnum):
     """What a deploy would do, starting with the least serious."""
 
     SAFE = "safe"
@@ -63,7 +63,7 @@ class FieldCheck:
     """The verdict on one field. `dropped` has the paths of the attributes that are lost, or the name of the field."""
 
     name: str
-    verdict: Verdict
+    verdict: DeployVerdict
     detail: str = ""
     dropped: tuple[str, ...] = ()
 
@@ -83,7 +83,7 @@ class ClassCheck:
     name: str
     schema: int
     stored_schema: int
-    verdict: Verdict = Verdict.SAFE
+    verdict: DeployVerdict = DeployVerdict.SAFE
     problem: str = ""
     migration: MigrationCheck | None = None
     fields: list[FieldCheck] = field(default_factory=list)
@@ -95,23 +95,23 @@ def check_class(declared: ObjectType, copy: ObjectCopy, limits: MigrationLimits)
     try:
         check = _check(declared, copy.database, limits)
     except TypeMismatch as error:  # A Redis client has overwritten the data.
-        return ClassCheck(declared.name, declared.schema, 0, Verdict.FAILS, str(error))
+        return ClassCheck(declared.name, declared.schema, 0, DeployVerdict.FAILS, str(error))
     return replace(check, notes=list(_notes(declared, check, copy, limits)))
 
 
-def worst_of(verdicts: list[Verdict]) -> Verdict:
+def worst_of(verdicts: list[DeployVerdict]) -> DeployVerdict:
     """The most serious of these verdicts."""
-    return max(verdicts, key=list(Verdict).index, default=Verdict.SAFE)
+    return max(verdicts, key=list(DeployVerdict).index, default=DeployVerdict.SAFE)
 
 
 def _check(declared: ObjectType, database: Database, limits: MigrationLimits) -> ClassCheck:
     schema = stored_schema(database, declared.name.encode())
     check = ClassCheck(declared.name, declared.schema, schema)
     if not schema:
-        return replace(check, verdict=Verdict.NO_DATA, problem=f"The cluster has no data of {declared.name}.")
+        return replace(check, verdict=DeployVerdict.NO_DATA, problem=f"The cluster has no data of {declared.name}.")
     if schema > declared.schema:
         problem = "The class has a lower schema than the data, so it cannot serve them. A migration cannot be undone."
-        return replace(check, verdict=Verdict.FAILS, problem=problem)
+        return replace(check, verdict=DeployVerdict.FAILS, problem=problem)
     sizes_before = _sizes_of_fields(declared, database)
     served = shapes_in(stored_shapes(database, declared)).declared_fields()
     if schema < declared.schema:
@@ -119,7 +119,7 @@ def _check(declared: ObjectType, database: Database, limits: MigrationLimits) ->
         took_s = _run_migration(migration, limits.time_s)
         if migration.failure:
             problem = migration.reason.partition(f": {migration.title} has failed")[0]
-            return replace(check, verdict=Verdict.FAILS, problem=f"{migration.title} fails: {problem}")
+            return replace(check, verdict=DeployVerdict.FAILS, problem=f"{migration.title} fails: {problem}")
         written_bytes = sum(len(codec.encode(words)) for words in migration.writes)
         check = replace(check, migration=MigrationCheck(took_s, written_bytes))
         effects_of(database, migration.writes)
@@ -127,7 +127,7 @@ def _check(declared: ObjectType, database: Database, limits: MigrationLimits) ->
     check = replace(check, fields=fields, verdict=worst_of([one.verdict for one in fields]))
     if declared.schema == 1 and _has_migrate(declared):
         problem = f"migrate() would never run. Raise the schema: class {declared.cls.__name__}(Replicated, schema=2)"
-        return replace(check, verdict=Verdict.FAILS, problem=problem)
+        return replace(check, verdict=DeployVerdict.FAILS, problem=problem)
     return check
 
 
@@ -155,7 +155,7 @@ def _notes(declared: ObjectType, check: ClassCheck, copy: ObjectCopy, limits: Mi
         yield f"A field has more than {MAX_ORDERED_ENTRIES:,} entries, so the migration got them in another order."
     if copy.has_changed:
         yield "Commands changed the object while it was copied, and their values may not have been checked."
-        if check.verdict is not Verdict.SAFE:
+        if check.verdict is not DeployVerdict.SAFE:
             yield "Such a copy mixes several states. If that could explain the result, run the check again."
 
 
@@ -186,22 +186,24 @@ def _check_fields(
     for own in declared.fields.values():
         name = own.stored_name
         check = _check_field(declared, own, database, comparison.of_field(name), has_data=name in sizes)
-        if check.verdict is Verdict.SAFE:
+        if check.verdict is DeployVerdict.SAFE:
             amount = _describe_sizes(sizes_before.get(name, 0), sizes.get(name, 0))
             check = replace(check, detail=amount + check.detail)
         checks.append(check)
     own_names = {own.stored_name for own in declared.fields.values()}
     for name in sorted((sizes.keys() | sizes_before.keys()) - own_names):
         if name not in sizes:
-            checks.append(FieldCheck(name, Verdict.SAFE, f"{_values(sizes_before[name])} taken by migrate()"))
+            checks.append(FieldCheck(name, DeployVerdict.SAFE, f"{_values(sizes_before[name])} taken by migrate()"))
         elif name in comparison.conflicts:
-            checks.append(FieldCheck(name, Verdict.NEEDS_MIGRATION, comparison.conflicts[name]))
+            checks.append(FieldCheck(name, DeployVerdict.NEEDS_MIGRATION, comparison.conflicts[name]))
         elif any(name in paths for paths in comparison.renames.values()):
-            checks.append(FieldCheck(name, Verdict.NEEDS_MIGRATION, "it may have been renamed"))
+            checks.append(FieldCheck(name, DeployVerdict.NEEDS_MIGRATION, "it may have been renamed"))
         elif served and name not in served:
-            checks.append(FieldCheck(name, Verdict.SAFE, f"{_values(sizes[name])} left from an earlier deploy"))
+            checks.append(FieldCheck(name, DeployVerdict.SAFE, f"{_values(sizes[name])} left from an earlier deploy"))
         else:
-            checks.append(FieldCheck(name, Verdict.DROPS, f"the whole field, with {_values(sizes[name])}", (name,)))
+            checks.append(
+                FieldCheck(name, DeployVerdict.DROPS, f"the whole field, with {_values(sizes[name])}", (name,))
+            )
     return checks
 
 
@@ -209,16 +211,16 @@ def _check_field(
     declared: ObjectType, own: DeclaredField, database: Database, comparison: Comparison, *, has_data: bool
 ) -> FieldCheck:
     if (refusal := refusal_of(declared, comparison)) is not None:
-        return FieldCheck(own.name, Verdict.NEEDS_MIGRATION, str(refusal))
+        return FieldCheck(own.name, DeployVerdict.NEEDS_MIGRATION, str(refusal))
     state = ObjectState(database, declared, is_query=True)
     if has_data and (failure := _failure_to_read(declared, own, state)):
-        return FieldCheck(own.name, Verdict.NEEDS_MIGRATION, failure[:_MAX_REASON_CHARACTERS])
+        return FieldCheck(own.name, DeployVerdict.NEEDS_MIGRATION, failure[:_MAX_REASON_CHARACTERS])
     dropped = comparison.dropped
     if has_data and own.inner_shape and own.stored_name not in shapes_in(stored_shapes(database, declared)).fields:
         dropped = _lost_when_stored_again(declared, own, database)
     if dropped:
-        return FieldCheck(own.name, Verdict.DROPS, ", ".join(dropped), tuple(dropped))
-    return FieldCheck(own.name, Verdict.SAFE, _NEW_FACTORY if state.has_completed_records() else "")
+        return FieldCheck(own.name, DeployVerdict.DROPS, ", ".join(dropped), tuple(dropped))
+    return FieldCheck(own.name, DeployVerdict.SAFE, _NEW_FACTORY if state.has_completed_records() else "")
 
 
 def _failure_to_read(declared: ObjectType, own: DeclaredField, state: ObjectState) -> str:

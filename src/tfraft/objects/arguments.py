@@ -9,7 +9,7 @@ from tfraft.objects.calls import Extras
 from tfraft.objects.definition import RESULT, MethodSignature
 from tfraft.objects.deploys.comparison import can_be_dropped, compare, missing_from
 from tfraft.objects.deploys.needs import Needs
-from tfraft.objects.fields.hashes import Keyspace
+from tfraft.objects.fields.hashes import DatabaseView
 from tfraft.objects.raised import encode_error
 from tfraft.objects.values.codec import SEPARATOR, ValueCodec, encode_unchecked
 from tfraft.objects.values.losses import differences, is_within
@@ -36,7 +36,7 @@ def given_in(encoded: bytes) -> _Given:
 
 
 def checked_arguments(
-    method: MethodSignature, args: list[bytes], needs: Needs, database: Keyspace
+    method: MethodSignature, args: list[bytes], needs: Needs, database: DatabaseView
 ) -> tuple[dict[str, Any], Extras]:
     """The arguments of the call with the words `args`, if this server should run it.
 

@@ -32,7 +32,7 @@ from tfraft.objects.definition import MethodSignature, ObjectType, ReplicatedBas
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.needs import Needs, schema_of
 from tfraft.objects.deploys.stored_data import compare_with_data
-from tfraft.objects.fields.hashes import Keyspace
+from tfraft.objects.fields.hashes import DatabaseView
 from tfraft.objects.fields.pending import PendingWrites, Writes
 from tfraft.objects.fields.state import ObjectState
 from tfraft.objects.fields.stored_shapes import (
@@ -114,7 +114,7 @@ class MethodRunner:
         return ScriptResult(self.sha, reply, effects_of(database, writes))
 
     def call(
-        self, database: Keyspace, args: list[bytes], shortage: bytes, states: dict[bytes, ObjectState]
+        self, database: DatabaseView, args: list[bytes], shortage: bytes, states: dict[bytes, ObjectState]
     ) -> tuple[bytes, Writes, list[bytes]]:
         """Like `run`, but changes nothing. Returns the reply, and the writes as words and encoded.
 
@@ -165,7 +165,7 @@ class MethodRunner:
         for (name, outcome), count in self._calls.items():
             yield "object_calls_total", {"object": name.decode(), "outcome": outcome}, count
 
-    def shape_writes(self, declared: ObjectType, database: Keyspace, *, is_command: bool = False) -> Writes:
+    def shape_writes(self, declared: ObjectType, database: DatabaseView, *, is_command: bool = False) -> Writes:
         """The command, if any, that notes that this class serves the data, and forgets what it has removed. From then
         on, a leader with this class need not ask the other servers. Raises CommandFailed or TypeMismatch."""
         name = declared.name.encode()
@@ -179,14 +179,14 @@ class MethodRunner:
         new_shapes = updated(declared, shapes, partial(has_data, database, declared), changed=())
         return [] if new_shapes == shapes else [[b"HSET", PREFIX + name, SHAPES, new_shapes]]
 
-    def calls_to_store_shapes(self, database: Keyspace) -> Iterator[list[bytes]]:
+    def calls_to_store_shapes(self, database: DatabaseView) -> Iterator[list[bytes]]:
         """A command for each object that has `shape_writes`, so that a deploy ends even if no method is called."""
         for name, declared in self.types.items():
             with suppress(CommandFailed, TypeMismatch):
                 if self.shape_writes(declared, database):
                     yield [b"EVALMETHOD", name, b"", b"{}"]
 
-    def migration_for(self, declared: ObjectType, database: Keyspace) -> Migration:
+    def migration_for(self, declared: ObjectType, database: DatabaseView) -> Migration:
         """The migration of these data, which may still be running. Starts one if necessary."""
         name = declared.name.encode()
         migration = self.migrations.get(name)
@@ -195,7 +195,7 @@ class MethodRunner:
             self.start_migration(migration)
         return migration
 
-    def forget_migrations(self, database: Keyspace) -> None:
+    def forget_migrations(self, database: DatabaseView) -> None:
         """Free the migrations whose work `database` has."""
         for name, migration in list(self.migrations.items()):
             with suppress(TypeMismatch):
@@ -216,7 +216,7 @@ class MethodCall:
     """One call, with the words `args`. It adds its commands to `writes`; those of a migration even if it fails."""
 
     runner: MethodRunner
-    database: Keyspace
+    database: DatabaseView
     declared: ObjectType
     method: MethodSignature
     args: list[bytes]

@@ -38,7 +38,7 @@ _NOT_IN_TRANSACTION: Final = b"-ERR Command not allowed inside a transaction\r\n
 _BY_FIRST_WORD: Final = {name: command for name, command in COMMANDS.items() if b" " not in name}
 
 
-class Refused(TfRaftError):
+class RefusedRequest(TfRaftError):
     """The request is not executed, and gets `reply`. The statistics count it for `command`, if given."""
 
     def __init__(self, reply: bytes, command: str = "") -> None:
@@ -47,7 +47,7 @@ class Refused(TfRaftError):
 
 
 def admit(client: ClientState, args: list[bytes]) -> Admitted | None:
-    """What to execute for the request `args`; None if it has to wait. Raises Refused if it may not run."""
+    """What to execute for the request `args`; None if it has to wait. Raises RefusedRequest if it may not run."""
     command: AnyCommand | None = _BY_FIRST_WORD.get(args[0])
     # Most requests are short, and have only the required arguments.
     is_plain = command is not None and len(args) == command.min_args + 1 and sum(map(len, args)) <= SHORT_BYTES
@@ -61,10 +61,10 @@ def admit(client: ClientState, args: list[bytes]) -> Admitted | None:
         return None
     if client.subscriptions.are_any and client.in_resp2 and "while_subscribed" not in command.flags:
         code = b"EXECABORT Transaction discarded because of: " if command.name == "EXEC" else b"ERR "
-        raise Refused(replies.error(code + _ONLY_THESE % command.name.lower().replace(" ", "|").encode()))
+        raise RefusedRequest(replies.error(code + _ONLY_THESE % command.name.lower().replace(" ", "|").encode()))
     if isinstance(command, ConnectionCommand):
         if client.transaction is not None and "no_multi" in command.flags:
-            raise Refused(_NOT_IN_TRANSACTION)
+            raise RefusedRequest(_NOT_IN_TRANSACTION)
     elif (upgrade := client.server.gateway.upgrade) is not None:
         return _during_upgrade(upgrade, command, args)
     return command, args
@@ -75,7 +75,7 @@ def _during_upgrade(upgrade: UpgradeInProgress, command: Command, args: list[byt
     if not isinstance(checked, bytes):
         return checked
     if checked.startswith(b"-"):
-        raise Refused(checked)
+        raise RefusedRequest(checked)
     return ConnectionCommand(command.name, lambda client, args: checked, Rank.READ, ("not_queued",)), args
 
 
@@ -83,25 +83,25 @@ def _resolve(args: list[bytes]) -> AnyCommand:
     own = registry.find(args)
     found = check(args) if own is None else registry.resolve(own, args)
     if isinstance(found, bytes):
-        raise Refused(found)
+        raise RefusedRequest(found)
     return found
 
 
 def _is_authorized(client: ClientState, authentication: Authentication, command: AnyCommand, args: list[bytes]) -> bool:
-    """False while a password is being checked. Raises Refused if the client may not run the command."""
+    """False while a password is being checked. Raises RefusedRequest if the client may not run the command."""
     if not isinstance(command, ConnectionCommand):
         if authentication.rank >= Rank.WRITE:  # No command of the store requires more.
             return True
     elif command.login is not None and (login := command.login(args)) is not None:
         if client.transaction is not None:
-            raise Refused(_NOT_IN_TRANSACTION, "AUTH")
+            raise RefusedRequest(_NOT_IN_TRANSACTION, "AUTH")
         return authentication.is_checked(login)
     if authentication.rank >= required_rank(command, args):
         return True
     if authentication.user is None:
-        raise Refused(_NO_AUTH, command.name)
+        raise RefusedRequest(_NO_AUTH, command.name)
     text = f"NOPERM this user has no permissions to run the '{command.name.lower()}' command"
-    raise Refused(replies.error(text.encode()), command.name)
+    raise RefusedRequest(replies.error(text.encode()), command.name)
 
 
 def required_rank(command: AnyCommand, args: list[bytes]) -> Rank:

@@ -62,7 +62,7 @@ class WaitingClient(Protocol):
         """Append a slot for the reply to its last command."""
 
 
-class Server(Protocol):
+class BlockingHost(Protocol):
     """What a command needs from `BlockedClients`."""
 
     gateway: Gateway
@@ -77,7 +77,13 @@ class BlockingCommand:
     """A command that may wait. It is sent to the cluster with its `ticket`."""
 
     def __init__(
-        self, server: Server, client: WaitingClient, command: Command, args: list[bytes], ticket: bytes, once: bool
+        self,
+        server: BlockingHost,
+        client: WaitingClient,
+        command: Command,
+        args: list[bytes],
+        ticket: bytes,
+        once: bool,
     ) -> None:
         self._server = server
         self._client = client

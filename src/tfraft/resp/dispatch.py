@@ -4,7 +4,7 @@ from functools import partial
 from time import perf_counter
 
 from tfraft.core.requests import ClientQuery, ClientRequest
-from tfraft.resp.admission import AnyCommand, Refused, admit, may_change_data
+from tfraft.resp.admission import AnyCommand, RefusedRequest, admit, may_change_data
 from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCommand, Order
 from tfraft.resp.commands.registry import find
 from tfraft.resp.lookups import LIKE_GET, keys_looked_up, keys_missed
@@ -37,7 +37,7 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     Requests that the client has sent after it are in `client.unprocessed`, and may be executed with it."""
     try:
         admitted = admit(client, args)
-    except Refused as refused:
+    except RefusedRequest as refused:
         _refuse(client, args, refused.reply, refused.command)
         return True
     if admitted is None:

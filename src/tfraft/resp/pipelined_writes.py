@@ -13,7 +13,7 @@ from itertools import islice
 from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.resp.admission import Refused, admit
+from tfraft.resp.admission import RefusedRequest, admit
 from tfraft.resp.gateway.write_batcher import BATCH_VALUES
 from tfraft.resp.limits import MAX_OPEN_COMMANDS
 from tfraft.resp.protocol.answers import reply_to_write
@@ -125,7 +125,7 @@ def _following_writes(client: ClientState, values: int) -> tuple[list[str], list
 def _is_admitted_unchanged(client: ClientState, args: list[bytes]) -> bool:
     try:
         admitted = admit(client, args)
-    except Refused:
+    except RefusedRequest:
         return False  # The request gets its error when it is dispatched.
     return admitted is not None and admitted[1] is args
 

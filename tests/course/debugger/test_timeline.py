@@ -27,7 +27,7 @@ from tfraft.course.debugger.targets import DebugTarget, name_of
 from tfraft.course.debugger.timeline import RunTimeline
 from tfraft.course.debugger.views import TimelineView
 from tfraft.course.final.advice import mistake_of
-from tfraft.course.final.failures import Failure, NodeRun
+from tfraft.course.final.failures import NodeRun, RunFailure
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.symptoms import (
     FOLLOWER_COMMITS,
@@ -208,7 +208,7 @@ def test_stall_after_a_crash_between_two_actions_asks_about_their_order_first(tm
     world = NodeRun(scene, scene.plays[0]).played(FileProgram(tmp_path / "node.py"))
     world.crash_after = 1
     world.ask(min(world.leaders))
-    failure = Failure(scene, world, world.stalled(NO_ANSWER, "c1 waits").finding)
+    failure = RunFailure(scene, world, world.stalled(NO_ANSWER, "c1 waits").finding)
     assert mistake_of(failure).advice.startswith(ORDER_OF_ACTIONS)
 
 

@@ -6,7 +6,7 @@ from tests.resp.resp_lab import lab, on_both_loops, request, requests
 from tests.support.people import cheap, password_of, users
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.resp.commands import registry
-from tfraft.resp.commands.declaration import Declarations
+from tfraft.resp.commands.declaration import ConnectionDeclarations
 from tfraft.security.rank import Rank
 from tfraft.store.failures import CommandFailed
 
@@ -17,7 +17,7 @@ def declare(monkeypatch):
     monkeypatch.setattr(registry, "CONNECTION_COMMANDS", dict(registry.CONNECTION_COMMANDS))
 
     def declare(flags="", rank=Rank.READ, container_flags=""):
-        command = Declarations("server")
+        command = ConnectionDeclarations("server")
         command.container("NEW", "A container.", flags=container_flags)
 
         @command("NEW THING [reason]", arity=-2, max_args=2, flags=flags, rank=rank)
@@ -97,7 +97,7 @@ async def test_the_rank_is_required(declare, monkeypatch, tmp_path):
 
 def test_a_command_cannot_be_declared_without_a_rank():
     with pytest.raises(TypeError, match="rank"):
-        Declarations("server")("NEW", arity=1, flags="")
+        ConnectionDeclarations("server")("NEW", arity=1, flags="")
 
 
 def test_an_unknown_flag_is_an_error(declare):

@@ -25,7 +25,7 @@ from tfraft.client.blocking import Client
 from tfraft.client.fork_safe import ForkSafeConnection
 from tfraft.client.settings import CallSettings
 from tfraft.clusters.remote.connect import open_connection
-from tfraft.doctor.class_check import ClassCheck, MigrationLimits, Verdict, check_class, worst_of
+from tfraft.doctor.class_check import ClassCheck, DeployVerdict, MigrationLimits, check_class, worst_of
 from tfraft.doctor.object_copy import copy_object, stored_objects
 from tfraft.errors import SettingError
 from tfraft.node.settings import NodeSettings
@@ -47,18 +47,18 @@ Exit codes:
 """
 
 _EXIT_CODES: Final = {
-    Verdict.SAFE: ExitCode.OK,
-    Verdict.NO_DATA: ExitCode.UNHEALTHY,
-    Verdict.DROPS: ExitCode.VIOLATION,
-    Verdict.NEEDS_MIGRATION: ExitCode.DATA_REFUSED,
-    Verdict.FAILS: ExitCode.DATA_REFUSED,
+    DeployVerdict.SAFE: ExitCode.OK,
+    DeployVerdict.NO_DATA: ExitCode.UNHEALTHY,
+    DeployVerdict.DROPS: ExitCode.VIOLATION,
+    DeployVerdict.NEEDS_MIGRATION: ExitCode.DATA_REFUSED,
+    DeployVerdict.FAILS: ExitCode.DATA_REFUSED,
 }
 _CONCLUSIONS: Final = {
-    Verdict.SAFE: "{} is safe to deploy.",
-    Verdict.NO_DATA: "{} was not checked.",
-    Verdict.DROPS: "{} would drop data.",
-    Verdict.NEEDS_MIGRATION: "Do not deploy {}: it cannot use the data as they are.",
-    Verdict.FAILS: "Do not deploy {}.",
+    DeployVerdict.SAFE: "{} is safe to deploy.",
+    DeployVerdict.NO_DATA: "{} was not checked.",
+    DeployVerdict.DROPS: "{} would drop data.",
+    DeployVerdict.NEEDS_MIGRATION: "Do not deploy {}: it cannot use the data as they are.",
+    DeployVerdict.FAILS: "Do not deploy {}.",
 }
 _USUAL: Final = NodeSettings()
 
@@ -115,14 +115,14 @@ def command(
         {"verdict": verdict, "classes": [asdict(check) for check in checks]},
         [line for check in checks for line in _describe(check, limits)],
         as_json=as_json,
-        ok=verdict is Verdict.SAFE,
+        ok=verdict is DeployVerdict.SAFE,
     )
     return _EXIT_CODES[verdict]
 
 
 def _check(client: Client, declared: ObjectType, limits: MigrationLimits, *, allow_new: bool) -> ClassCheck:
     check = check_class(declared, copy_object(client, declared.name), limits)
-    if check.verdict is not Verdict.NO_DATA:
+    if check.verdict is not DeployVerdict.NO_DATA:
         return check
     others = stored_objects(client)
     if others:
@@ -132,7 +132,7 @@ def _check(client: Client, declared: ObjectType, limits: MigrationLimits, *, all
         found = "It has no data of any object."
         advice = "Check the address in --connect. If the object is new, pass --allow-new."
     if allow_new:
-        return replace(check, verdict=Verdict.SAFE, problem="", notes=[f"{check.problem} {found}"])
+        return replace(check, verdict=DeployVerdict.SAFE, problem="", notes=[f"{check.problem} {found}"])
     return replace(check, problem=f"{check.problem} {found} {advice}")
 
 

@@ -29,7 +29,7 @@ LEAVING_S: Final = 60.0
 _token_of: Final = attrgetter("token")
 
 
-class Member(Protocol):
+class QueueMember(Protocol):
     """What the queue needs of a contender."""
 
     name: bytes
@@ -61,7 +61,7 @@ class LockQueue:
         self._key = key
         self._ttl_s = ttl_s
         self._users = 0
-        self._members: list[Member] = []
+        self._members: list[QueueMember] = []
         """Those that have a token, in its order."""
         self._renewing: asyncio.Task[None] | None = None
         self._leavers: list[bytes] = []
@@ -77,14 +77,14 @@ class LockQueue:
         queue._users += 1
         return queue
 
-    def add(self, member: Member) -> None:
+    def add(self, member: QueueMember) -> None:
         """Keep a contender in the store, which has given it a token."""
         insort(self._members, member, key=_token_of)
         self._activate_first()
         if not member.is_active and self._renewing is None:
             self._renewing = asyncio.create_task(self._renew_others(), name=f"waiters for {self._key!r}")
 
-    def leave(self, member: Member, *, is_removed: bool) -> asyncio.Task[Any] | None:
+    def leave(self, member: QueueMember, *, is_removed: bool) -> asyncio.Task[Any] | None:
         """Forget a contender. If it `is_removed` from the store, too, returns the task that does that."""
         place = bisect_left(self._members, member.token, key=_token_of)
         if member in self._members[place : place + 1]:
@@ -122,7 +122,7 @@ class LockQueue:
                 if not member.remaining_s:
                     member.end()
 
-    async def _renew(self, members: Sequence[Member]) -> None:
+    async def _renew(self, members: Sequence[QueueMember]) -> None:
         if members := [member for member in members if member.remaining_s and not member.is_active]:
             command = encode(transaction([], [member.begin_renewal() for member in members]))
             owners = result_in(await self._cluster.apply(command, max(member.remaining_s for member in members)))

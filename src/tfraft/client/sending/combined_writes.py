@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 
 from tfraft.client.encoded_command import encode
-from tfraft.client.retry import Result, Verdict, result_or_raise, verdict_of
+from tfraft.client.retry import Result, WriteOutcome, result_or_raise, verdict_of
 from tfraft.client.sending.combining import Batch, Outcomes
 from tfraft.client.sending.leader_search import Deadline
 from tfraft.client.sending.retry_unknown import Retries
@@ -49,7 +49,7 @@ def _outcomes(response: bytes, count: int) -> list[bytes | None]:
     if response.startswith(_NO_BATCH):
         return [None] * count
     return [
-        None if reply[:1] == b"-" and verdict_of(Answer(AnswerStatus.OK, reply)) is Verdict.NOT_EXECUTED else reply
+        None if reply[:1] == b"-" and verdict_of(Answer(AnswerStatus.OK, reply)) is WriteOutcome.NOT_EXECUTED else reply
         for reply in _replies_in(response)
     ]
 

@@ -21,7 +21,7 @@ from tfraft.client.retry import (
     NO_ANSWER,
     RequestOutcome,
     Result,
-    Verdict,
+    WriteOutcome,
     is_session_full,
     needs_new_number,
     outcome_of_write,
@@ -104,7 +104,7 @@ class Write:
             return
         is_expired = answer.status is AnswerStatus.SESSION_EXPIRED
         maybe_executed = self.is_open or outcome.maybe_executed
-        self.is_open = verdict_of(answer, maybe_executed, in_order=self.request.in_order) is Verdict.UNKNOWN
+        self.is_open = verdict_of(answer, maybe_executed, in_order=self.request.in_order) is WriteOutcome.UNKNOWN
         self.session.is_retired |= is_expired or self.is_open
         if is_session_full(answer) and self.request.lowest_unanswered == self.session.acknowledged_below:
             self.is_open = False

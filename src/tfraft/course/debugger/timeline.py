@@ -13,7 +13,7 @@ from typing import Any, Final, assert_never
 
 from tfraft.course.debugger.requests import OwnMove
 from tfraft.course.debugger.tape import DebuggedProgram, Tape, TapedCall
-from tfraft.course.final.failures import Failure, NodeRun, failures_of, failures_so_far
+from tfraft.course.final.failures import NodeRun, RunFailure, failures_of, failures_so_far
 from tfraft.course.final.network import Handled, Packet
 from tfraft.course.final.program import ShownLog
 from tfraft.course.final.scenarios.moves import DirectedNetwork
@@ -78,7 +78,7 @@ class RunTimeline:
         world = run.played(self._tape, self._observe)
         failures = list(failures_of(run.scene, world))
         failures.sort(key=lambda one: (one.finding.symptom is not symptom, one.is_of_later_milestone))
-        self.failure: Failure | None = next(iter(failures), None)
+        self.failure: RunFailure | None = next(iter(failures), None)
         self.world = self.failure.world if self.failure else world
         # The continuations after crashes have been recorded, too. At most one of them belongs to the story.
         own = set(map(id, self.world.events))

@@ -31,7 +31,7 @@ from tfraft.course.debugger.timeline import RunTimeline
 from tfraft.course.debugger.views import STALL_MARKS, Document, TimelineView
 from tfraft.course.final.advice import explained, mistake_of
 from tfraft.course.final.command import STARTS, CommandProgram
-from tfraft.course.final.failures import Failure, NodeRun, failures_of
+from tfraft.course.final.failures import NodeRun, RunFailure, failures_of
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.search.plan import MAY_HAVE_MOVED, is_run_of_the_search
 from tfraft.course.final.verdict import OF_NO_SCENE, NodeCheck
@@ -88,7 +88,7 @@ class Debugger:
         first = check.first
         self._show((first and first.run) or runs[0], first)
 
-    def _show(self, run: NodeRun, known: Failure | None) -> None:
+    def _show(self, run: NodeRun, known: RunFailure | None) -> None:
         """Record a run. `known` is its failure, if it has been played before."""
         self._program.is_inspected = True
         self._timeline = RunTimeline(self._program, run, known.finding.symptom if known else None)
@@ -205,7 +205,7 @@ class Debugger:
             moves=tuple(self._moves[: len(self._timeline.moves)]),
         )
 
-    def _verdict(self, failure: Failure | None) -> list[str]:
+    def _verdict(self, failure: RunFailure | None) -> list[str]:
         reported = self._report and self._report.failure
         if reported and not self._timeline.moves:
             return self._explanation(reported.mistake)

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from tfraft.course.check import FailedRun
-from tfraft.course.final.failures import Failure
+from tfraft.course.final.failures import RunFailure
 from tfraft.course.final.network import Handled
 from tfraft.course.final.scenarios.long_logs import MIN_ENTRY_BYTES
 from tfraft.course.final.stalls import Stall, stall_of
@@ -27,7 +27,7 @@ from tfraft.course.student import Mistake
 from tfraft.trace.step import Step
 
 
-def explained(failure: Failure) -> FailedRun:
+def explained(failure: RunFailure) -> FailedRun:
     """The failure with its story and advice."""
     mistake = mistake_of(failure)
     title = failure.scene.title
@@ -42,7 +42,7 @@ def explained(failure: Failure) -> FailedRun:
     return FailedRun(title, story.sentences(), mistake, story.printed(), trace, messages=story.messages())
 
 
-def mistake_of(failure: Failure) -> Mistake:
+def mistake_of(failure: RunFailure) -> Mistake:
     """The broken rule, the facts and the advice."""
     finding = failure.finding
     cause = failure.cause
@@ -61,7 +61,7 @@ def mistake_of(failure: Failure) -> Mistake:
     return Mistake(finding.rule, facts, harm=result, symptom=finding.symptom.name, advice=_advice(failure, stall))
 
 
-def _advice(failure: Failure, stall: Stall | None) -> str:
+def _advice(failure: RunFailure, stall: Stall | None) -> str:
     """It depends on the symptom and on what has happened in the run, but not on what the scene aims at.
 
     What the run has shown comes first: the role that has erred, a missing timer, an interrupted event. General
@@ -89,7 +89,7 @@ def _has_interrupted_event(events: Sequence[Step | Handled]) -> bool:
     return any(isinstance(event, Handled) and event.turn is None and event.done > 0 for event in events)
 
 
-def _about_raft(failure: Failure) -> str:
+def _about_raft(failure: RunFailure) -> str:
     symptom = failure.finding.symptom
     first = failure.cause or failure.finding
     assert symptom is not None
@@ -109,7 +109,7 @@ def _about_raft(failure: Failure) -> str:
     return f"{advice} {AFTER_A_RESTART}" if has_restarted else advice
 
 
-def _has_snapshots(failure: Failure) -> bool:
+def _has_snapshots(failure: RunFailure) -> bool:
     """Runs of their milestone write until there are some. In others, a server shows one, or a leader saves less."""
     if failure.scene.milestone is Milestone.SNAPSHOTS:
         return True

@@ -77,7 +77,7 @@ def _noting_stalls(world: DirectedNetwork) -> Iterator[None]:
 
 
 @record
-class Failure:
+class RunFailure:
     """A finding in a run of a scene. `cause` is an earlier finding that has led to it, `harm` a later one."""
 
     scene: NodeScene
@@ -104,13 +104,13 @@ class Failure:
         return self.finding.rule.is_safety and not (self.finding.symptom and self.finding.symptom.leads_to)
 
 
-def failures_in(scene: NodeScene, program: NodeProgram, seed: int = 0) -> Iterator[Failure]:
+def failures_in(scene: NodeScene, program: NodeProgram, seed: int = 0) -> Iterator[RunFailure]:
     """The failures of all runs of a scene, as they are found. `seed` is for the student's random numbers."""
     for play in scene.plays:
         yield from failures_of(scene, NodeRun(scene, play, seed).played(program))
 
 
-def failures_of(scene: NodeScene, world: DirectedNetwork) -> Iterator[Failure]:
+def failures_of(scene: NodeScene, world: DirectedNetwork) -> Iterator[RunFailure]:
     """The failures of a run, and of its continuations after crashes. Those with harm come first."""
     harmed = world
     harm = wrong_answer(world.calls)
@@ -122,14 +122,14 @@ def failures_of(scene: NodeScene, world: DirectedNetwork) -> Iterator[Failure]:
     return _failures(scene, world, harmed, harm)
 
 
-def failures_so_far(scene: NodeScene, world: DirectedNetwork) -> Iterator[Failure]:
+def failures_so_far(scene: NodeScene, world: DirectedNetwork) -> Iterator[RunFailure]:
     """The same without continuations, for a run that is to go on."""
     return _failures(scene, world, world, wrong_answer(world.calls))
 
 
 def _failures(
     scene: NodeScene, world: DirectedNetwork, harmed: DirectedNetwork, harm: Finding | None
-) -> Iterator[Failure]:
+) -> Iterator[RunFailure]:
     found = list(world.findings.values())
     if harm is not None:
         earlier = [one for one in found if one.symptom and one.end <= harm.end and _is_shared(one, world, harmed)]
@@ -138,16 +138,16 @@ def _failures(
         # An answer that came too early explains a lost write, but not a wrong result.
         cause = next((one for one in signs if kind is harm.symptom or not one.calls), None)
         if two_leaders := next((one for one in earlier if one.symptom is TWO_LEADERS), None):
-            yield Failure(scene, harmed, two_leaders, _lost_vote(found, two_leaders), harm)
+            yield RunFailure(scene, harmed, two_leaders, _lost_vote(found, two_leaders), harm)
         else:
-            yield Failure(scene, harmed, harm, cause if harm.symptom else None)
+            yield RunFailure(scene, harmed, harm, cause if harm.symptom else None)
     two_leaders = world.findings.get(TWO_LEADERS)
     lost_vote = two_leaders and _lost_vote(found, two_leaders)
     for finding in found:
         if finding is lost_vote:
             assert two_leaders is not None
-            yield Failure(scene, world, two_leaders, lost_vote)
-        yield Failure(scene, world, finding)
+            yield RunFailure(scene, world, two_leaders, lost_vote)
+        yield RunFailure(scene, world, finding)
 
 
 def _lost_vote(found: Sequence[Finding], two_leaders: Finding) -> Finding | None:

@@ -13,7 +13,7 @@ from typing import Final
 from tfraft.course.check import FailedRun, OnResult, Report
 from tfraft.course.final.advice import explained
 from tfraft.course.final.command import STARTS
-from tfraft.course.final.failures import Failure, NodeRun, failures_of
+from tfraft.course.final.failures import NodeRun, RunFailure, failures_of
 from tfraft.course.final.network import Handled
 from tfraft.course.final.program import NodeProgram
 from tfraft.course.final.scenarios.cost import write_cost
@@ -74,7 +74,7 @@ class NodeCheck:
     def __init__(self, program: NodeProgram, scenes: Sequence[NodeScene]) -> None:
         self._program = program
         self._scenes = scenes
-        self._failures: dict[str, list[Failure]] = {}
+        self._failures: dict[str, list[RunFailure]] = {}
         self._failed: list[str] = []
         self._seeds = self._passed_seeds = 0
         self._searched = 0
@@ -83,7 +83,7 @@ class NodeCheck:
         """The number of runs after the scenes in which the code has raised."""
         self._is_mute = True
         """Whether no client has received an answer yet."""
-        self._fatal: Failure | None = None
+        self._fatal: RunFailure | None = None
         """The failure after which the program could not be called any more."""
         self._has_flooded = False
         self._never_compacts = False
@@ -143,7 +143,7 @@ class NodeCheck:
         self._failed = [one.title for one in self._scenes if one.title in self._failures]
 
     @property
-    def first(self) -> Failure | None:
+    def first(self) -> RunFailure | None:
         """The failure to explain."""
         failures = self._in_order()
         return self._fatal or (_clearest(failures) if failures else None)
@@ -166,12 +166,12 @@ class NodeCheck:
         seeds = self._passed_seeds
         return Report(passed, failed, seeds, self._seeds, failure, rules, hidden, cost, self._searched, not_shown)
 
-    def _in_order(self) -> list[Failure]:
+    def _in_order(self) -> list[RunFailure]:
         # In the order of the scenes, because one can be charged with a failure before it is played.
         titles = dict.fromkeys([*self._failed, *self._failures])
         return [one for title in titles for one in sorted(self._failures[title], key=partial(_rank, title))]
 
-    def _explained(self, failure: Failure) -> FailedRun:
+    def _explained(self, failure: RunFailure) -> FailedRun:
         """The run is played again in new processes, to tell a mistake in Raft from variables that a process keeps."""
         if failure is self._fatal or failure.finding.symptom is UNBOUNDED:
             return explained(failure)
@@ -186,7 +186,7 @@ class NodeCheck:
         run = explained(again or failure)
         return replace(run, mistake=replace(run.mistake, advice=f"{run.mistake.advice} {remark}".strip()))
 
-    def _in_new_processes(self, failure: Failure) -> tuple[object, Failure | None]:
+    def _in_new_processes(self, failure: RunFailure) -> tuple[object, RunFailure | None]:
         """A fingerprint of the same run, and the same kind of failure if it has one."""
         assert failure.run is not None
         self._program.use_new_processes(True)
@@ -237,7 +237,7 @@ class NodeCheck:
                 if turn.shown is not None and turn.shown.commit_index:
                     self._shows["log"] = True
 
-    def _charge(self, failure: Failure) -> None:
+    def _charge(self, failure: RunFailure) -> None:
         scene = failure.scene
         symptom = failure.finding.symptom
         later = [one for one in self._scenes if one.milestone is failure.milestone > scene.milestone]
@@ -249,12 +249,12 @@ class NodeCheck:
             known.append(failure)
 
 
-def _rank(title: str, failure: Failure) -> tuple[bool, bool]:
+def _rank(title: str, failure: RunFailure) -> tuple[bool, bool]:
     """A scene's own runs come first, because they are made for its symptom, and have the shorter story."""
     return failure.scene.title != title, failure.is_of_later_milestone
 
 
-def _clearest(failures: Sequence[Failure]) -> Failure:
+def _clearest(failures: Sequence[RunFailure]) -> RunFailure:
     """The first failure, or a later one that shows the harm to which it leads, or is unsafe instead of a stall."""
     first = failures[0]
     if first.finding.rule.guarantee is Guarantee.PROGRESS:

@@ -33,7 +33,7 @@ REMEMBERED_S: Final = 60.0
 
 
 @dataclass(slots=True, eq=False)
-class Queued:
+class QueuedRequest:
     """A request in a backlog. `client` identifies its sender, and is false if that is unknown."""
 
     on_answer: OnAnswer
@@ -56,7 +56,7 @@ class Queued:
         return f"{TOO_LATE_TO_BEGIN}: it has waited {now - self.arrived_at:.1f} s behind other requests"
 
 
-Q = TypeVar("Q", bound=Queued)
+Q = TypeVar("Q", bound=QueuedRequest)
 
 
 class Backlog(Generic[Q]):

@@ -27,7 +27,7 @@ COUNTED_S: Final = 2.0
 SATURATED_S: Final = 5.0
 
 
-class Kind(Enum):
+class SliceKind(Enum):
     """What the scripts of a slice belong to."""
 
     WRITE = auto()
@@ -43,12 +43,12 @@ class Breaks:
         self._time = node.loop.time
         self.is_on = False
         """Whether a break has begun, and is not over."""
-        self.is_waiting: dict[Kind, Callable[[], bool]] = {}
+        self.is_waiting: dict[SliceKind, Callable[[], bool]] = {}
         """For each kind, whether any of its requests wait."""
         self.backlogs: list[Backlog[Any]] = []
         """They learn of each slice, since it delays the requests of both kinds."""
         self.on_break: Callable[[], None] = lambda: None
-        self._last_kind = Kind.WRITE
+        self._last_kind = SliceKind.WRITE
         self._is_pausing = False
         self._count = 0
         self._series_began_at = self._series_ends_at = -inf
@@ -58,7 +58,7 @@ class Breaks:
         """Whether slow slices have followed each other for `SATURATED_S`, with nothing but their breaks in between."""
         return self._series_began_at + SATURATED_S <= self._time() < self._series_ends_at
 
-    def note_slice(self, kind: Kind, began_at: float) -> None:
+    def note_slice(self, kind: SliceKind, began_at: float) -> None:
         """Begin a break, if the slice that ends now was slow."""
         for backlog in self.backlogs:
             backlog.note_slice(began_at)
@@ -76,14 +76,14 @@ class Breaks:
         self._node.loop.call_at(now + BREAK_SHARE * took_s, self._end_break, self._count)
         self.on_break()
 
-    def allows(self, kind: Kind) -> bool:
+    def allows(self, kind: SliceKind) -> bool:
         """Whether a script of this kind may begin now."""
         if not self.is_on:
             return True
         raft = self._raft
         if self._is_pausing or (raft.role is Role.LEADER and raft.last_applied < raft.log.last_index):
             return False
-        other = Kind.READ if kind is Kind.WRITE else Kind.WRITE
+        other = SliceKind.READ if kind is SliceKind.WRITE else SliceKind.WRITE
         return kind is not self._last_kind or not self.is_waiting[other]()
 
     def _end_pause(self, count: int) -> None:

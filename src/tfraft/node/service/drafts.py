@@ -21,7 +21,7 @@ from tfraft.core.entry import EntryKind
 from tfraft.core.replication import overload
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.core.state import Role
-from tfraft.node.service.breaks import Breaks, Kind
+from tfraft.node.service.breaks import Breaks, SliceKind
 from tfraft.node.service.held_writes import HeldWrite, HeldWrites
 from tfraft.node.service.plain import NodeParts
 from tfraft.ports import OnAnswer
@@ -154,7 +154,7 @@ class DraftStage:
         """What is left of `ROUND_S`."""
         self._served: HeldWrite[Preparer] | None = None
         """The write that has used up the time of the last round."""
-        breaks.is_waiting[Kind.WRITE] = lambda: bool(self.held)
+        breaks.is_waiting[SliceKind.WRITE] = lambda: bool(self.held)
         breaks.backlogs.append(self.backlog)
 
     @property
@@ -185,7 +185,7 @@ class DraftStage:
         return raft.role is not Role.LEADER or is_stopping or (has_state and not delays_proposals and self._may_begin())
 
     def _may_begin(self) -> bool:
-        return not self._breaks.is_on or self.is_plain_write_next or self._breaks.allows(Kind.WRITE)
+        return not self._breaks.is_on or self.is_plain_write_next or self._breaks.allows(SliceKind.WRITE)
 
     @property
     def is_plain_write_next(self) -> bool:
@@ -245,7 +245,7 @@ class DraftStage:
         is_open = self._append_some(draft, time_ms, began, left_for_later)
         self._draft_position = self._position()
         self._left_s -= self._clock() - began
-        self._breaks.note_slice(Kind.WRITE, began_at)
+        self._breaks.note_slice(SliceKind.WRITE, began_at)
         if not (is_open and draft.is_small()):
             self.drop_draft()
         return True

@@ -13,7 +13,7 @@ from typing import Final, Generic, TypeVar
 
 from tfraft.core.requests import AnswerStatus, ClientRequest
 from tfraft.core.state import RaftState
-from tfraft.node.service.backlog import Backlog, Queued
+from tfraft.node.service.backlog import Backlog, QueuedRequest
 from tfraft.ports import OnAnswer
 from tfraft.store import codec
 from tfraft.store.sessions import Sessions
@@ -29,7 +29,7 @@ Numbers = tuple[int, int]
 
 
 @dataclass(slots=True, eq=False, kw_only=True)
-class HeldWrite(Queued, Generic[P]):
+class HeldWrite(QueuedRequest, Generic[P]):
     """A write, with what turns it into its effects; None if it needs no draft."""
 
     request: ClientRequest

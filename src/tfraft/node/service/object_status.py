@@ -5,19 +5,21 @@ from tfraft.node.reporting.status import ObjectCondition, ObjectStatus
 from tfraft.objects.definition import ObjectType
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.stored_data import compare_with_data, refusal_of
-from tfraft.objects.fields.hashes import Keyspace
+from tfraft.objects.fields.hashes import DatabaseView
 from tfraft.objects.fields.stored_shapes import stored_schema
 from tfraft.objects.runner import MethodRunner
 
 
-def object_statuses(methods: MethodRunner, database: Keyspace, *, is_catching_up: bool = False) -> list[ObjectStatus]:
+def object_statuses(
+    methods: MethodRunner, database: DatabaseView, *, is_catching_up: bool = False
+) -> list[ObjectStatus]:
     """The status of each class of `methods`. No code of the user is run."""
     if is_catching_up:  # The data may be missing, or those of an earlier class.
         return [ObjectStatus(declared.name, ObjectCondition.UNKNOWN) for declared in methods.types.values()]
     return [_status_of(declared, methods.migrations.get(name), database) for name, declared in methods.types.items()]
 
 
-def _status_of(declared: ObjectType, migration: Migration | None, database: Keyspace) -> ObjectStatus:
+def _status_of(declared: ObjectType, migration: Migration | None, database: DatabaseView) -> ObjectStatus:
     name = declared.name
     try:
         schema = stored_schema(database, name.encode())

@@ -12,8 +12,8 @@ from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.node.applying import ReadHolder, ReadTimeout
-from tfraft.node.service.backlog import Backlog, Queued, sender_of
-from tfraft.node.service.breaks import Breaks, Kind
+from tfraft.node.service.backlog import Backlog, QueuedRequest, sender_of
+from tfraft.node.service.breaks import Breaks, SliceKind
 from tfraft.node.service.plain import NodeParts
 from tfraft.node.service.script_stops import LIMITS_PER_REQUEST, TOO_LATE
 from tfraft.ports import OnAnswer
@@ -25,7 +25,7 @@ are being worked off."""
 
 
 @dataclass(slots=True, eq=False, kw_only=True)
-class HeldRead(Queued):
+class HeldRead(QueuedRequest):
     """A confirmed read. `execute` gets the index of the last applied entry."""
 
     execute: Callable[[int], None]
@@ -48,7 +48,7 @@ class SlowReads(ReadHolder):
         self._spent_s = 0.0
         self._served: HeldRead | None = None
         """The read that has used up the last slice."""
-        breaks.is_waiting[Kind.READ] = lambda: bool(self.backlog.requests)
+        breaks.is_waiting[SliceKind.READ] = lambda: bool(self.backlog.requests)
         breaks.backlogs.append(self.backlog)
         breaks.on_break = self._activate
 
@@ -63,7 +63,7 @@ class SlowReads(ReadHolder):
         """Note that the scripts of a read have taken this long."""
         self._spent_s += took_s
         if self._spent_s >= SLICE_S and not self.is_active:
-            self._breaks.note_slice(Kind.READ, self._time() - self._spent_s)
+            self._breaks.note_slice(SliceKind.READ, self._time() - self._spent_s)
 
     def holds(self, query: bytes, on_answer: OnAnswer, timeout: ReadTimeout, execute: Callable[[int], None]) -> bool:
         """See `ReadHolder`."""
@@ -86,7 +86,7 @@ class SlowReads(ReadHolder):
             self._refuse(read, Answer(AnswerStatus.OVERLOADED, reason=read.refusal(self._time())))
         if self._raft.installing is not None or self._node.sessions.is_advancing:
             return
-        if not self._breaks.allows(Kind.READ) or (self._breaks.is_on and is_plain_write_next):
+        if not self._breaks.allows(SliceKind.READ) or (self._breaks.is_on and is_plain_write_next):
             return
         if self._served is not None:  # Only now, so that the reads that have arrived during its slice go first.
             self.backlog.end_turn_of(self._served.client)

@@ -40,7 +40,7 @@ _FITTING: Final = (
 _COLLECTIONS: Final = {"list": "sequence", "set": "sequence", "frozenset": "sequence", "key": "mapping"}
 
 
-class Change(Enum):
+class ShapeChange(Enum):
     """The verdict of a comparison."""
 
     SAME = "the same"
@@ -63,15 +63,15 @@ class Comparison:
     renames: dict[str, list[str]]
 
     @property
-    def verdict(self) -> Change:
+    def verdict(self) -> ShapeChange:
         """The most serious difference."""
         if self.conflicts:
-            return Change.NEEDS_MIGRATION
+            return ShapeChange.NEEDS_MIGRATION
         if self.renames:
-            return Change.AMBIGUOUS
+            return ShapeChange.AMBIGUOUS
         if self.missing:
-            return Change.REMOVALS
-        return Change.ADDITIONS if self.added else Change.SAME
+            return ShapeChange.REMOVALS
+        return ShapeChange.ADDITIONS if self.added else ShapeChange.SAME
 
     @property
     def conflict(self) -> str:

@@ -17,7 +17,7 @@ from tfraft.core.config import MAX_ENTRY_BYTES
 from tfraft.errors import CommandError
 from tfraft.objects.definition import DeclaredField, ObjectType
 from tfraft.objects.deploys.stored_data import check_old_name, check_old_type, compare_with_data, refusal_of
-from tfraft.objects.fields.hashes import Keyspace
+from tfraft.objects.fields.hashes import DatabaseView
 from tfraft.objects.fields.pending import Writes
 from tfraft.objects.fields.state import ObjectState
 from tfraft.objects.fields.stored_shapes import shape_bytes_in
@@ -32,11 +32,11 @@ MAX_COMPRESSED_BYTES: Final = MAX_ENTRY_BYTES - 1024 * 1024
 
 
 class _Copies:
-    """A `Keyspace` with a copy of each hash in `database`, made when it is first used.
+    """A `DatabaseView` with a copy of each hash in `database`, made when it is first used.
 
     Another thread may change `database` meanwhile. A copy is then outdated, which `are_current` finds."""
 
-    def __init__(self, database: Keyspace) -> None:
+    def __init__(self, database: DatabaseView) -> None:
         self._database = database
         self._values: dict[bytes, Value | None] = {}
         self.is_torn = False
@@ -55,7 +55,7 @@ class _Copies:
     def deadline_of(self, key: bytes) -> int | None:
         return self._database.deadline_of(key)
 
-    def are_current(self, database: Keyspace) -> bool:
+    def are_current(self, database: DatabaseView) -> bool:
         return all(_are_same(one, database.get(key)) for key, one in self._values.items())
 
 
@@ -87,7 +87,7 @@ class _OldData:
 class Migration:
     """Converts the data in `database` for the class of `code`. Its writes may have at most `effect_bytes`."""
 
-    def __init__(self, code: UserCode, database: Keyspace, effect_bytes: int | None) -> None:
+    def __init__(self, code: UserCode, database: DatabaseView, effect_bytes: int | None) -> None:
         self.declared: ObjectType = code.declared
         self._code = code
         self._copies = _Copies(database)
@@ -135,11 +135,11 @@ class Migration:
         remedy = "raise that setting, or add a new field and move the entries with a command, a batch at a time"
         self._fail(CommandError(f"stopped, since {reason}"), remedy)
 
-    def is_outdated(self, database: Keyspace) -> bool:
+    def is_outdated(self, database: DatabaseView) -> bool:
         """Whether it must run again, because `database` has other data than those that it has converted."""
         return self._copies.is_torn or (bool(self.writes) and not self.has_read(database))
 
-    def has_read(self, database: Keyspace) -> bool:
+    def has_read(self, database: DatabaseView) -> bool:
         """Whether the data that it has read are those in `database`. Call this only after it has ended."""
         return self._copies.are_current(database)
 

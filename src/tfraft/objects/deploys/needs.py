@@ -25,7 +25,7 @@ from tfraft.objects.definition import MethodSignature, ObjectType
 from tfraft.objects.deploys.comparison import can_be_dropped, missing_from
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.stored_data import compare_with_data, refusal_of
-from tfraft.objects.fields.hashes import Keyspace
+from tfraft.objects.fields.hashes import DatabaseView
 from tfraft.objects.fields.stored_shapes import has_data, shapes_in, stored_schema, stored_shapes
 from tfraft.objects.raised import encode_error
 from tfraft.objects.values.codec import SEPARATOR, ValueCodec, encode_unchecked
@@ -91,7 +91,7 @@ class Needs:
 
     # --- Checks of a call ---
 
-    def method_for(self, args: list[bytes], database: Keyspace, schema_of_data: int) -> MethodSignature:
+    def method_for(self, args: list[bytes], database: DatabaseView, schema_of_data: int) -> MethodSignature:
         """The method that is called."""
         declared = self._types.get(args[1])
         name = args[2].decode(errors="replace")
@@ -107,16 +107,18 @@ class Needs:
             self.refuse(args, database, {}, f"the method {declared.name}.{name:.100}")
         return declared.methods[name]
 
-    def refuse(self, args: list[bytes], database: Keyspace, call: Shape, missing: str, error: bytes = b"") -> NoReturn:
+    def refuse(
+        self, args: list[bytes], database: DatabaseView, call: Shape, missing: str, error: bytes = b""
+    ) -> NoReturn:
         """Look for a server that has this part of the shape of a call. If there is none, the call gets `error`."""
         self._refuse(args, Need(self._probe_for(args, database, call)), missing, error)
 
-    def prefer(self, args: list[bytes], database: Keyspace, call: Shape) -> None:
+    def prefer(self, args: list[bytes], database: DatabaseView, call: Shape) -> None:
         """Like `refuse`, but returns if there is no such server."""
         if self.find(Need(self._probe_for(args, database, call), is_optional=True))[0] is Search.PENDING:
             raise CommandFailed(f"TRYAGAIN the server does not have {min(call):.200}".encode())
 
-    def check_data(self, database: Keyspace, declared: ObjectType) -> bool:
+    def check_data(self, database: DatabaseView, declared: ObjectType) -> bool:
         """Check that a class would neither drop nor misread the stored data.
 
         Returns whether what it lacks of them may be forgotten, since no other server has it."""
@@ -158,11 +160,11 @@ class Needs:
             raise CommandFailed(f"TRYAGAIN the server does not have {missing}".encode())
         raise CommandFailed(declined or error or f"NOMETHOD the server does not have {missing}".encode())
 
-    def _probe_for(self, args: list[bytes], database: Keyspace, call: Shape) -> bytes:
+    def _probe_for(self, args: list[bytes], database: DatabaseView, call: Shape) -> bytes:
         terms = _Terms(call, self._known_of(database), self._started_s if self.found_for else 0.0)
         return _probe(args, max(schema_of(args), stored_schema(database, args[1])), terms)
 
-    def _known_of(self, database: Keyspace) -> dict[str, Shape]:
+    def _known_of(self, database: DatabaseView) -> dict[str, Shape]:
         """For each object, the part of the stored shapes that its class has on this server."""
         known: dict[str, Shape] = {}
         for declared in self._types.values():
@@ -174,7 +176,7 @@ class Needs:
 
     # --- Probes of other servers ---
 
-    def answer(self, args: list[bytes], database: Keyspace, schema_of_data: int) -> bytes:
+    def answer(self, args: list[bytes], database: DatabaseView, schema_of_data: int) -> bytes:
         """The reply to a probe, which names no method if it is about the data. Raises CommandFailed or TypeMismatch."""
         declared = self._types.get(args[1])
         name = args[2].decode(errors="replace")
@@ -196,7 +198,7 @@ class Needs:
         self.found_for = _probe(args, schema, _Terms(terms.call, terms.data))
         return replies.OK
 
-    def _obstacle(self, declared: ObjectType, database: Keyspace, terms: _Terms) -> bytes:
+    def _obstacle(self, declared: ObjectType, database: DatabaseView, terms: _Terms) -> bytes:
         """The error for a call, if this server could not serve the data of an object; otherwise empty."""
         name = declared.name.encode()
         schema = stored_schema(database, name)

@@ -9,13 +9,13 @@ from functools import lru_cache, partial
 from tfraft.errors import TypeMismatch
 from tfraft.objects.definition import DeclaredField, ObjectType
 from tfraft.objects.deploys.comparison import Comparison, compare
-from tfraft.objects.fields.hashes import Keyspace
+from tfraft.objects.fields.hashes import DatabaseView
 from tfraft.objects.fields.stored_shapes import StoredShapes, has_data, shapes_in, stored_schema, stored_shapes
 from tfraft.objects.values.shapes import Shape, declaration_at, part_of, root_of
 
 
 def compare_with_data(
-    declared: ObjectType, database: Keyspace, has_old_data: Callable[[str], bool] | None = None
+    declared: ObjectType, database: DatabaseView, has_old_data: Callable[[str], bool] | None = None
 ) -> Comparison:
     """What a class would make of the data. With `has_old_data`, only the fields for which it is true count."""
     shapes = stored_shapes(database, declared)

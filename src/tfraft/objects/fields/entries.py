@@ -15,7 +15,7 @@ from zlib import crc32
 import msgspec
 
 from tfraft.errors import CommandError
-from tfraft.objects.fields.hashes import ChangedHash, Keyspace
+from tfraft.objects.fields.hashes import ChangedHash, DatabaseView
 from tfraft.objects.fields.sharing import Sharing
 from tfraft.objects.values.codec import ValueCodec, encode_unchecked
 from tfraft.objects.values.forms import Form
@@ -74,7 +74,7 @@ class FieldEntries:
         self.completed: list[bytes] = []
         """The entries whose records have got a new attribute from a factory, such as `uuid4`, when they were read."""
 
-    def reopen(self, database: Keyspace) -> None:
+    def reopen(self, database: DatabaseView) -> None:
         """Forget the values of a call, whose writes `database` now has."""
         if not self.has_only_atoms:
             self._sharing.originals.clear()

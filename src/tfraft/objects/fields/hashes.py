@@ -12,7 +12,7 @@ from tfraft.store.types.values import HashValue, Value
 _EMPTY: Final = HashValue()
 
 
-class Keyspace(Protocol):
+class DatabaseView(Protocol):
     """What a call reads of a database."""
 
     def get(self, key: bytes) -> Value | None:
@@ -27,11 +27,11 @@ class ChangedHash(Overlay):
 
     _original: HashValue
 
-    def __init__(self, database: Keyspace, key: bytes) -> None:
+    def __init__(self, database: DatabaseView, key: bytes) -> None:
         self.key = key
         self.reopen(database)
 
-    def reopen(self, database: Keyspace) -> None:
+    def reopen(self, database: DatabaseView) -> None:
         """Forget all changes, and start from what `database` has now."""
         stored = database.get(self.key)
         if stored is not None and not isinstance(stored, HashValue):

@@ -3,7 +3,7 @@
 A batch of calls collects its writes here, so that the log gets one command for each hash instead of one for each call.
 """
 
-from tfraft.objects.fields.hashes import ChangedHash, Keyspace
+from tfraft.objects.fields.hashes import ChangedHash, DatabaseView
 from tfraft.store.types.values import HashValue, Value
 
 Writes = list[list[bytes]]
@@ -14,9 +14,9 @@ class _PendingHash(ChangedHash, HashValue):
 
 
 class PendingWrites:
-    """The `Keyspace` that `base` would be after some writes. `base` must not change meanwhile."""
+    """The `DatabaseView` that `base` would be after some writes. `base` must not change meanwhile."""
 
-    def __init__(self, base: Keyspace) -> None:
+    def __init__(self, base: DatabaseView) -> None:
         self._base = base
         self._hashes: dict[bytes, _PendingHash] = {}
         self._strings: dict[bytes, list[bytes]] = {}

@@ -19,12 +19,12 @@ from typing import Any
 from tfraft.errors import CommandError, TypeMismatch
 from tfraft.objects.definition import DeclaredField, MethodSignature, ObjectType
 from tfraft.objects.fields.entries import FieldEntries
-from tfraft.objects.fields.hashes import ChangedHash, Keyspace
+from tfraft.objects.fields.hashes import ChangedHash, DatabaseView
 from tfraft.objects.fields.key_finder import KeyFinder
 from tfraft.objects.fields.layout import Layout, decode_layout, fits, other_type
 from tfraft.objects.fields.sharing import Sharing
 from tfraft.objects.fields.stored_shapes import PREFIX, SCHEMA, SHAPES, has_data, outdated_fields, schema_in, updated
-from tfraft.objects.fields.taken import Taken
+from tfraft.objects.fields.taken import TakenObjects
 from tfraft.objects.fields.views import StoredMapping, StoredSequence, StoredSet
 from tfraft.objects.values.codec import encode_unchecked
 from tfraft.objects.values.forms import Altered, Form, check_factory, container_form, restored
@@ -45,9 +45,9 @@ class _Collection:
 class ObjectState:
     """The `Backing` of an instance on which a method runs."""
 
-    _taken: Taken | None = None
+    _taken: TakenObjects | None = None
 
-    def __init__(self, database: Keyspace, declared: ObjectType, *, is_query: bool = False) -> None:
+    def __init__(self, database: DatabaseView, declared: ObjectType, *, is_query: bool = False) -> None:
         self._database = database
         self._declared = declared
         self._is_query = is_query
@@ -99,7 +99,7 @@ class ObjectState:
 
     def take(self, field: DeclaredField, default: Any) -> Any:
         """Remove the data of a field of an older class, and return them. See `OldData`."""
-        self._taken = self._taken or Taken()
+        self._taken = self._taken or TakenObjects()
         before = self._mutables_given()
         value = self._take(field, default)
         self._taken_names.add(field.stored_name)

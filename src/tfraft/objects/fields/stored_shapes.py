@@ -11,7 +11,7 @@ from typing import Final
 import msgspec
 
 from tfraft.objects.definition import ObjectType
-from tfraft.objects.fields.hashes import Keyspace
+from tfraft.objects.fields.hashes import DatabaseView
 from tfraft.objects.values.codec import ValueCodec, encode_unchecked
 from tfraft.objects.values.shapes import Shape
 from tfraft.store.types.values import HashValue
@@ -46,7 +46,7 @@ _SCHEMA_CODEC: Final = ValueCodec("the stored schema version", int)
 _SHAPES_CODEC: Final = ValueCodec("the stored shapes", StoredShapes)
 
 
-def stored_schema(database: Keyspace, name: bytes) -> int:
+def stored_schema(database: DatabaseView, name: bytes) -> int:
     """The schema version of the data of the object with this name; 0 if there are none."""
     stored = database.get(PREFIX + name)
     return schema_in(stored) if isinstance(stored, HashValue) else 0
@@ -57,13 +57,13 @@ def schema_in(values: HashValue) -> int:
     return int(_SCHEMA_CODEC.decode(values.get(SCHEMA, b"0")))
 
 
-def stored_shapes(database: Keyspace, declared: ObjectType) -> bytes:
+def stored_shapes(database: DatabaseView, declared: ObjectType) -> bytes:
     """The encoded shapes of the data of an object; empty if there are none."""
     stored = database.get(PREFIX + declared.name.encode())
     return stored.get(SHAPES, b"") if isinstance(stored, HashValue) else b""
 
 
-def has_data(database: Keyspace, declared: ObjectType, name: str) -> bool:
+def has_data(database: DatabaseView, declared: ObjectType, name: str) -> bool:
     """Whether anything is stored for the field with this name."""
     key = PREFIX + declared.name.encode()
     values = database.get(key)

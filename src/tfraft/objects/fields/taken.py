@@ -12,7 +12,7 @@ from tfraft.errors import CommandError
 from tfraft.objects.values.mutables import contents_of, mutables_in
 
 
-class Taken:
+class TakenObjects:
     """The objects that a migration got through `self`, and that are in no field since they were taken."""
 
     def __init__(self) -> None:

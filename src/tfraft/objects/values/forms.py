@@ -17,7 +17,7 @@ from zoneinfo import ZoneInfo
 
 import msgspec
 
-from tfraft.objects.values.kind import Kind
+from tfraft.objects.values.kind import RecordKind
 from tfraft.objects.values.records import ATOMS, kind_of
 
 STAND_INS: Final = (MappingProxyType, ChainMap, UserDict, UserList, range, array)
@@ -208,7 +208,9 @@ def _forms_of_parts(
     }
 
 
-def _form_of_record(kind: Kind, value: Any, read_kind: Kind, read: Any, containers: Containers) -> Form | None:
+def _form_of_record(
+    kind: RecordKind, value: Any, read_kind: RecordKind, read: Any, containers: Containers
+) -> Form | None:
     if kind.origin is not read_kind.origin:  # Their `__eq__` may say otherwise.
         name = kind.cls.__name__
         other = read_kind.cls.__name__
@@ -227,7 +229,7 @@ def _form_of_record(kind: Kind, value: Any, read_kind: Kind, read: Any, containe
     return Form(parts=parts) if parts else None
 
 
-def _check_attributes(kind: Kind, value: Any, read: Any) -> None:
+def _check_attributes(kind: RecordKind, value: Any, read: Any) -> None:
     others = kind.other_attributes_of(value)
     rebuilt = kind.other_attributes_of(read)
     lost = (kind.fields_of(value).keys() ^ kind.fields_of(read).keys()) | (others.keys() ^ rebuilt.keys())

@@ -24,7 +24,7 @@ class Refusal(NamedTuple):
     value: object
 
 
-class Kind:
+class RecordKind:
     """The records of the class `cls`, whose fields have these `names`."""
 
     is_frozen = False

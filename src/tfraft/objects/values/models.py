@@ -18,7 +18,7 @@ from typing import Annotated, Any, Final, Literal, NamedTuple, Union, get_args, 
 
 import msgspec
 
-from tfraft.objects.values.kind import EMPTY_FACTORIES, Kind, Refusal
+from tfraft.objects.values.kind import EMPTY_FACTORIES, RecordKind, Refusal
 from tfraft.objects.values.markers import NotRenamedFrom, StoredAs
 from tfraft.objects.values.type_parts import is_union, unwrapped
 
@@ -67,7 +67,7 @@ def _version() -> tuple[int, ...]:
     return tuple(map(int, re.findall(r"\d+", str(import_module("pydantic").VERSION))[:2]))
 
 
-class Model(Kind):
+class Model(RecordKind):
     """A class of models."""
 
     has_hooks = True

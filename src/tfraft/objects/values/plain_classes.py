@@ -5,18 +5,18 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
 
-from tfraft.objects.values.kind import Kind
+from tfraft.objects.values.kind import RecordKind
 from tfraft.objects.values.models import is_field_info
 
 
-def plain_kind(cls: Any) -> Kind | None:
+def plain_kind(cls: Any) -> RecordKind | None:
     """None for any other class."""
     if dataclasses.is_dataclass(cls):
         return _Dataclass(cls)
     return _AttrsClass(cls) if hasattr(cls, "__attrs_attrs__") else None
 
 
-class _Dataclass(Kind):
+class _Dataclass(RecordKind):
     def __init__(self, cls: Any) -> None:
         fields = dataclasses.fields(cls)
         super().__init__(cls, tuple(field.name for field in fields))
@@ -54,7 +54,7 @@ class _Dataclass(Kind):
         return self.defaults[name]
 
 
-class _AttrsClass(Kind):
+class _AttrsClass(RecordKind):
     def __init__(self, cls: Any) -> None:
         fields = cls.__attrs_attrs__
         super().__init__(cls, tuple(field.name for field in fields))

@@ -16,7 +16,7 @@ from typing import Annotated, Any, Union, get_args
 import msgspec
 
 from tfraft.objects.values.hooks import kept_as_it_is
-from tfraft.objects.values.kind import EMPTY_FACTORIES, MISSING, Kind
+from tfraft.objects.values.kind import EMPTY_FACTORIES, MISSING, RecordKind
 from tfraft.objects.values.models import Model
 from tfraft.objects.values.rebuilt_models import Read, Reading, read_model
 from tfraft.objects.values.records import annotations_in, attribute_types, has_name, kind_in
@@ -85,7 +85,7 @@ class Rebuilder:
 
         return read
 
-    def _record(self, kind: Kind, annotation: Any, model: Model | None) -> Read:
+    def _record(self, kind: RecordKind, annotation: Any, model: Model | None) -> Read:
         if isinstance(kind, Model):
             return partial(read_model, kind, self._attributes(annotation, kind))
         readers = self._attributes(annotation, model)
@@ -161,7 +161,12 @@ def _read_labelled(cls: type, read_record: Read, parsed: Any, path: str, reading
 
 
 def _read_union(
-    records: list[tuple[Kind, Read]], rest: list[Read], is_in_model: bool, parsed: Any, path: str, reading: Reading
+    records: list[tuple[RecordKind, Read]],
+    rest: list[Read],
+    is_in_model: bool,
+    parsed: Any,
+    path: str,
+    reading: Reading,
 ) -> Any:
     """Within a model, the first of several records that fit equally well is taken, as pydantic does."""
     label = reading.classes.get(path)
@@ -197,14 +202,14 @@ def ambiguous(classes: list[type], path: str, *, is_input: bool) -> ValueError:
     return ValueError(f"This may be a {names}: {remedy} - at `{path}`")
 
 
-def _distance_of(kind: Kind, parsed: Any) -> int:
+def _distance_of(kind: RecordKind, parsed: Any) -> int:
     if not isinstance(parsed, dict):
         return 1
     keys = set(kind.json_names.values())
     return distance(kind, parsed.keys() - keys, is_complete=keys.issubset(parsed))
 
 
-def distance(kind: Kind | None, other_keys: set[str], *, is_complete: bool) -> int:
+def distance(kind: RecordKind | None, other_keys: set[str], *, is_complete: bool) -> int:
     """0 if an object has exactly the attributes of a class, 1 if it has some of them, and 2 if it has others."""
     if kind and kind.is_root:
         return 1
@@ -216,7 +221,7 @@ def distance(kind: Kind | None, other_keys: set[str], *, is_complete: bool) -> i
 # --- Dataclasses, attrs classes and structs ---
 
 
-def _read_record(kind: Kind, readers: dict[str, Read], parsed: Any, path: str, reading: Reading) -> Any:
+def _read_record(kind: RecordKind, readers: dict[str, Read], parsed: Any, path: str, reading: Reading) -> Any:
     given = _by_key(kind, parsed, path, reading)
     fields = {}
     stored = {}
@@ -242,7 +247,7 @@ def _read_record(kind: Kind, readers: dict[str, Read], parsed: Any, path: str, r
     return record
 
 
-def _by_key(kind: Kind, parsed: Any, path: str, reading: Reading) -> dict[str, Any]:
+def _by_key(kind: RecordKind, parsed: Any, path: str, reading: Reading) -> dict[str, Any]:
     keys = list(kind.json_names.values())
     if kind.tag_field:
         keys.insert(0, kind.tag_field)

@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from tfraft.objects.values.hooks import kept_as_it_is
-from tfraft.objects.values.kind import Kind
+from tfraft.objects.values.kind import RecordKind
 from tfraft.objects.values.models import Model
 from tfraft.objects.values.records import parts_in
 
@@ -31,7 +31,7 @@ class Reading:
         labelled = ((self.classes.get(place), part) for place, part in (parts_in(value, path) if self.classes else ()))
         return all(label is None or label[0] == type(part).__name__ for label, part in labelled)
 
-    def set_derived(self, kind: Kind, record: Any, path: str) -> None:
+    def set_derived(self, kind: RecordKind, record: Any, path: str) -> None:
         """Give a record the attributes that its hooks had set when it was stored."""
         for label, value in self.derived(path).items():
             kind.set_derived(record, label, value)

@@ -8,7 +8,7 @@ from functools import lru_cache
 from typing import Any, Final, Literal, get_args, get_origin
 from uuid import UUID
 
-from tfraft.objects.values.kind import Kind
+from tfraft.objects.values.kind import RecordKind
 from tfraft.objects.values.models import model_kind
 from tfraft.objects.values.plain_classes import plain_kind
 from tfraft.objects.values.structs import struct_kind
@@ -27,12 +27,12 @@ ATOMS: Final = frozenset({int, float, str, bytes, bool, type(None), Decimal, UUI
 
 
 @lru_cache(1024)
-def kind_of(cls: type) -> Kind | None:
+def kind_of(cls: type) -> RecordKind | None:
     """What there is to know about a class of records; None for any other class."""
     return model_kind(cls) or plain_kind(cls) or struct_kind(cls)
 
 
-def kind_in(annotation: Any) -> Kind | None:
+def kind_in(annotation: Any) -> RecordKind | None:
     """Like `kind_of`, for any type. That of a record may have arguments."""
     cls = class_of(annotation)
     return kind_of(cls) if isinstance(cls, type) else None
@@ -45,7 +45,7 @@ def declared_names(cls: type) -> tuple[str, ...] | None:
 
 
 def compared_names(cls: type) -> tuple[str, ...] | None:
-    """See `Kind.compared_names`; None for any other class."""
+    """See `RecordKind.compared_names`; None for any other class."""
     kind = kind_of(cls)
     return None if kind is None else kind.compared_names
 
@@ -73,7 +73,7 @@ def annotations_in(annotation: Any, *, enters_records: bool = True) -> Iterator[
                 remaining += [*get_args(one), *attribute_types(one).values()]
 
 
-def kinds_in(annotation: Any, *, enters_records: bool = True) -> list[Kind]:
+def kinds_in(annotation: Any, *, enters_records: bool = True) -> list[RecordKind]:
     """The kinds of the records that a value of this type may contain."""
     kinds = map(kind_in, annotations_in(annotation, enters_records=enters_records))
     return list(dict.fromkeys(filter(None, kinds)))

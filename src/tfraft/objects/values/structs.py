@@ -5,15 +5,15 @@ from typing import Any
 
 import msgspec
 
-from tfraft.objects.values.kind import Kind
+from tfraft.objects.values.kind import RecordKind
 
 
-def struct_kind(cls: Any) -> Kind | None:
+def struct_kind(cls: Any) -> RecordKind | None:
     """None for any other class."""
     return _Struct(cls) if issubclass(cls, msgspec.Struct) else None
 
 
-class _Struct(Kind):
+class _Struct(RecordKind):
     def __init__(self, cls: Any) -> None:
         super().__init__(cls, cls.__struct_fields__)
         options = cls.__struct_config__

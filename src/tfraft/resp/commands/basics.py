@@ -1,6 +1,6 @@
 """Simple commands that only concern the connection: PING, ECHO, SELECT, QUIT, RESET, TIME."""
 
-from tfraft.resp.commands.declaration import Declarations, Order
+from tfraft.resp.commands.declaration import ConnectionDeclarations, Order
 from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, ReplyMode
 from tfraft.security.rank import Rank
 from tfraft.store import replies
@@ -8,7 +8,7 @@ from tfraft.store.failures import CommandFailed
 from tfraft.store.registry import ALL_COMMANDS
 from tfraft.store.selection import IN, parse_database
 
-command = Declarations("connection", "@connection")
+command = ConnectionDeclarations("connection", "@connection")
 
 
 @command("PING [message]", arity=-1, max_args=1, flags="fast while_subscribed", rank=Rank.READ)

@@ -1,13 +1,13 @@
 """CLIENT: reads and changes the properties of a connection."""
 
-from tfraft.resp.commands.declaration import NOTHING, Declarations
+from tfraft.resp.commands.declaration import NOTHING, ConnectionDeclarations
 from tfraft.resp.commands.login import check_name
 from tfraft.resp.state import ClientState, ReplyMode
 from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import BadSyntax, CommandFailed
 
-command = Declarations("connection", "@connection")
+command = ConnectionDeclarations("connection", "@connection")
 command.container("CLIENT", "A container for commands about client connections.", flags="during_pause", categories="")
 
 _LIBRARY = (b"LIB-NAME", b"LIB-VER")

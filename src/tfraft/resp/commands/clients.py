@@ -8,7 +8,7 @@ from itertools import islice
 from typing import Final
 
 from tfraft.resp.blocking_command import TIMED_OUT, UNBLOCKED
-from tfraft.resp.commands.declaration import Declarations, DelayedReply
+from tfraft.resp.commands.declaration import ConnectionDeclarations, DelayedReply
 from tfraft.resp.commands.login import names_of_users
 from tfraft.resp.protocol.reading import size_of
 from tfraft.resp.pubsub import SubscriptionKind
@@ -18,7 +18,7 @@ from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.failures import BadSyntax, CommandFailed
 
-command = Declarations("connection", "@connection")
+command = ConnectionDeclarations("connection", "@connection")
 
 _ID = re.compile(rb"[1-9][0-9]{0,18}")
 _UNBLOCKED = {b"TIMEOUT": TIMED_OUT, b"ERROR": UNBLOCKED}

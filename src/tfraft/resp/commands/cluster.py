@@ -12,14 +12,14 @@ from tfraft.core.configuration import ServerId
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.record import record
 from tfraft.resp.commands.clients import verbatim
-from tfraft.resp.commands.declaration import Declarations, DelayedReply
+from tfraft.resp.commands.declaration import ConnectionDeclarations, DelayedReply
 from tfraft.resp.protocol.answers import cluster_down
 from tfraft.resp.protocol.slots import SLOTS, slot_of
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.rank import Rank
 from tfraft.store import replies
 
-command = Declarations("cluster")
+command = ConnectionDeclarations("cluster")
 command.container("CLUSTER", "A container for Redis Cluster commands. The whole cluster is one shard.")
 
 _LAST_SLOT = SLOTS - 1

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, Consistency
 from tfraft.record import record
-from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
+from tfraft.resp.commands.declaration import ConnectionDeclarations, DelayedReply, Order
 from tfraft.resp.limits import MAX_BULK_BYTES, RespLimits
 from tfraft.resp.notifications import INVALID_CLASS, NOTIFIED_EVENTS, normal_classes
 from tfraft.resp.protocol.answers import reply_to_write
@@ -29,7 +29,7 @@ from tfraft.version import FEED_SINCE
 
 logger = logging.getLogger(__name__)
 
-command = Declarations("server")
+command = ConnectionDeclarations("server")
 command.container("CONFIG", "A container for commands about the settings of this server.", flags="unmonitored")
 
 _FAILED = b"ERR CONFIG SET failed (possibly related to argument '%b') - %b"

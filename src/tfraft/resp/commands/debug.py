@@ -8,7 +8,7 @@ from typing import Final
 
 from tfraft.core.requests import ClientQuery
 from tfraft.resp.commands.clients import verbatim
-from tfraft.resp.commands.declaration import ClusterReply, Declarations, DelayedReply, Order
+from tfraft.resp.commands.declaration import ClusterReply, ConnectionDeclarations, DelayedReply, Order
 from tfraft.resp.commands.read_mode import parse_seconds
 from tfraft.resp.reply_queue import Then
 from tfraft.resp.state import ClientState
@@ -17,7 +17,7 @@ from tfraft.store import codec, replies
 from tfraft.store.failures import CommandFailed
 from tfraft.store.selection import in_database
 
-command = Declarations("server", "@server")
+command = ConnectionDeclarations("server", "@server")
 command.container(
     "DEBUG",
     "A container for commands that the tests of client libraries use.",

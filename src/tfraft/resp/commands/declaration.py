@@ -1,6 +1,6 @@
 '''The declaration of a command that a connection answers itself. It reads like that of a store command.
 
-    command = Declarations("connection", "@connection")
+    command = ConnectionDeclarations("connection", "@connection")
 
     @command("ECHO message", arity=2, flags="loading stale fast", rank=Rank.READ)
     def echo(client: ClientState, args: list[bytes]) -> bytes:
@@ -87,7 +87,7 @@ Handler = Callable[[ClientState, list[bytes]], Result]
 _Handler = TypeVar("_Handler", bound=Handler)
 
 
-class Options(TypedDict, total=False):
+class ConnectionOptions(TypedDict, total=False):
     """The optional arguments of a declaration. `ConnectionCommand` describes them."""
 
     group: Group
@@ -162,17 +162,24 @@ class ConnectionCommand:
         return tuple(flag for flag in self.flags if flag in _PRIVATE_FLAGS)
 
 
-class Declarations:
+class ConnectionDeclarations:
     """The decorator that declares the commands of one module. They have `group` and `categories` by default."""
 
     def __init__(self, group: Group, categories: str = "") -> None:
-        self._defaults: Options = {"group": group, "categories": categories}
+        self._defaults: ConnectionOptions = {"group": group, "categories": categories}
         self.commands: list[ConnectionCommand] = []
         self.help_flags: dict[str, tuple[str, ...]] = {}
         """The flags of the HELP of each container."""
 
     def __call__(
-        self, usage: str, *, arity: int, flags: str, rank: Rank, max_args: int | None = None, **options: Unpack[Options]
+        self,
+        usage: str,
+        *,
+        arity: int,
+        flags: str,
+        rank: Rank,
+        max_args: int | None = None,
+        **options: Unpack[ConnectionOptions],
     ) -> Callable[[_Handler], _Handler]:
         """Declare a command.
 
@@ -207,7 +214,7 @@ class Declarations:
         rank: Rank = Rank.READ,
         help_flags: str = "loading stale",
         handler: Handler | None = None,
-        **options: Unpack[Options],
+        **options: Unpack[ConnectionOptions],
     ) -> None:
         """Declare a command whose subcommands may be declared in any module. They inherit its private flags.
 

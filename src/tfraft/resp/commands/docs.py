@@ -5,7 +5,7 @@ from functools import cache
 from typing import Final
 
 from tfraft.record import record
-from tfraft.resp.commands.declaration import ConnectionCommand, Declarations
+from tfraft.resp.commands.declaration import ConnectionCommand, ConnectionDeclarations
 from tfraft.resp.commands.registry import CONNECTION_COMMANDS, find
 from tfraft.resp.state import ClientState
 from tfraft.resp.store_commands import check
@@ -16,7 +16,7 @@ from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.glob import compile_glob
 from tfraft.store.registry import COMMANDS as STORE_COMMANDS
 
-command = Declarations("server", "@connection")
+command = ConnectionDeclarations("server", "@connection")
 
 
 _NO_KEYS: Final = b"ERR The command has no key arguments"

@@ -8,13 +8,13 @@ from typing import Final
 
 from tfraft.node.reporting.counters import BOUNDS_S, Histogram
 from tfraft.resp.commands.clients import verbatim
-from tfraft.resp.commands.declaration import Declarations
+from tfraft.resp.commands.declaration import ConnectionDeclarations
 from tfraft.resp.state import ClientState
 from tfraft.resp.statistics import Statistics
 from tfraft.security.rank import Rank
 from tfraft.store import replies
 
-command = Declarations("server")
+command = ConnectionDeclarations("server")
 command.container("LATENCY", "A container for commands about the durations of commands.")
 
 _EVENT: Final = b"command"

@@ -4,14 +4,14 @@ Without users, they work as in a Redis without a password.
 """
 
 from tfraft.resp.authentication import DEFAULT_USER, WRONG_PASSWORD
-from tfraft.resp.commands.declaration import Declarations
+from tfraft.resp.commands.declaration import ConnectionDeclarations
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.login import Login
 from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import BadSyntax, CommandFailed
 
-command = Declarations("connection", "@connection")
+command = ConnectionDeclarations("connection", "@connection")
 command.container("ACL", "A container for commands about users.", flags="unmonitored", group="server", categories="")
 
 REDIS_VERSION = "7.4.0"

@@ -8,7 +8,7 @@ them when it is answered.
 from collections.abc import Callable
 from typing import Final
 
-from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
+from tfraft.resp.commands.declaration import ConnectionDeclarations, DelayedReply, Order
 from tfraft.resp.gateway.pubsub_peers import PeerReply, add_counts, answer_query, merge_names
 from tfraft.resp.limits import MAX_PATTERNS, MAX_SUBSCRIBED_BYTES
 from tfraft.resp.protocol.resp2 import to_resp2
@@ -20,7 +20,7 @@ from tfraft.store import codec, replies
 from tfraft.store.command import ALL_KEYS, ONE_KEY
 from tfraft.store.glob import read_glob
 
-command = Declarations("pubsub")
+command = ConnectionDeclarations("pubsub")
 command.container("PUBSUB", "A container for commands about subscriptions on all servers.")
 
 _OF_SUBSCRIBERS: Final = "pubsub noscript loading stale while_subscribed pushes"

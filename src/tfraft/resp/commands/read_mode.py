@@ -3,13 +3,13 @@
 import math
 
 from tfraft.core.requests import Consistency
-from tfraft.resp.commands.declaration import Declarations
+from tfraft.resp.commands.declaration import ConnectionDeclarations
 from tfraft.resp.state import ClientState, ReadMode
 from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import CommandFailed
 
-command = Declarations("cluster", "@connection")
+command = ConnectionDeclarations("cluster", "@connection")
 
 _MODES = {consistency.name.encode(): consistency for consistency in Consistency}
 _USAGE = b"ERR READMODE takes linearizable, lease, follower, or stale and a number of seconds"

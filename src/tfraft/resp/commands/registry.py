@@ -3,14 +3,14 @@
 from dataclasses import replace
 from typing import Final
 
-from tfraft.resp.commands.declaration import ConnectionCommand, Declarations
+from tfraft.resp.commands.declaration import ConnectionCommand, ConnectionDeclarations
 from tfraft.store import replies
 
 CONNECTION_COMMANDS: Final[dict[bytes, ConnectionCommand]] = {}
 """The commands by their first word. Containers have their subcommands."""
 
 
-def register(*modules: Declarations) -> None:
+def register(*modules: ConnectionDeclarations) -> None:
     """Add the commands of these modules."""
     declared = [command for module in modules for command in module.commands]
     assert len({command.name for command in declared}) == len(declared), "a command is declared twice"

@@ -9,14 +9,14 @@ from collections.abc import Callable
 
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.resp.blocking_command import TIMED_OUT
-from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
+from tfraft.resp.commands.declaration import ConnectionDeclarations, DelayedReply, Order
 from tfraft.resp.reply_queue import NO_REPLY
 from tfraft.resp.state import ClientState
 from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import CommandFailed, NotAnInteger
 
-command = Declarations("generic", "@connection")
+command = ConnectionDeclarations("generic", "@connection")
 
 _INTEGER = re.compile(rb"0|-?[1-9][0-9]{0,17}")
 _LOOK_AGAIN_S = 0.005

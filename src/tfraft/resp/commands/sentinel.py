@@ -17,7 +17,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.resp.commands.cluster import ClusterNode, is_cut_off, map_of, node_id, reply_about_servers, text
-from tfraft.resp.commands.declaration import Declarations, DelayedReply, Order
+from tfraft.resp.commands.declaration import ConnectionDeclarations, DelayedReply, Order
 from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.resp.protocol.resp2 import NIL_ARRAY
 from tfraft.resp.pubsub import SubscriptionKind
@@ -26,7 +26,7 @@ from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import CommandFailed
 
-command = Declarations("cluster", "@cluster")
+command = ConnectionDeclarations("cluster", "@cluster")
 command.container(
     "SENTINEL",
     "A container for Redis Sentinel commands. The leader is the master.",

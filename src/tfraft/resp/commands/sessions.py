@@ -14,7 +14,7 @@ from functools import partial
 from typing import Final
 
 from tfraft.core.requests import ClientRequest, RegisterClient
-from tfraft.resp.commands.declaration import ClusterReply, Declarations, Order, Result
+from tfraft.resp.commands.declaration import ClusterReply, ConnectionDeclarations, Order, Result
 from tfraft.resp.commands.transactions import discard, execute
 from tfraft.resp.state import ClientState
 from tfraft.resp.store_commands import args_for_store, check
@@ -23,7 +23,7 @@ from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
 from tfraft.store.failures import CommandFailed, NotAnInteger, WrongArity
 
-command = Declarations("connection", "@connection")
+command = ConnectionDeclarations("connection", "@connection")
 command.container(
     "SESSION",
     "A container for sessions, in which repeated writes are executed once.",

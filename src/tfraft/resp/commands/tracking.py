@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from tfraft.record import record
-from tfraft.resp.commands.declaration import Declarations
+from tfraft.resp.commands.declaration import ConnectionDeclarations
 from tfraft.resp.limits import MAX_SUBSCRIBED_BYTES
 from tfraft.resp.state import ClientState
 from tfraft.resp.tracking import OPT_IN, OPT_OUT, Tracking
@@ -14,7 +14,7 @@ from tfraft.store.arguments import to_integer
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.replies import bulks
 
-command = Declarations("connection", "@connection")
+command = ConnectionDeclarations("connection", "@connection")
 
 _FLAGS: Final = frozenset((b"BCAST", OPT_IN, OPT_OUT, b"NOLOOP"))
 

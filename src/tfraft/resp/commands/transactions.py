@@ -7,7 +7,7 @@ all servers get the same result.
 from functools import partial
 
 from tfraft.core.requests import ClientQuery, ClientRequest
-from tfraft.resp.commands.declaration import ClusterReply, Declarations, DelayedReply, Order, Result
+from tfraft.resp.commands.declaration import ClusterReply, ConnectionDeclarations, DelayedReply, Order, Result
 from tfraft.resp.commands.pubsub import may_publish
 from tfraft.resp.protocol.resp2 import NIL_ARRAY, end_of_reply
 from tfraft.resp.state import ClientState, QueuedTransaction
@@ -19,7 +19,7 @@ from tfraft.store.selection import in_database
 from tfraft.store.transactions import transaction as words_of
 from tfraft.store.transactions import version_in
 
-command = Declarations("transactions", "@transaction")
+command = ConnectionDeclarations("transactions", "@transaction")
 
 _ABORTED = b"EXECABORT Transaction discarded because of previous errors."
 _DISCARDED = b"-EXECABORT Transaction discarded because of: "

@@ -8,7 +8,7 @@ With `disconnect_on_outage`, the connection is closed instead (see `reply_queue`
 import re
 from typing import Final
 
-from tfraft.client.retry import Verdict, verdict_of
+from tfraft.client.retry import WriteOutcome, verdict_of
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.store import replies
 from tfraft.store.growth import OUT_OF_MEMORY
@@ -47,7 +47,7 @@ def is_disk_full(reply: bytes) -> bool:
 
 
 def _is_not_executed(reply: bytes) -> bool:
-    return verdict_of(Answer(AnswerStatus.OK, reply)) is Verdict.NOT_EXECUTED
+    return verdict_of(Answer(AnswerStatus.OK, reply)) is WriteOutcome.NOT_EXECUTED
 
 
 def reply_to_write(answer: Answer) -> bytes:

@@ -28,7 +28,7 @@ from tfraft.server.access import Guards
 from tfraft.server.config.addresses import host_of, port_of
 from tfraft.server.config.settings import ServeSettings
 from tfraft.server.health.cluster_status import ClusterStatus, members_of
-from tfraft.server.joining.leader_search import ANSWER_TIMEOUT_S, LeaderSearch, Rounds
+from tfraft.server.joining.leader_search import ANSWER_TIMEOUT_S, LeaderFinder, Rounds
 from tfraft.server.logs import untrusted
 
 
@@ -109,7 +109,7 @@ async def find_cluster(seeds: Sequence[str], server_id: ServerId, credentials: C
     """The id of the cluster at `seeds`, which the new server `server_id` can join. Waits until it has a leader.
 
     Raises SettingError if a member already has this id: that server has lost its data, including its vote."""
-    search = LeaderSearch(server_id, seeds, "", credentials)
+    search = LeaderFinder(server_id, seeds, "", credentials)
     retry_pauses = RetryPauses(server_id)
     try:
         while True:
@@ -146,7 +146,7 @@ class JoinProcess:
     ) -> None:
         self._server_id = server_id
         self._address = address
-        self._search = LeaderSearch(server_id, seeds, cluster_id, credentials)
+        self._search = LeaderFinder(server_id, seeds, cluster_id, credentials)
         self._client = ClusterClient(connect, {})
         self._retry_pauses = RetryPauses(server_id)
         self._has_asked = not is_new
@@ -258,7 +258,7 @@ async def removed_while_away(
     addresses = [raft.configuration.address_of(server) for server in raft.configuration.members]
     own = raft.configuration.address_of(raft.server_id)
     others = [address for address in dict.fromkeys((*addresses, *known)) if address != own]
-    search = LeaderSearch(raft.server_id, others, cluster_id, credentials)
+    search = LeaderFinder(raft.server_id, others, cluster_id, credentials)
     try:
         while raft.leader_id is None:
             await asyncio.sleep(ASK_AFTER_TIMEOUTS * raft.config.election_timeout_s)

@@ -65,7 +65,7 @@ class Rounds(Generic[T]):
             self.answers[address] = answer
 
 
-class LeaderSearch:
+class LeaderFinder:
     """Finds the leader for the server `server_id`, by asking at `seeds` and the members that these report.
 
     Without a `cluster_id`, the seeds may lead to several clusters; see `choose_cluster`."""

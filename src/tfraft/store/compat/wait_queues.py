@@ -18,7 +18,7 @@ from tfraft.store.state.waiters import SERVER_BYTES, WaitListener
 from tfraft.store.types.chunked_value import ChunkedValue
 
 
-class Keyspace(Protocol):
+class QueueKeyspace(Protocol):
     """What the queues need from a database."""
 
     def get(self, key: bytes) -> object:
@@ -28,7 +28,7 @@ class Keyspace(Protocol):
         """Call the clients that wait for members of `key`, if it has any."""
 
 
-AwaitedKey = tuple[Keyspace, bytes, bytes]
+AwaitedKey = tuple[QueueKeyspace, bytes, bytes]
 """A key of a database, and what is awaited there (see `ChunkedValue.awaited`): usually the name of a type."""
 
 

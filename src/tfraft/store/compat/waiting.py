@@ -13,7 +13,7 @@ from tfraft.store import codec, registry, replies
 from tfraft.store.command import TWO_KEYS, Command, Declarations
 from tfraft.store.state.database import Database
 from tfraft.store.state.deliveries import Items
-from tfraft.store.state.shared import Shared, Taken
+from tfraft.store.state.shared import Shared, TakenItems
 from tfraft.store.state.waiters import LATER
 
 command = Declarations("key")
@@ -55,7 +55,9 @@ def is_pop(blocking: Command) -> bool:
 
 
 def _note_taken(database: Database, ticket: bytes, words: list[bytes], reply: bytes) -> None:
-    database.shared.old_taken[ticket] = Taken(database.time_ms + CONFIRMED_WITHIN_MS, database.number, words, reply)
+    database.shared.old_taken[ticket] = TakenItems(
+        database.time_ms + CONFIRMED_WITHIN_MS, database.number, words, reply
+    )
 
 
 def put_back_late(shared: Shared, time_ms: int) -> None:

@@ -10,7 +10,7 @@ nothing else. Version 4 adds the other types and more kinds of rows:
     "" · number · nil           the rows that follow belong to the database with this number, not to the first one
     key · extension · deadline  with code 10: the deadlines of fields, after the fields of the hash
     SHA-1 · extension · nil     a cached script, with code 100 or, if it was stored by SCRIPT LOAD, 101
-    ticket · extension · deadline  what was taken for a waiting client, with code 102 (see `Taken`)
+    ticket · extension · deadline  what was taken for a waiting client, with code 102 (see `TakenItems`)
     ticket · extension · position  from cluster version 3 on: a `Waiter` with code 103, or a `Delivery` with code 104
     name · extension · nil      from cluster version 4 on: a `Library` of functions, with code 110
     "" · extension · nil        from cluster version 4 on: the value of notify-keyspace-events, with code 120
@@ -31,7 +31,7 @@ from tfraft.store.state.buckets import Frozen, free_buckets
 from tfraft.store.state.database import Database
 from tfraft.store.state.deliveries import Delivery
 from tfraft.store.state.libraries import decode_library, encode_library
-from tfraft.store.state.shared import Script, Shared, Taken
+from tfraft.store.state.shared import Script, Shared, TakenItems
 from tfraft.store.state.waiters import Waiter
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import DeadlinesByField, ExpiringHashValue
@@ -191,7 +191,7 @@ def _add_extension(database: Database, key: bytes, content: Ext, deadline_ms: in
     value = database.get(key)
     try:
         if content.code == TAKEN:
-            database.shared.old_taken[key] = Taken(deadline_ms or 0, *decode_taken(content.data))
+            database.shared.old_taken[key] = TakenItems(deadline_ms or 0, *decode_taken(content.data))
             return
         if content.code == LIBRARY:
             database.shared.libraries.add([decode_library(content.data)])

@@ -25,7 +25,7 @@ class Script:
 
 
 @record
-class Taken:
+class TakenItems:
     """What a command has taken for a waiting client that may not have it yet (see `compat/waiting.py`)."""
 
     deadline_ms: int
@@ -67,7 +67,7 @@ class Shared:
         self.scripts: dict[bytes, Script] = {}
         """The cached scripts by their SHA-1 in hexadecimal; the least recently used one comes first."""
         self.libraries = Libraries()
-        self.old_taken: dict[bytes, Taken] = {}
+        self.old_taken: dict[bytes, TakenItems] = {}
         """Before cluster version 3, in place of `deliveries`: what TF.WAIT has taken for clients, by ticket, until it
         is confirmed. The earliest deadline comes first."""
         self.settings: dict[bytes, bytes] = {}

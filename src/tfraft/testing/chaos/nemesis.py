@@ -6,7 +6,7 @@ from random import Random
 
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
 from tfraft.testing.chaos.fault_definition import ChaosFault
-from tfraft.testing.chaos.run_recorder import InjectedFault, RunRecorder
+from tfraft.testing.chaos.run_recorder import RecordedFault, RunRecorder
 
 MEAN_PAUSE_S = 1.5
 """The mean pause between two faults; the maximum is twice as long."""
@@ -44,7 +44,7 @@ class Nemesis:
                 targets = await fault.inject(self._cluster, rng)
             finally:
                 del self.active[fault.name]
-            self._recorder.injected_faults.append(InjectedFault(fault.name, targets, began_s, self._recorder.now()))
+            self._recorder.injected_faults.append(RecordedFault(fault.name, targets, began_s, self._recorder.now()))
 
     async def _is_stopped_within(self, pause_s: float) -> bool:
         try:

@@ -9,7 +9,7 @@ from typing import Final
 from tfraft.record import record
 from tfraft.testing.chaos.disks import FileSystem
 from tfraft.testing.chaos.fault_definition import ChaosFault
-from tfraft.testing.chaos.run_recorder import InjectedFault, WriteGap
+from tfraft.testing.chaos.run_recorder import RecordedFault, WriteGap
 from tfraft.testing.judge.history import Operation
 
 RECOVERY_S: Final = 20.0
@@ -57,7 +57,7 @@ class ChaosResult:
     answered: Counter[str]
     refused: int
     unknown: int
-    injected_faults: list[InjectedFault]
+    injected_faults: list[RecordedFault]
     longest_gap: WriteGap
     writes_per_second: list[int]
     recovery_s: float | None

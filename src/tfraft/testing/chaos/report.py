@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from tfraft.testing.chaos.operations import READS
 from tfraft.testing.chaos.plan import ChaosResult
-from tfraft.testing.chaos.run_recorder import InjectedFault
+from tfraft.testing.chaos.run_recorder import RecordedFault
 from tfraft.testing.report.charts import ChartLine, line_chart, span_chart
 from tfraft.testing.report.html_document import html, table
 from tfraft.version import __version__
@@ -46,15 +46,15 @@ VERDICT: Final = (
 )
 
 
-def by_name(injected_faults: list[InjectedFault]) -> dict[str, list[InjectedFault]]:
+def by_name(injected_faults: list[RecordedFault]) -> dict[str, list[RecordedFault]]:
     """The faults by name."""
-    found: dict[str, list[InjectedFault]] = defaultdict(list)
+    found: dict[str, list[RecordedFault]] = defaultdict(list)
     for one in injected_faults:
         found[one.name].append(one)
     return dict(sorted(found.items()))
 
 
-def longest(injected_faults: list[InjectedFault]) -> str:
+def longest(injected_faults: list[RecordedFault]) -> str:
     """The longest of these faults, as text."""
     one = max(injected_faults, key=lambda one: one.to_s - one.from_s)
     return f"up to {one.to_s - one.from_s:.1f} s: {one.targets}"

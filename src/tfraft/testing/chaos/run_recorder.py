@@ -28,7 +28,7 @@ class WriteGap:
 
 
 @record
-class InjectedFault:
+class RecordedFault:
     """An injected fault: its beginning and end, in seconds since the beginning, and the affected servers."""
 
     name: str
@@ -53,7 +53,7 @@ class RunRecorder:
         self.gaps: list[WriteGap] = []
         self.wrong_replies: list[str] = []
         """Answers that a correct cluster never gives."""
-        self.injected_faults: list[InjectedFault] = []
+        self.injected_faults: list[RecordedFault] = []
         self.last_write_s = 0.0
 
     def now(self) -> float:

@@ -30,7 +30,7 @@ _FILE: Final = Path(__file__).with_name("found.json")
 
 
 @record
-class Finding:
+class SearchResult:
     """The result of a search: the number of runs and events, and the violation, plan and report of the last run."""
 
     runs: int
@@ -40,7 +40,7 @@ class Finding:
     report: SeedResult
 
 
-def search_by_seeds(exhibit: Exhibit, seeds: Iterable[int]) -> Finding | None:
+def search_by_seeds(exhibit: Exhibit, seeds: Iterable[int]) -> SearchResult | None:
     """Search for the bug with random seeds. Returns None if none of them finds it."""
     events = 0
     with exhibit.on_show():
@@ -49,7 +49,7 @@ def search_by_seeds(exhibit: Exhibit, seeds: Iterable[int]) -> Finding | None:
             report = run_plan(plan, Trace())
             events += report.events
             if report.violation is not None:
-                return Finding(runs, events, report.violation, plan, report)
+                return SearchResult(runs, events, report.violation, plan, report)
     return None
 
 

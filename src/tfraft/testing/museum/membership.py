@@ -213,7 +213,7 @@ def a_removed_leader_counts_itself(self: Configuration, reached: Any) -> float:
 
 
 @exhibit(membership, "advance_catch_up", "§4.2.1", "the first tf-raft", script=a_server_is_added)
-def a_new_server_votes_before_it_is_caught_up(raft: RaftState, change: state.Change) -> None:
+def a_new_server_votes_before_it_is_caught_up(raft: RaftState, change: state.PendingChange) -> None:
     """A new server has an empty log and may need hours to catch up. If it is a voter from the start, the majority may
     need it, and nothing can be committed in the meantime."""
     change.catching_up.clear()

@@ -8,7 +8,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, PreVoteReply, RequestVoteReply
 from tfraft.core.progress import Progress
-from tfraft.core.state import Change, RaftState
+from tfraft.core.state import PendingChange, RaftState
 from tfraft.testing.museum.exhibit import CLASSIC, OURS, Chapter
 from tfraft.testing.museum.script import script
 from tfraft.testing.museum.scripted_cluster import ScriptedCluster
@@ -112,7 +112,7 @@ def a_vote_passes_to_the_new_disk_in_one_step(raft: RaftState) -> None:
     for server, progress in raft.progress.items():
         if server in configuration and configuration.incarnation_of(server) < progress.incarnation:
             goal = configuration.with_incarnations({server: progress.incarnation})
-            raft.change = raft.change or Change(server, goal, token=None)
+            raft.change = raft.change or PendingChange(server, goal, token=None)
 
 
 @exhibit(repair, "give_vote", "§4.2.1", CLASSIC, script=a_disk_is_lost)

@@ -8,7 +8,7 @@ from tfraft.resp import dispatch, store_commands
 from tfraft.resp.connection import Connection
 from tfraft.store import codec
 from tfraft.testing.museum.exhibit import Patch, patched
-from tfraft.testing.simulator.clients.redis_outcomes import OWN_ERROR, Action, Outcomes
+from tfraft.testing.simulator.clients.redis_outcomes import OWN_ERROR, Outcomes, RedisAction
 from tfraft.testing.simulator.mix import with_limits_only, with_whole_servers
 from tfraft.testing.simulator.plan import draw_plan
 from tfraft.testing.simulator.seeds import run_plan
@@ -21,10 +21,10 @@ OK, BUSY, UNKNOWN = b"+OK\r\n", b"-BUSY x\r\n", b"-UNKNOWN outcome\r\n"
 
 def check(received, executed):
     """Check the replies to writes of `a` and `b` in a session. Returns the tokens that are to be sent again."""
-    writes, actions = WriteLedger(), [Action([(b"SESSION", b"USE", b"7")])]
+    writes, actions = WriteLedger(), [RedisAction([(b"SESSION", b"USE", b"7")])]
     for number, token in enumerate((b"a", b"b"), 1):
         writes.record_sent([token])
-        actions.append(Action([(b"SESSION", b"RUN", b"%d" % number, b"SET", b"k", token)], 0, token, number))
+        actions.append(RedisAction([(b"SESSION", b"RUN", b"%d" % number, b"SET", b"k", token)], 0, token, number))
     for token in executed.split():
         writes.record_executed(codec.encode([b"SET", b"k", token]), OK)
     outcomes = Outcomes(writes, has_small_sessions=False)

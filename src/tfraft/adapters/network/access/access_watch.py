@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import Final
 
-from tfraft.adapters.network.access.guard import OUTDATED, Admission, Guard
+from tfraft.adapters.network.access.guard import OUTDATED, AccessGrant, Guard
 from tfraft.errors import OutcomeUnknown
 
 CHECK_INTERVAL_S: Final = 1.0
@@ -22,7 +22,7 @@ class AccessEnded(OutcomeUnknown):
 class AccessWatch:
     """Calls `on_outdated` once if the user of `admission` is removed or changed before `stop` is called."""
 
-    def __init__(self, guard: Guard, admission: Admission, on_outdated: Callable[[], None]) -> None:
+    def __init__(self, guard: Guard, admission: AccessGrant, on_outdated: Callable[[], None]) -> None:
         self._guard = guard
         self._admission = admission
         self._on_outdated = on_outdated
@@ -46,7 +46,7 @@ class AccessWatch:
 
 
 @asynccontextmanager
-async def while_admitted(guard: Guard, admission: Admission) -> AsyncIterator[None]:
+async def while_admitted(guard: Guard, admission: AccessGrant) -> AsyncIterator[None]:
     """Cancel the block, and raise `AccessEnded`, if the user of `admission` is removed or changed meanwhile."""
     deadline = asyncio.timeout(None)
     watch = AccessWatch(guard, admission, lambda: deadline.reschedule(0))

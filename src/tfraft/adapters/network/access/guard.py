@@ -33,14 +33,14 @@ class Remote:
 
 
 @record
-class Admission:
+class AccessGrant:
     """The result of a successful check: the client's rank, and its user, if it used a password."""
 
     rank: Rank
     user: User | None = None
 
 
-FULL_ACCESS: Final = Admission(Rank.NODE)
+FULL_ACCESS: Final = AccessGrant(Rank.NODE)
 OUTDATED: Final = "this user was removed, or has a new password or role"
 
 
@@ -69,7 +69,7 @@ class Guard:
         assert self.tls is not None, "TLS needs certificates"
         return self.tls.server(require_certificates=self.require_certificates)
 
-    def admit(self, remote: Remote, claim: Claim | None) -> Admission | None:
+    def admit(self, remote: Remote, claim: Claim | None) -> AccessGrant | None:
         """Check a client that claims to be a node, or claims nothing; None if it has to `log_in`.
 
         Raises `Denied`."""
@@ -79,16 +79,16 @@ class Guard:
             if self.tls is not None and claim.caller not in remote.server_ids:
                 raise Denied(f"your certificate does not name {claim.caller}")
             return FULL_ACCESS
-        return Admission(Rank.ADMIN) if self.users is None else None
+        return AccessGrant(Rank.ADMIN) if self.users is None else None
 
-    async def admit_http(self, address: str, authorization: str) -> Admission:
+    async def admit_http(self, address: str, authorization: str) -> AccessGrant:
         """Check an HTTP request by its Authorization header, which may be empty. Raises `Denied` or `Overloaded`.
 
         `address` has no port: wrong passwords are counted over all connections."""
         remote = Remote(address)
         return self.admit(remote, None) or await self.log_in(remote, Login.in_header(authorization))
 
-    async def log_in(self, remote: Remote, login: Login | None) -> Admission:
+    async def log_in(self, remote: Remote, login: Login | None) -> AccessGrant:
         """Check a client's password. Raises `Denied` or `Overloaded`."""
         assert self.users is not None, "without users, there are no passwords"
         if login is None:
@@ -96,13 +96,13 @@ class Guard:
         user = await self.users.login(login.name, login.password, remote.address)
         if user is None:
             raise Denied("wrong user or password")
-        return Admission(user.rank, user)
+        return AccessGrant(user.rank, user)
 
-    def is_outdated(self, admission: Admission) -> bool:
+    def is_outdated(self, admission: AccessGrant) -> bool:
         """Whether the user of a client was removed or changed since it has logged in."""
         return admission.user is not None and self.users is not None and not self.users.is_current(admission.user)
 
-    def refusal(self, admission: Admission, request: NodeRequest) -> str:
+    def refusal(self, admission: AccessGrant, request: NodeRequest) -> str:
         """Why an authenticated client may not make this request; empty if it may."""
         if admission.rank is Rank.NODE:
             return ""

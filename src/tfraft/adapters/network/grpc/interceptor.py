@@ -8,7 +8,7 @@ from grpc import StatusCode
 
 from tfraft.adapters.network.access.access_watch import AccessEnded, while_admitted
 from tfraft.adapters.network.access.credentials import LOGIN_KEY
-from tfraft.adapters.network.access.guard import NO_GUARD, Admission, Denied, Guard, Remote
+from tfraft.adapters.network.access.guard import NO_GUARD, AccessGrant, Denied, Guard, Remote
 from tfraft.adapters.network.grpc.channel import Context
 from tfraft.adapters.network.wire.identity import Claim, Identity
 from tfraft.errors import Refused
@@ -53,7 +53,7 @@ class GrpcGate:
         self._callers = callers or AddressOnly()
 
     @asynccontextmanager
-    async def admitted(self, context: Context, call: str) -> AsyncIterator[Admission]:
+    async def admitted(self, context: Context, call: str) -> AsyncIterator[AccessGrant]:
         """A context for the call named `call` (see permissions.py). It ends the call if the caller may not make it to
         this server, or loses its access meanwhile.
 
@@ -66,7 +66,7 @@ class GrpcGate:
             # Clients take UNAUTHENTICATED to mean that nothing was executed.
             await _abort(context, StatusCode.UNAVAILABLE, str(error))
 
-    async def _admit(self, context: Context, call: str) -> Admission:
+    async def _admit(self, context: Context, call: str) -> AccessGrant:
         metadata = tuple(context.invocation_metadata() or ())
         claim = Claim.in_metadata(metadata)
         if call != "identify":  # An `identify` call may come from any cluster.

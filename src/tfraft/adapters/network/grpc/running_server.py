@@ -10,7 +10,7 @@ from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.grpc.calls import Calls
 from tfraft.adapters.network.grpc.channel import SERVER_OPTIONS
 from tfraft.adapters.network.grpc.interceptor import GrpcGate
-from tfraft.adapters.network.grpc.service import Service
+from tfraft.adapters.network.grpc.service import GuardedService
 from tfraft.adapters.network.raft_pb2_grpc import add_RaftNodeServicer_to_server
 from tfraft.errors import SettingError
 from tfraft.ports import Handler
@@ -39,7 +39,7 @@ class RunningGrpc:
         server = grpc.aio.server(options=options)
         keep_after_fork(server)
         calls = Calls()
-        add_RaftNodeServicer_to_server(Service(handler, gate, calls), server)
+        add_RaftNodeServicer_to_server(GuardedService(handler, gate, calls), server)
         if admin is not None:
             admin.join(server, calls, gate)
         try:

@@ -8,7 +8,7 @@ from functools import partial
 from grpc import StatusCode
 
 from tfraft.adapters.network import raft_pb2 as pb
-from tfraft.adapters.network.access.guard import Admission
+from tfraft.adapters.network.access.guard import AccessGrant
 from tfraft.adapters.network.futures import settle
 from tfraft.adapters.network.grpc.calls import Calls
 from tfraft.adapters.network.grpc.channel import Context
@@ -32,7 +32,7 @@ from tfraft.security.permissions import call_of
 from tfraft.security.rank import Rank
 
 
-class Service(RaftNodeServicer):
+class GuardedService(RaftNodeServicer):
     """The service with access control by `gate`; active calls are registered in `calls`."""
 
     def __init__(self, handler: Handler, gate: GrpcGate, calls: Calls) -> None:
@@ -127,7 +127,7 @@ class Service(RaftNodeServicer):
                 await context.abort(StatusCode.INVALID_ARGUMENT, str(error))
 
     @asynccontextmanager
-    async def _call_context(self, context: Context, call: str) -> AsyncIterator[Admission]:
+    async def _call_context(self, context: Context, call: str) -> AsyncIterator[AccessGrant]:
         """A context for one call: checks access, and reports malformed messages to the client."""
         async with self._calls.finite(context):
             with self._gate.executing(context):
@@ -146,7 +146,7 @@ class Service(RaftNodeServicer):
         async with self._call_context(context, call_of(type(message))) as admission:
             return protobuf_requests.write_answer(await self._answer_of(message, admission))
 
-    async def _answer_of(self, message: RequestMessage, admission: Admission) -> Answer:
+    async def _answer_of(self, message: RequestMessage, admission: AccessGrant) -> Answer:
         answer: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
         try:
             request = protobuf_requests.read_request(message)

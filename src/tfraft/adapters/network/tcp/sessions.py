@@ -17,7 +17,7 @@ from time import monotonic
 from typing import Final, cast
 
 from tfraft.adapters.network.access.access_watch import AccessWatch
-from tfraft.adapters.network.access.guard import Admission, Denied, Guard, Remote
+from tfraft.adapters.network.access.guard import AccessGrant, Denied, Guard, Remote
 from tfraft.adapters.network.access.handshake_limit import (
     IDENTIFICATION_TIMEOUT_S,
     HandshakeLimit,
@@ -181,7 +181,7 @@ class PeerSession(asyncio.Protocol):
         self._login: Login | None = None
         self._claim: Claim | None = None
         self._login_task: asyncio.Task[None] | None = None
-        self._admission: Admission | None = None
+        self._admission: AccessGrant | None = None
         self._access_watch: AccessWatch | None = None
         self._is_node = self._is_refused = False
         self._open_requests = 0
@@ -302,7 +302,7 @@ class PeerSession(asyncio.Protocol):
         except Refused as error:
             self._refuse(str(error))
 
-    def _accept(self, admission: Admission) -> None:
+    def _accept(self, admission: AccessGrant) -> None:
         self._detector.on_authenticated(self._claim)
         self._admission = admission
         self._access_watch = AccessWatch(self._context.guard, admission, self._transport.abort)
@@ -316,7 +316,7 @@ class PeerSession(asyncio.Protocol):
         if objection := self._context.identity.objection(self._claim):
             self._refuse(objection)
 
-    def _request(self, body: bytes, admission: Admission) -> None:
+    def _request(self, body: bytes, admission: AccessGrant) -> None:
         number = read_number(body)
         if is_identify(body):
             self._context.announcements.ask(self, read_identify(body), partial(self._send, number))
@@ -376,7 +376,7 @@ class PeerSession(asyncio.Protocol):
         """It has its room now. As `Postponable`, a batch still ends after its first large answers."""
         self._context.handler.request(request, Postponable(on_answer, is_full=lambda: False))
 
-    def _answer_waiting(self, number: int, admission: Admission, request: NodeRequest, answer: Answer) -> None:
+    def _answer_waiting(self, number: int, admission: AccessGrant, request: NodeRequest, answer: Answer) -> None:
         self._waiting_requests -= 1
         if refusal := self._context.guard.refusal(admission, request):  # The user may have been removed meanwhile.
             answer = Answer(AnswerStatus.REFUSED, reason=refusal)

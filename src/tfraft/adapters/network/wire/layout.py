@@ -17,7 +17,7 @@ _NUMBERS: Final[dict[type, str]] = {int: "Q", bool: "B", float: "d"}
 """The types of fixed size, and their `struct` formats."""
 
 
-class Layout:
+class MessageLayout:
     """The layout of one message type. Messages start with `first_byte`; `make` takes the fields in order."""
 
     def __init__(self, first_byte: int, record: type[Message], make: Callable[..., Message]) -> None:

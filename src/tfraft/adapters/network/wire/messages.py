@@ -15,7 +15,7 @@ from math import copysign, isfinite
 from typing import Final, TypeVar
 
 from tfraft.adapters.network.wire.entries import MalformedMessage, pack_entries, unpack_entries
-from tfraft.adapters.network.wire.layout import Layout
+from tfraft.adapters.network.wire.layout import MessageLayout
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.messages import (
@@ -108,6 +108,6 @@ _KINDS: Final[dict[int, tuple[type[Message], Callable[..., Message]]]] = {
 its fields in order."""
 
 _BY_FIRST_BYTE = {
-    VERSION << 4 | kind: Layout(VERSION << 4 | kind, record, make) for kind, (record, make) in _KINDS.items()
+    VERSION << 4 | kind: MessageLayout(VERSION << 4 | kind, record, make) for kind, (record, make) in _KINDS.items()
 }
 _LAYOUTS = {record: _BY_FIRST_BYTE[VERSION << 4 | kind] for kind, (record, _) in _KINDS.items()}

@@ -10,7 +10,7 @@ from tfraft.course.final.program import Packet
 from tfraft.course.final.scenarios.long_logs import write
 from tfraft.course.final.scenarios.moves import DirectedNetwork
 from tfraft.course.final.scenarios.scenes import Play
-from tfraft.course.final.search.kinds import EventKind, EventSorter
+from tfraft.course.final.search.kinds import EventSorter, SearchEventKind
 from tfraft.course.final.symptoms import NO_ANSWER
 from tfraft.course.final.values import size_of
 from tfraft.course.server import CANDIDATE
@@ -180,7 +180,7 @@ class _Copier:
     def __init__(self, world: DirectedNetwork) -> None:
         self._world = world
         self._sorter = EventSorter(world)
-        self._known: set[tuple[str, int, EventKind]] = set()
+        self._known: set[tuple[str, int, SearchEventKind]] = set()
         self._received: dict[str, list[Packet]] = {name: [] for name in world.names}
 
     def after_own_call(self, event: Handled) -> None:

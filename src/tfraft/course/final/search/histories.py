@@ -29,7 +29,7 @@ _WRITES_BEFORE_A_SNAPSHOT: Final = 3
 
 
 @record
-class History:
+class SearchHistory:
     """`play` restarts from the disks that a `preparation` leaves, so that no threshold for snapshots prolongs it."""
 
     play: Play
@@ -215,16 +215,16 @@ def _plays() -> list[Play]:
     return plays
 
 
-def _histories_with_snapshots() -> list[History]:
-    histories = [History(play, _before_a_snapshot) for play in _plays()]
+def _histories_with_snapshots() -> list[SearchHistory]:
+    histories = [SearchHistory(play, _before_a_snapshot) for play in _plays()]
     for writes, successor in product((0, 2), ("s1", "s3")):
-        histories.append(History(partial(_catch_up, writes=writes, successor=successor), _far_behind))
+        histories.append(SearchHistory(partial(_catch_up, writes=writes, successor=successor), _far_behind))
     plays: list[Play] = [_late_replies]
     plays += [partial(_stale_tail, stale=stale, newer=newer) for stale, newer in ((4, 1), (2, 3))]
     plays += [partial(_idle_successor, writes=writes) for writes in range(1, _WRITES_BEFORE_A_SNAPSHOT + 1)]
-    histories += [History(play, _before_a_snapshot, has_own_kinds=True) for play in plays]
+    histories += [SearchHistory(play, _before_a_snapshot, has_own_kinds=True) for play in plays]
     return histories
 
 
-HISTORIES: Final = [History(play) for play in _plays()]
+HISTORIES: Final = [SearchHistory(play) for play in _plays()]
 HISTORIES_WITH_SNAPSHOTS: Final = _histories_with_snapshots()

@@ -15,7 +15,7 @@ from tfraft.course.server import CANDIDATE, LEADER
 _SHRINKING_SAVE: Final = "save -1"
 
 
-class EventKind(NamedTuple):
+class SearchEventKind(NamedTuple):
     """`message` is its size as a power of two, and the sign of its term minus that of the server."""
 
     message: tuple[int, int] | None
@@ -51,7 +51,7 @@ class EventSorter:
         self._terms: dict[int, int] = {}
         """For the number of each message, the term of its sender."""
 
-    def kind_of(self, event: Handled) -> EventKind:
+    def kind_of(self, event: Handled) -> SearchEventKind:
         """The kind of an event whose call has returned."""
         assert event.turn is not None
         before = self._before[event.server]
@@ -67,7 +67,7 @@ class EventSorter:
             involved.append(received[0])
         others = [host for name, host in self._world.hosts.items() if name not in involved]
         most_counted = 2 if _SHRINKING_SAVE in self.actions else int(before.role == LEADER)
-        return EventKind(
+        return SearchEventKind(
             message=message,
             role_before=before.role,
             role_after=event.turn.role,

@@ -10,7 +10,7 @@ from tfraft.course.final.scenarios.moves import DirectedNetwork
 from tfraft.course.final.scenarios.scenes import NodeScene, Play
 from tfraft.course.final.search.faults import faults_for, with_copies, with_fault
 from tfraft.course.final.search.histories import HISTORIES, HISTORIES_WITH_SNAPSHOTS
-from tfraft.course.final.search.kinds import EventKind, EventSorter
+from tfraft.course.final.search.kinds import EventSorter, SearchEventKind
 from tfraft.course.final.symptoms import Milestone
 
 MAX_FAULTS: Final = 600
@@ -44,7 +44,7 @@ class FailureSearch:
         self._title = "search with snapshots" if has_snapshots else "search"
         self._milestone = Milestone.SNAPSHOTS if has_snapshots else Milestone.CLIENTS
         self._histories = dict(enumerate(HISTORIES_WITH_SNAPSHOTS if has_snapshots else HISTORIES, 1))
-        self._places: dict[tuple[EventKind, int], _Place] = {}
+        self._places: dict[tuple[SearchEventKind, int], _Place] = {}
         """By kind, and by the number of a history that `has_own_kinds`, or else 0."""
 
     @classmethod

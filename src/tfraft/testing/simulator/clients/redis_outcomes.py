@@ -23,7 +23,7 @@ _REFUSALS: Final = (*SETBACKS, b"-EXECABORT ", b"-ERR the script was stopped")
 
 
 @dataclass(slots=True)
-class Action:
+class RedisAction:
     """A command or a transaction. The reply to the last of its `requests` is its outcome."""
 
     requests: list[Words]
@@ -51,7 +51,7 @@ class Outcomes:
         self._closed: set[int] = set()
         self.sessions: list[int] = []
         """The sessions that are believed to be open."""
-        self.to_repeat: list[Action] = []
+        self.to_repeat: list[RedisAction] = []
         """The writes in sessions whose outcomes are unknown."""
         self.reset_connection()
 
@@ -60,7 +60,7 @@ class Outcomes:
         self.session = 0
         self._in_resp2 = self._is_watching = self._must_abort = False
 
-    def check(self, actions: list[Action], received: list[bytes]) -> int:
+    def check(self, actions: list[RedisAction], received: list[bytes]) -> int:
         """Check the replies to a pipeline, of which the last may be missing. Returns how many writes succeeded."""
         acknowledged = []
         end = 0
@@ -74,7 +74,7 @@ class Outcomes:
         self._writes.check_acknowledged(acknowledged)
         return len(acknowledged)
 
-    def _check_other(self, action: Action, reply: bytes | None) -> None:
+    def _check_other(self, action: RedisAction, reply: bytes | None) -> None:
         has_succeeded = reply is not None and not self._is_refusal(action, reply)
         match action.requests[0]:
             case (b"GET", _) if reply and has_succeeded:
@@ -101,7 +101,7 @@ class Outcomes:
         if self.session in self.sessions:
             self.sessions.remove(self.session)
 
-    def _check_write(self, action: Action, reply: bytes | None) -> bool:
+    def _check_write(self, action: RedisAction, reply: bytes | None) -> bool:
         """Returns whether the write was acknowledged at its first attempt."""
         action.attempts += 1
         action.session = action.session or self.session
@@ -127,11 +127,11 @@ class Outcomes:
             return True
         return False
 
-    def _repeat_later(self, action: Action) -> None:
+    def _repeat_later(self, action: RedisAction) -> None:
         if action.number and action.session and action.attempts < MAX_ATTEMPTS:
             self.to_repeat.append(action)
 
-    def _reply_within_transaction(self, action: Action, reply: bytes | None) -> bytes | None:
+    def _reply_within_transaction(self, action: RedisAction, reply: bytes | None) -> bytes | None:
         """The reply to the only command of a transaction, or the error of its EXEC."""
         may_abort = self._is_watching or action.attempts > 1
         must_abort = self._must_abort
@@ -144,7 +144,7 @@ class Outcomes:
             _fail("EXEC fails if and only if a watched key may have changed", action, reply)
         return reply.removeprefix(b"*1\r\n")
 
-    def _is_refusal(self, action: Action, reply: bytes) -> bool:
+    def _is_refusal(self, action: RedisAction, reply: bytes) -> bool:
         """Whether this is an error of the server. Raises Violation for one that the program has not caused."""
         if not reply.startswith(b"-") or reply == OWN_ERROR:
             return False
@@ -160,7 +160,7 @@ class Outcomes:
             return self.session in self._closed
         return self._has_small_sessions and b" are stored for the session" in error
 
-    def _check_value(self, action: Action, reply: bytes) -> None:
+    def _check_value(self, action: RedisAction, reply: bytes) -> None:
         latest = self._latest.get(action.database)
         nil = b"$-1\r\n" if self._in_resp2 else replies.NIL
         expected = nil if latest is None else replies.bulk(latest)
@@ -169,5 +169,5 @@ class Outcomes:
             raise Violation("a pipeline is executed in order", facts)
 
 
-def _fail(rule: str, action: Action, reply: bytes) -> NoReturn:
+def _fail(rule: str, action: RedisAction, reply: bytes) -> NoReturn:
     raise Violation(rule, f"{action.requests} was told {reply!r}")

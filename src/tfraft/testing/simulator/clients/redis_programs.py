@@ -11,7 +11,7 @@ from typing import Final
 from tfraft.store.scripting.runtime import has_lua
 from tfraft.testing.judge.history import Words
 from tfraft.testing.simulator.clients.redis_clients import DISCONNECT_PROBABILITY, RedisClient, SentRequests
-from tfraft.testing.simulator.clients.redis_outcomes import OWN_ERROR, OWN_TEXT, Action, Outcomes
+from tfraft.testing.simulator.clients.redis_outcomes import OWN_ERROR, OWN_TEXT, Outcomes, RedisAction
 from tfraft.testing.simulator.clients.redis_server import SimulatedTransport
 from tfraft.testing.simulator.random_streams import about, pick
 
@@ -46,7 +46,7 @@ class RedisProgram(RedisClient):
     """The state of the connection after the actions so far, if they succeed."""
     _last_number = _lowest = 0
     """The number of the last write, and the lowest that may still be sent."""
-    _open: tuple[Action, ...] = ()
+    _open: tuple[RedisAction, ...] = ()
     """The actions whose replies are awaited."""
 
     @cached_property
@@ -79,14 +79,14 @@ class RedisProgram(RedisClient):
 
     # --- The parts of a pipeline ---
 
-    def _repetitions(self) -> list[Action]:
+    def _repetitions(self) -> list[RedisAction]:
         actions = []
         for action in self._outcomes.to_repeat:
             actions += [self._use(action.session), self._select(action.database), action]
         self._outcomes.to_repeat.clear()
         return actions
 
-    def _part(self) -> list[Action]:
+    def _part(self) -> list[RedisAction]:
         match pick(self._draw, _KINDS):
             case "write":
                 return self._write()
@@ -94,47 +94,47 @@ class RedisProgram(RedisClient):
                 opened = [self._open_session(), self._open_session()]
                 return [*opened, *self._write(session_share=0.0), *self._write(session_share=1.0)]
             case "read":
-                return [Action([(b"GET", self._key)], self._database)]
+                return [RedisAction([(b"GET", self._key)], self._database)]
             case "transaction":
                 return self._write(in_transaction=True)
             case "watch":
                 conflict = self._write() if self._draw() < 0.5 else []
-                return [Action([(b"WATCH", self._key)]), *conflict, *self._write(in_transaction=True)]
+                return [RedisAction([(b"WATCH", self._key)]), *conflict, *self._write(in_transaction=True)]
             case "session" if self._has_session and self._draw() < 0.3:
                 self._has_session = False
-                return [Action([(b"SESSION", b"CLOSE")])]
+                return [RedisAction([(b"SESSION", b"CLOSE")])]
             case "session":
                 return [self._change_session()]
             case "select":
                 return [self._select(pick(self._draw, DATABASES))]
             case _:
-                return [Action([(b"HELLO", pick(self._draw, (b"2", b"2", b"3")))])]
+                return [RedisAction([(b"HELLO", pick(self._draw, (b"2", b"2", b"3")))])]
 
-    def _select(self, database: int) -> Action:
+    def _select(self, database: int) -> RedisAction:
         self._database = database
-        return Action([(b"SELECT", b"%d" % database)])
+        return RedisAction([(b"SELECT", b"%d" % database)])
 
-    def _use(self, session: int) -> Action:
+    def _use(self, session: int) -> RedisAction:
         self._has_session = True
-        return Action([(b"SESSION", b"USE", b"%d" % session)])
+        return RedisAction([(b"SESSION", b"USE", b"%d" % session)])
 
-    def _change_session(self) -> Action:
+    def _change_session(self) -> RedisAction:
         if self._outcomes.sessions and self._draw() < 0.6:
             return self._use(pick(self._draw, self._outcomes.sessions[-2:]))
         return self._open_session()
 
-    def _open_session(self) -> Action:
+    def _open_session(self) -> RedisAction:
         self._has_session = True
-        return Action([(b"SESSION", b"OPEN")])
+        return RedisAction([(b"SESSION", b"OPEN")])
 
-    def _write(self, *, in_transaction: bool = False, session_share: float | None = None) -> list[Action]:
+    def _write(self, *, in_transaction: bool = False, session_share: float | None = None) -> list[RedisAction]:
         """A write, after the choice of a session if it needs one."""
         self._last_number += 1
         token = self._value(self._last_number).ljust(pick(self._draw, TOKEN_BYTES), b"_")
         words: Words = (b"SET", self._key, token, *pick(self._draw, ((), (b"GET",), (b"GET",))))
         if self._has("script") and self.plan.script_clients and has_lua():
             words = (b"EVAL", pick(self._draw, _SCRIPTS), b"1", self._key, token)
-        write = Action([(b"MULTI",), words, (b"EXEC",)] if in_transaction else [words], self._database, token)
+        write = RedisAction([(b"MULTI",), words, (b"EXEC",)] if in_transaction else [words], self._database, token)
         if self._draw() >= (self._session_share if session_share is None else session_share):
             return [write]
         write.number = self._last_number
@@ -144,10 +144,10 @@ class RedisProgram(RedisClient):
 
     # --- Sending ---
 
-    def _run(self, actions: list[Action]) -> None:
+    def _run(self, actions: list[RedisAction]) -> None:
         behind_quit = []
         if self._has("quit"):
-            actions.append(Action([(b"QUIT",)]))
+            actions.append(RedisAction([(b"QUIT",)]))
             behind_quit = self._write()
             self.writes.record_refused(behind_quit[-1].token)
         # A write with an unknown outcome keeps its place only among those in the session of the node.

@@ -108,7 +108,7 @@ def _put(contents: bytearray, offset: int, data: bytes) -> None:
 
 
 @record
-class Renaming:
+class NameChange:
     """A change of names: `path` becomes the name of `inode`, or is removed if that is None; `source` is removed."""
 
     path: Path
@@ -143,7 +143,7 @@ class VirtualFiles(LogFiles):
         self.inodes = {path: Inode(data) for path, data in (contents or {}).items()}
         """The readable files, by name."""
         self._names_on_disk = dict(self.inodes)
-        self._renamings: list[Renaming] = []
+        self._renamings: list[NameChange] = []
         self._open: dict[int, Inode] = {}
         self._positions: dict[int, int] = {}
         self._descriptors = count(1000)
@@ -177,7 +177,7 @@ class VirtualFiles(LogFiles):
         self._positions.clear()
         self._locked.clear()
 
-    def _surviving(self, mode: CrashMode, draw: Draw) -> list[Renaming]:
+    def _surviving(self, mode: CrashMode, draw: Draw) -> list[NameChange]:
         if mode is CrashMode.NOTHING:
             return []
         if mode is CrashMode.SECTORS:
@@ -209,7 +209,7 @@ class VirtualFiles(LogFiles):
         if self.steps_left <= 0:
             raise PowerCut("the power goes off")
 
-    def _rename(self, operation: str, renaming: Renaming) -> None:
+    def _rename(self, operation: str, renaming: NameChange) -> None:
         def do() -> None:
             renaming.apply(self.inodes)
             self._renamings.append(renaming)
@@ -225,7 +225,7 @@ class VirtualFiles(LogFiles):
     def create(self, path: Path) -> int:
         """See `LogFiles`."""
         inode = Inode()
-        self._rename("create", Renaming(path, inode))
+        self._rename("create", NameChange(path, inode))
         return self._descriptor(inode)
 
     def write(self, file: int, data: bytes) -> None:
@@ -248,12 +248,12 @@ class VirtualFiles(LogFiles):
         """See `LogFiles`."""
         if source not in self.inodes:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT))
-        self._rename("rename", Renaming(target, self.inodes[source], source))
+        self._rename("rename", NameChange(target, self.inodes[source], source))
 
     def remove(self, path: Path) -> None:
         """See `LogFiles`."""
         if path in self.inodes:
-            self._rename("remove", Renaming(path, None))
+            self._rename("remove", NameChange(path, None))
 
     def sync_directory(self, directory: Path) -> None:
         """See `LogFiles`. Does not affect the names in other directories."""
