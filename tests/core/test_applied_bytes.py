@@ -31,7 +31,7 @@ def test_entries_and_reads_that_are_taken_back_are_returned_again_with_their_tok
     first = receive(raft, accepted("b", 1, 3, read_round=1))
     assert (first.committed.first_index, first.committed.tokens) == (2, ["one", "two"])
     assert [reads.tokens for reads in first.reads] == [["read"]]
-    raft.take_back(first.committed.skip(1), first.reads)
+    raft.requeue(first.committed.skip(1), first.reads)
     assert raft.state.last_applied == 2
     again = raft.take_effects()
     assert (again.committed, again.reads) == (first.committed.skip(1), first.reads)
@@ -40,9 +40,9 @@ def test_entries_and_reads_that_are_taken_back_are_returned_again_with_their_tok
 def test_taken_back_entries_without_a_token_stay_without_one() -> None:
     raft = server(term=1)
     committed = receive(raft, append("b", 1, entries=log(1, 1), commit=2)).committed
-    raft.take_back(committed, [])
+    raft.requeue(committed, [])
     assert raft.take_effects().committed == committed
-    raft.take_back(Committed(1, committed.entries, [None, "two"]), [])
+    raft.requeue(Committed(1, committed.entries, [None, "two"]), [])
     assert raft.take_effects().committed.tokens == [None, "two"]
 
 

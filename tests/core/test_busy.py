@@ -21,7 +21,7 @@ from tests.support.servers import (
 )
 from tfraft.core.busy import GRACE_S, LIMIT_S, follower_is_busy
 from tfraft.core.messages import Busy
-from tfraft.core.reads import lease_holds, staleness
+from tfraft.core.reads import lease_is_valid, staleness
 from tfraft.core.state import Role
 
 STEP_S = 0.25
@@ -147,7 +147,7 @@ def test_being_busy_and_notices_neither_renew_the_lease_nor_make_the_state_fresh
     later = raft.state.now + 2.0
     raft.was_busy(2.0, later)
     receive(raft, Busy(1, "b", later), Busy(1, "c", later), at=later)
-    assert (role(raft), lease_holds(raft.state), staleness(raft.state)) == (Role.LEADER, False, 2.0)
+    assert (role(raft), lease_is_valid(raft.state), staleness(raft.state)) == (Role.LEADER, False, 2.0)
 
 
 # --- After a long command ---
@@ -196,7 +196,7 @@ def test_follower_counts_as_busy_until_its_notice_expires():
     raft = followed_leader()
     receive(raft, Busy(1, "b", 0.0), at=raft.state.now + STEP_S)
     was_busy = follower_is_busy(raft.state)
-    raft.state.time_is(raft.state.now + GRACE_S + STEP_S)
+    raft.state.set_time(raft.state.now + GRACE_S + STEP_S)
     assert (was_busy, follower_is_busy(raft.state)) == (True, False)
 
 

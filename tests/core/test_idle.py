@@ -158,7 +158,7 @@ def lacks_what_is_compacted(state: RaftState) -> None:
         changed(repairing=True),
         changed(installed=SNAPSHOT),
         changed(dirty_base=Base()),
-        changed(yields_from=0.0),
+        changed(priority_check_at=0.0),
         changed(delayed_changes=[(AddServer("d", "d"), "change")]),
         changed(leaving={"d": 9.0}),
         changed(configuration_index=99),

@@ -5,7 +5,7 @@ from dataclasses import replace
 from tests.paper.snapshots import snapshot_at
 from tests.support.servers import CONFIG
 from tfraft.core.config import RaftConfig
-from tfraft.core.progress import Progress, Sending
+from tfraft.core.progress import OutgoingSnapshot, Progress
 
 
 def window(messages: int) -> RaftConfig:
@@ -116,7 +116,7 @@ def test_an_unanswered_probe_is_sent_again() -> None:
 
 def test_a_repeated_snapshot_reply_is_not_progress() -> None:
     """§5.1: a follower that accepts no more data must not delay compaction, and the missing pieces are sent again."""
-    sending = Sending(snapshot_at(9), progressed_at=0.0, tried_at=0.0, offset=80)
+    sending = OutgoingSnapshot(snapshot_at(9), progressed_at=0.0, tried_at=0.0, offset=80)
     sending.answered(40, 1.0)
     sending.answered(40, 2.0)
     assert (sending.progressed_at, sending.tried_at) == (1.0, 1.0)
@@ -124,14 +124,14 @@ def test_a_repeated_snapshot_reply_is_not_progress() -> None:
 
 def test_snapshot_pieces_sent_by_an_earlier_leader_are_not_sent_again() -> None:
     """§5.1: the transfer continues where it was."""
-    sending = Sending(snapshot_at(9), progressed_at=0.0, tried_at=0.0, offset=40)
+    sending = OutgoingSnapshot(snapshot_at(9), progressed_at=0.0, tried_at=0.0, offset=40)
     sending.answered(80, 1.0)
     assert sending.offset == 80
 
 
 def test_a_piece_that_is_sent_again_has_the_full_timeout() -> None:
     """§3.7: otherwise it would be sent again with each heartbeat."""
-    sending = Sending(snapshot_at(9), progressed_at=0.0, tried_at=0.0, offset=40)
+    sending = OutgoingSnapshot(snapshot_at(9), progressed_at=0.0, tried_at=0.0, offset=40)
     sending.try_again(1.5, patience_s=1.0)
     assert sending.offset == 0
     sending.offset = 40

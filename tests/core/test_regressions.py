@@ -32,7 +32,7 @@ from tfraft.core.configuration import Configuration
 from tfraft.core.effects import ConfirmedReads, Settled
 from tfraft.core.invariants import check_instant
 from tfraft.core.messages import AppendEntries, InstallSnapshot, Message, ReadIndexReply, TimeoutNow
-from tfraft.core.progress import Sending
+from tfraft.core.progress import OutgoingSnapshot
 from tfraft.core.requests import Answer, AnswerStatus, ChangeServers, Consistency, RemoveServer, TransferLeadership
 from tfraft.core.state import Role
 
@@ -262,7 +262,7 @@ def test_a_snapshot_completed_after_an_election_reduces_the_uncommitted_bytes() 
 
 def test_an_old_reply_does_not_restart_a_snapshot_transfer() -> None:
     """§5.1: after reordered replies, the leader sent the same pieces again and again."""
-    sending = Sending(snapshot_at(9), progressed_at=0.0, tried_at=0.0, offset=60)
+    sending = OutgoingSnapshot(snapshot_at(9), progressed_at=0.0, tried_at=0.0, offset=60)
     sending.answered(40, 1.0)
     sending.answered(20, 2.0)
     assert (sending.acked, sending.offset, sending.progressed_at) == (40, 60, 1.0)
@@ -276,7 +276,7 @@ def test_an_old_reply_does_not_restart_a_snapshot_transfer() -> None:
 def test_a_follower_that_lost_part_of_a_snapshot_gets_the_rest_again() -> None:
     """§5.1: a delayed message brought the first piece again, so the follower never requested a restart, and the leader
     always continued from the old offset (simulator, seed 119705)."""
-    sending = Sending(snapshot_at(9), progressed_at=0.0, tried_at=0.0, offset=100)
+    sending = OutgoingSnapshot(snapshot_at(9), progressed_at=0.0, tried_at=0.0, offset=100)
     sending.answered(60, 1.0)
     sending.answered(20, 2.0)
     sending.try_again(3.5, patience_s=1.0)

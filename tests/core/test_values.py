@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.servers import accepted, append, ask, command, configuration_entry, joined, log, no_op, vote
-from tfraft.core.configuration import EMPTY, MAX_NAME_BYTES, Configuration, name_fault
+from tfraft.core.configuration import EMPTY, MAX_NAME_BYTES, Configuration, invalid_name_reason
 from tfraft.core.effects import Save
 from tfraft.core.entry import NO_ENTRIES, Entries, Entry, EntryKind
 from tfraft.core.log import Log
@@ -123,9 +123,9 @@ def test_a_compacted_log_matches_that_of_every_leader_below_its_base() -> None:
     """§5.1: compacted entries are committed; from the base on, the terms must be equal."""
     compacted = Log(log(2, 2, 3, first=6), base_index=5, base_term=2)
     places = [(4, 1), (5, 1), (5, 2), (8, 3), (8, 2), (9, 0)]
-    assert [compacted.holds(*place) for place in places] == [True, False, True, True, False, False]
+    assert [compacted.has_entry(*place) for place in places] == [True, False, True, True, False, False]
     assert [compacted.term_at(index) for index in (4, 5, 6, 8, 9)] == [0, 2, 2, 3, 0]
-    assert compacted.matching(6, log(2, 3, 3, first=7)) == 2
+    assert compacted.count_matching(6, log(2, 3, 3, first=7)) == 2
 
 
 def test_a_configuration_is_sorted_and_contains_addresses() -> None:
@@ -153,8 +153,8 @@ def test_a_joint_configuration_contains_the_voters_of_both_configurations() -> N
 
 
 def test_a_server_id_may_have_exactly_the_maximum_length() -> None:
-    assert name_fault("an id", "x" * MAX_NAME_BYTES) == ""
-    assert name_fault("an id", "x" * (MAX_NAME_BYTES + 1)) != ""
+    assert invalid_name_reason("an id", "x" * MAX_NAME_BYTES) == ""
+    assert invalid_name_reason("an id", "x" * (MAX_NAME_BYTES + 1)) != ""
 
 
 def test_the_text_of_a_configuration_lists_its_servers() -> None:
@@ -170,7 +170,7 @@ def test_a_configuration_is_encoded_as_json() -> None:
 def test_an_empty_configuration_has_no_quorum() -> None:
     """A server that has not joined a cluster yet decides nothing."""
     assert not EMPTY.has_quorum(["a", "b"])
-    assert EMPTY.agreed({"a": 5}) == 0
+    assert EMPTY.quorum_value({"a": 5}) == 0
     assert Configuration.decode(EMPTY.encode()) == EMPTY
 
 

@@ -39,7 +39,7 @@ from tfraft import (
     connect,
     query,
 )
-from tfraft.core.roles import YIELD_TIMEOUTS
+from tfraft.core.roles import PRIORITY_CHECK_TIMEOUTS
 from tfraft.system.connections import descriptor_limit
 
 pytestmark = pytest.mark.slow
@@ -415,7 +415,7 @@ def test_leadership_moves_for_a_new_parameter_and_returns_to_a_preferred_server_
     old, new = with_upgraded_follower(nodes, Generous)
     assert Generous.using(new).deposit.blocking("ada", 1, bonus=10) == 111
     raft = raft_of(new)
-    due_at = raft.now + YIELD_TIMEOUTS * raft.config.election_timeout_s
+    due_at = raft.now + PRIORITY_CHECK_TIMEOUTS * raft.config.election_timeout_s
     eventually(lambda: raft.now > due_at + 2 * raft.config.election_timeout_s, "the time to yield")
     assert not old.is_leader
     old.stop()

@@ -34,7 +34,7 @@ from tfraft.core.effects import Save, Settled
 from tfraft.core.messages import RequestVote, TimeoutNow
 from tfraft.core.raft import Raft
 from tfraft.core.requests import AddServer, RemoveServer, TransferLeadership
-from tfraft.core.roles import YIELD_TIMEOUTS
+from tfraft.core.roles import PRIORITY_CHECK_TIMEOUTS
 from tfraft.core.state import Role
 
 TO_B = TransferLeadership("b")
@@ -283,7 +283,7 @@ def test_refused_proposals_are_not_appended_when_the_transfer_ends() -> None:
 def preferring(*priorities: tuple[str, int], own: int = 1, match_index: int = 1) -> Raft:
     """A leader that is old enough to yield, with followers that have reported these priorities and this match index."""
     raft = followed_leader(voters="abcd", config=replace(CONFIG, priority=own))
-    raft.state.now += YIELD_TIMEOUTS * CONFIG.election_timeout_s
+    raft.state.now += PRIORITY_CHECK_TIMEOUTS * CONFIG.election_timeout_s
     for name, priority in priorities:
         raft.receive(replace(accepted(name, 1, match_index), priority=priority), raft.state.now)
     settle(raft)
@@ -306,7 +306,7 @@ def test_a_leader_with_the_highest_priority_keeps_its_leadership() -> None:
 
 def test_a_leader_does_not_yield_to_a_server_that_lacks_committed_entries() -> None:
     raft = leader(voters="abcd")
-    raft.state.now += YIELD_TIMEOUTS * CONFIG.election_timeout_s
+    raft.state.now += PRIORITY_CHECK_TIMEOUTS * CONFIG.election_timeout_s
     for name in "bc":
         raft.receive(accepted(name, 1, 1), raft.state.now)
     raft.receive(replace(accepted("d", 1, 0), priority=1), raft.state.now)
@@ -343,7 +343,7 @@ def test_a_leader_does_not_yield_earlier_during_a_membership_change() -> None:
 def test_a_reelected_leader_waits_again_before_it_yields() -> None:
     """As above: the time counts from its last election."""
     raft = followed_leader()
-    save_done(raft, receive(raft, refusal("b", 2), at=raft.state.yields_from - 2.0))
+    save_done(raft, receive(raft, refusal("b", 2), at=raft.state.priority_check_at - 2.0))
     save_done(raft, tick(raft, raft.deadline))
     save_done(raft, receive(raft, vote("b", 3)))
     receive(raft, replace(accepted("b", 3, 2), priority=1), at=raft.state.now + 0.75)
@@ -354,7 +354,7 @@ def test_a_leader_does_not_yield_to_a_server_that_does_not_reply() -> None:
     """§3.10: all writes would wait until the transfer is aborted."""
     raft = followed_leader(voters="abcd")
     receive(raft, replace(accepted("b", 1, 1), priority=1))
-    raft.state.now += YIELD_TIMEOUTS * CONFIG.election_timeout_s
+    raft.state.now += PRIORITY_CHECK_TIMEOUTS * CONFIG.election_timeout_s
     receive(raft, accepted("c", 1, 1), accepted("d", 1, 1))
     assert (role(raft), raft.state.transfer) == (Role.LEADER, None)
 
@@ -362,7 +362,7 @@ def test_a_leader_does_not_yield_to_a_server_that_does_not_reply() -> None:
 def test_the_priority_of_a_learner_is_ignored() -> None:
     """§4.2.1: it cannot be elected, and must not hide a voter with a lower priority."""
     raft = followed_leader(voters=Configuration.of("abc", "d"))
-    raft.state.now += YIELD_TIMEOUTS * CONFIG.election_timeout_s
+    raft.state.now += PRIORITY_CHECK_TIMEOUTS * CONFIG.election_timeout_s
     for name, priority in [("b", 1), ("c", 0), ("d", 2)]:
         raft.receive(replace(accepted(name, 1, 1), priority=priority), raft.state.now)
     settle(raft)
@@ -377,8 +377,8 @@ def test_a_leader_does_not_yield_while_a_server_regains_its_vote() -> None:
         receive(raft, replace(accepted("b", 1, 0), incarnation=1))
     begun = raft.state.change
     assert begun is not None
-    raft.state.now += YIELD_TIMEOUTS * CONFIG.election_timeout_s - 0.25
-    raft.state.yields_from = raft.state.now
+    raft.state.now += PRIORITY_CHECK_TIMEOUTS * CONFIG.election_timeout_s - 0.25
+    raft.state.priority_check_at = raft.state.now
     receive(raft, replace(accepted("c", 1, 1), priority=1))
     assert (raft.state.change, raft.state.transfer) == (begun, None)
 
@@ -386,7 +386,7 @@ def test_a_leader_does_not_yield_while_a_server_regains_its_vote() -> None:
 def test_a_leader_does_not_yield_while_a_new_server_is_catching_up() -> None:
     raft = followed_leader(voters="abcd")
     raft.change_membership(AddServer("e", "e"), "addition")
-    raft.state.now += YIELD_TIMEOUTS * CONFIG.election_timeout_s
+    raft.state.now += PRIORITY_CHECK_TIMEOUTS * CONFIG.election_timeout_s
     for name in "bcd":
         raft.receive(replace(accepted(name, 1, 1), priority=2), raft.state.now)
     settle(raft)

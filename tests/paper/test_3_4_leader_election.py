@@ -73,7 +73,7 @@ def test_refusing_a_vote_does_not_reset_the_election_timer() -> None:
 def test_the_first_server_of_a_new_cluster_does_not_wait_for_an_election_timeout() -> None:
     """§3.4: the timeout serves to detect a failed leader; a new cluster has never had one."""
     raft = server(config=PRE_VOTE)
-    raft.lead_off()
+    raft.skip_first_timeout()
     for beat in range(1, 4):
         assert raft.deadline == beat * CONFIG.heartbeat_interval_s
         tick(raft, raft.deadline)
@@ -82,21 +82,21 @@ def test_the_first_server_of_a_new_cluster_does_not_wait_for_an_election_timeout
     tick(raft, raft.deadline)
     assert raft.deadline - raft.state.now >= CONFIG.election_timeout_s, "other servers may already have a term"
     for other in (server("b"), server(term=1), server(entries=log(1)), server(voters="")):
-        other.lead_off()
+        other.skip_first_timeout()
         assert other.deadline >= CONFIG.election_timeout_s
 
 
 def test_a_sole_voter_does_not_wait_for_an_election_timeout() -> None:
     """§3.4: there is no other leader to wait for, not even after a restart."""
     raft = server(voters="a", term=1, entries=log(1), config=PRE_VOTE)
-    raft.lead_off()
+    raft.skip_first_timeout()
     assert raft.deadline == 0.0
 
 
 def test_a_sole_voter_waits_out_a_lease() -> None:
     """§6.4.1: a leader that is removing itself may have a lease that rests on the last remaining voter."""
     raft = server(voters="a", term=1, entries=log(1), config=RaftConfig(lease_reads=True))
-    raft.lead_off()
+    raft.skip_first_timeout()
     assert raft.deadline == RaftConfig().election_timeout_s
 
 

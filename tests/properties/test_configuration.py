@@ -87,12 +87,12 @@ def test_a_server_that_has_lost_its_disk_regains_its_vote_in_another_incarnation
     """§3.8: at most one incarnation of a server counts. Removing the server also removes its incarnation."""
     server, life = data.draw(st.sampled_from(sorted(voters))), data.draw(st.integers(1, 9))
     start = Configuration.of(voters)
-    assert start.speaks(server, 0)
+    assert start.is_voter(server, 0)
     lost = start.without_vote(server, life)
     assert (lost.awaits_vote(server), lost.address_of(server)) == (True, voters[server])
-    assert not any(lost.speaks(server, number) for number in range(10))
+    assert not any(lost.is_voter(server, number) for number in range(10))
     rejoined = lost.with_server(server, voters[server])
-    assert [number for number in range(10) if rejoined.speaks(server, number)] == [life]
+    assert [number for number in range(10) if rejoined.is_voter(server, number)] == [life]
     assert not rejoined.awaits_vote(server)
     assert rejoined.voters == start.voters
     assert rejoined.without_server(server).incarnations == ()

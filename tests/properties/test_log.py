@@ -157,7 +157,7 @@ def test_holds_performs_the_consistency_check(place: tuple[list[Row], int], inde
     """§3.5: the log has an entry with this index and term. Index 0 and compacted entries always match."""
     rows, base = place
     there = {(0, 0)} | {(index, row.term) for index, row in enumerate(rows, 1)}
-    assert log_of(rows, base).holds(index, term) == (index < base or (index, term) in there)
+    assert log_of(rows, base).has_entry(index, term) == (index < base or (index, term) in there)
 
 
 @given(rows=runs(), index=st.integers(0, 10), term=st.integers(0, 7))
@@ -184,7 +184,7 @@ def test_matching_counts_the_leading_entries_with_equal_terms(
         if ours.term != entry.term:
             break
         expected += 1
-    assert log_of(rows, base).matching(prev_log_index, Entries.from_rows(theirs)) == expected
+    assert log_of(rows, base).count_matching(prev_log_index, Entries.from_rows(theirs)) == expected
 
 
 @given(rows=runs(), more=runs(least_term=9))

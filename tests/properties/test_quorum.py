@@ -62,7 +62,7 @@ def test_the_agreed_index_of_a_joint_configuration_is_the_lower_one_of_both_sets
 ) -> None:
     """§4.3: log entries are replicated to all servers in both configurations, and a majority of each stores them."""
     joint = Configuration.of(old).joint_with(dict.fromkeys(new, ""))
-    assert joint.agreed(reached) == min(agreed_by_trying(old, reached), agreed_by_trying(new, reached))
+    assert joint.quorum_value(reached) == min(agreed_by_trying(old, reached), agreed_by_trying(new, reached))
 
 
 @given(servers=clusters)
@@ -93,7 +93,7 @@ def test_quorums_of_neighbouring_configurations_share_a_voter(servers: str, newc
 def test_the_agreed_index_is_the_highest_that_a_quorum_has_reached(servers: str, reached: dict[str, int]) -> None:
     """§3.6.2: a majority of matchIndex[i] ≥ N. It is 0 for voters that have not replied, and other servers do not
     count."""
-    assert Configuration.of(servers).agreed(reached) == agreed_by_trying(servers, reached)
+    assert Configuration.of(servers).quorum_value(reached) == agreed_by_trying(servers, reached)
 
 
 @given(
@@ -102,4 +102,4 @@ def test_the_agreed_index_is_the_highest_that_a_quorum_has_reached(servers: str,
 )
 def test_the_agreed_time_is_the_latest_since_which_a_quorum_has_replied(servers: str, heard: dict[str, float]) -> None:
     """§6.2: the same calculation, with times."""
-    assert Configuration.of(servers).agreed(heard) == agreed_by_trying(servers, heard)
+    assert Configuration.of(servers).quorum_value(heard) == agreed_by_trying(servers, heard)

@@ -47,19 +47,19 @@ def basic_raft() -> Iterator[None]:
 
     They do without two more rules that safety does not need: a leader steps down if it cannot reach a majority (§6.2),
     and a server that has a leader ignores candidates (§4.2.3)."""
-    steps_down, hears_leader = replication.steps_down_without_quorum, election.hears_leader
+    steps_down, has_leader_contact = replication.must_step_down, election.has_leader_contact
 
     def steps_down_unless_basic(raft: RaftState) -> bool:
         return raft.config.pre_vote and steps_down(raft)
 
     def hears_leader_unless_basic(raft: RaftState) -> bool:
-        return raft.config.pre_vote and hears_leader(raft)
+        return raft.config.pre_vote and has_leader_contact(raft)
 
-    replication.steps_down_without_quorum, election.hears_leader = steps_down_unless_basic, hears_leader_unless_basic
+    replication.must_step_down, election.has_leader_contact = steps_down_unless_basic, hears_leader_unless_basic
     try:
         yield
     finally:
-        replication.steps_down_without_quorum, election.hears_leader = steps_down, hears_leader
+        replication.must_step_down, election.has_leader_contact = steps_down, has_leader_contact
 
 
 class TabCluster(MemoryCluster):

@@ -32,7 +32,7 @@ def on_busy(raft: RaftState, notice: Busy) -> None:
     elif notice.server_id == raft.leader_id:
         raft.leader_busy_until = valid_until(raft.now, raft.leader_heard_at)
         raft.leader_busy_sent_at = notice.sent_at
-        raft.vacancy = None
+        raft.leader_failure = None
 
 
 def valid_until(now: float, heard_at: float) -> float:
@@ -47,7 +47,7 @@ def leader_is_busy(raft: RaftState) -> bool:
     return raft.leader_id is not None and raft.now < raft.leader_busy_until
 
 
-def present_at(progress: Progress) -> float:
+def alive_until(progress: Progress) -> float:
     """Until when a follower counts as present. The reply to a message that was sent after its notice ends that."""
     has_ended = progress.acked_sent_at >= progress.busy_at
     return progress.heard_at if has_ended else max(progress.heard_at, progress.busy_until)
@@ -55,7 +55,7 @@ def present_at(progress: Progress) -> float:
 
 def follower_is_busy(raft: RaftState) -> bool:
     """Whether we lead, and a notice of one of our followers is valid."""
-    return any(present_at(progress) > raft.now for progress in raft.progress.values())
+    return any(alive_until(progress) > raft.now for progress in raft.progress.values())
 
 
 def was_busy(raft: RaftState, busy_s: float) -> None:

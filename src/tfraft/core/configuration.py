@@ -45,7 +45,9 @@ class Configuration:
     ) -> "Configuration":
         """A configuration with these members, given as mappings from id to address, or as ids alone."""
         lost = tuple(sorted(incarnations.items()))
-        return cls(in_order(voters), in_order(learners), in_order(old_voters), tuple(sorted(removed)), lost)
+        return cls(
+            sorted_members(voters), sorted_members(learners), sorted_members(old_voters), tuple(sorted(removed)), lost
+        )
 
     # --- Members ---
 
@@ -99,7 +101,7 @@ class Configuration:
                 return number
         return 0
 
-    def speaks(self, server: ServerId, incarnation: int) -> bool:
+    def is_voter(self, server: ServerId, incarnation: int) -> bool:
         """Whether this incarnation of `server` has a vote."""
         return server in self and self.incarnation_of(server) == incarnation
 
@@ -112,11 +114,11 @@ class Configuration:
     def with_server(self, server: ServerId, address: str) -> "Configuration":
         """This configuration with `server` as a voter, and no longer as a learner."""
         learners = without(self.learners, server)
-        return replace(self, voters=in_order({**dict(self.voters), server: address}), learners=learners)
+        return replace(self, voters=sorted_members({**dict(self.voters), server: address}), learners=learners)
 
     def with_learner(self, server: ServerId, address: str) -> "Configuration":
         """This configuration with `server` as a learner."""
-        return replace(self, learners=in_order({**dict(self.learners), server: address}))
+        return replace(self, learners=sorted_members({**dict(self.learners), server: address}))
 
     def without_server(self, server: ServerId) -> "Configuration":
         """This configuration without `server`, a voter or learner, and with its id among the removed ones."""
@@ -144,7 +146,7 @@ class Configuration:
     def joint_with(self, voters: Mapping[ServerId, str]) -> "Configuration":
         """The joint configuration for the transition to `voters`, none of which is still a learner."""
         learners = without(self.learners, *voters)
-        return replace(self, voters=in_order(voters), learners=learners, old_voters=self.voters)
+        return replace(self, voters=sorted_members(voters), learners=learners, old_voters=self.voters)
 
     def without_old_voters(self) -> "Configuration":
         """The configuration that follows a joint one: only the new voters (§4.3)."""
@@ -169,13 +171,15 @@ class Configuration:
         granted = set(servers)
         return all(2 * sum(voter in granted for voter, _ in voters) > len(voters) for voters in self._sets_of_voters())
 
-    def agreed(self, reached: Mapping[ServerId, Number]) -> Number:
+    def quorum_value(self, reached: Mapping[ServerId, Number]) -> Number:
         """The highest number that a majority of the voters (of both sets, if joint) has reached. Others count as 0.
 
         Used to compute the index stored by a quorum (§3.6.2), the last heartbeat round that it has answered (§6.4), and
         the time of its last contact (§6.2). 0 for an empty configuration."""
         if self.old_voters:
-            return min(Configuration(self.voters).agreed(reached), Configuration(self.old_voters).agreed(reached))
+            return min(
+                Configuration(self.voters).quorum_value(reached), Configuration(self.old_voters).quorum_value(reached)
+            )
         if not self.voters:
             return 0
         # `map` is faster than a comprehension: a leader calls this several times for each entry.
@@ -183,6 +187,10 @@ class Configuration:
 
     def _sets_of_voters(self) -> tuple[tuple[tuple[ServerId, str], ...], ...]:
         return (self.voters, self.old_voters) if self.old_voters else (self.voters,)
+
+    # The names of these two methods in earlier releases.
+    speaks = is_voter
+    agreed = quorum_value
 
     # --- Encoding ---
 
@@ -209,7 +217,7 @@ class Configuration:
 EMPTY = Configuration()
 
 
-def in_order(members: Mapping[ServerId, str] | Iterable[ServerId]) -> tuple[tuple[ServerId, str], ...]:
+def sorted_members(members: Mapping[ServerId, str] | Iterable[ServerId]) -> tuple[tuple[ServerId, str], ...]:
     """Members in the form that a configuration stores."""
     addresses = dict(members) if isinstance(members, Mapping) else dict.fromkeys(members, "")
     return tuple(sorted(addresses.items()))
@@ -220,7 +228,7 @@ def without(members: tuple[tuple[ServerId, T], ...], *servers: ServerId) -> tupl
     return tuple(member for member in members if member[0] not in servers)
 
 
-def name_fault(what: str, name: str) -> str:
+def invalid_name_reason(what: str, name: str) -> str:
     """Why `name` is not a valid id or address, as a sentence about `what`; an empty string if it is valid."""
     try:
         size = len(name.encode())

@@ -3,33 +3,33 @@ against disruptive servers (§4.2.3).
 """
 
 from tfraft.core.busy import leader_is_busy
+from tfraft.core.fast_failover import break_tie, leader_is_gone, preferred_candidate
 from tfraft.core.messages import PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from tfraft.core.roles import become_candidate, become_follower, become_leader, become_pre_candidate
 from tfraft.core.state import RaftState, Role
-from tfraft.core.vacancy import better_rival, leader_is_gone, take_side
 
 
 def on_election_timeout(raft: RaftState) -> None:
     """Start an election after an election timeout without a leader, unless we may not become leader (§3.4).
 
     While our disk hangs, we cannot ask for votes, and each new term of ours would end the attempt of another server."""
-    if not may_stand(raft) or leader_is_busy(raft) or raft.disk_hangs:
+    if not may_start_election(raft) or leader_is_busy(raft) or raft.disk_hangs:
         raft.reset_election_timer()
     elif raft.config.pre_vote:
         become_pre_candidate(raft)
-        stand_if_welcome(raft)
+        start_election_if_pre_voted(raft)
     else:
         become_candidate(raft)
 
 
-def may_stand(raft: RaftState) -> bool:
+def may_start_election(raft: RaftState) -> bool:
     """Whether this server may start an election: it is a voter, or its removal is not known to be committed.
 
     In the second case it must still start elections (§4.2.2): it may be the only server whose log is long enough to
     replicate its removal to the others."""
     removal_open = raft.configuration_index > raft.commit_index
     places = raft.configurations[-2:] if removal_open else raft.configurations[-1:]
-    return any(configuration.speaks(raft.server_id, raft.incarnation) for _, configuration in places)
+    return any(configuration.is_voter(raft.server_id, raft.incarnation) for _, configuration in places)
 
 
 def may_vote(raft: RaftState) -> bool:
@@ -48,12 +48,12 @@ def on_pre_vote(raft: RaftState, request: PreVote) -> None:
     granted = (
         request.term > raft.current_term
         and may_vote(raft)
-        and not hears_leader(raft)
+        and not has_leader_contact(raft)
         and raft.log.is_up_to_date(request.last_log_index, request.last_log_term)
     )
-    if better_rival(raft, request) is not None:
+    if preferred_candidate(raft, request) is not None:
         granted = False
-    take_side(raft, request, granted)
+    break_tie(raft, request, granted)
     term = raft.current_term
     name = raft.server_id
     reply = PreVoteReply(term, name, granted, pre_vote_term=request.term, incarnation=raft.incarnation)
@@ -66,10 +66,10 @@ def on_pre_vote_reply(raft: RaftState, reply: PreVoteReply) -> None:
         become_follower(raft, reply.term)
     elif raft.role is Role.PRE_CANDIDATE and reply.pre_vote_term == raft.current_term + 1:
         count_vote(raft, reply)
-        stand_if_welcome(raft)
+        start_election_if_pre_voted(raft)
 
 
-def stand_if_welcome(raft: RaftState) -> None:
+def start_election_if_pre_voted(raft: RaftState) -> None:
     """Start the election if a majority would vote for us."""
     if raft.configuration.has_quorum(raft.votes_granted):
         become_candidate(raft)
@@ -82,7 +82,7 @@ def on_request_vote(raft: RaftState, request: RequestVote) -> None:
     candidate's term, so that a removed or partitioned server cannot depose a working leader (§4.2.3). The exception is
     an election that the leader itself has requested (§3.10)."""
     granted = False
-    if request.leadership_transfer or not hears_leader(raft):
+    if request.leadership_transfer or not has_leader_contact(raft):
         if request.term > raft.current_term:
             become_follower(raft, request.term)
         granted = (
@@ -100,10 +100,10 @@ def on_request_vote(raft: RaftState, request: RequestVote) -> None:
     raft.replies.append((request.candidate_id, reply))
 
 
-def hears_leader(raft: RaftState) -> bool:
+def has_leader_contact(raft: RaftState) -> bool:
     """Whether we had contact with a leader within the minimum election timeout; always true for a leader (§4.2.3).
 
-    The contact does not count if that leader is gone (see `vacancy`)."""
+    The contact does not count if that leader is gone (see `fast_failover`)."""
     if leader_is_busy(raft):
         return True
     if leader_is_gone(raft):
@@ -122,7 +122,7 @@ def on_request_vote_reply(raft: RaftState, reply: RequestVoteReply) -> None:
 
 def count_vote(raft: RaftState, reply: PreVoteReply | RequestVoteReply) -> None:
     """Record a granted vote, if it comes from the incarnation of the server that has the vote (see `repair`)."""
-    if reply.vote_granted and raft.configuration.speaks(reply.server_id, reply.incarnation):
+    if reply.vote_granted and raft.configuration.is_voter(reply.server_id, reply.incarnation):
         raft.votes_granted.add(reply.server_id)
 
 

@@ -17,33 +17,33 @@ def is_idle(raft: RaftState) -> bool:
         return False
     if raft.repairing or raft.installed is not None:
         return False
-    if raft.save_under_way is None and (raft.replies or lacks_save(raft)):
+    if raft.save_in_progress is None and (raft.replies or needs_save(raft)):
         return False
     if raft.role is not Role.LEADER:
-        return not (raft.reads_to_ask or raft.asked_read)
+        return not (raft.follower_reads or raft.pending_read_index)
     if raft.reads_waiting or raft.open_rounds or raft.broadcast_due or raft.may_commit():
         return False
     for progress in raft.progress.values():
-        if progress.next_index <= raft.log.last_index and may_be_sent(raft, progress):
+        if progress.next_index <= raft.log.last_index and can_send_to(raft, progress):
             return False
-    return cluster_is_settled(raft)
+    return cluster_is_stable(raft)
 
 
-def lacks_save(raft: RaftState) -> bool:
+def needs_save(raft: RaftState) -> bool:
     """Whether anything is neither on disk nor part of the save in progress."""
     is_changed = raft.current_term != raft.saved_term or raft.voted_for != raft.saved_vote
     return is_changed or bool(raft.dirty_from) or raft.dirty_base is not None
 
 
-def may_be_sent(raft: RaftState, progress: Progress) -> bool:
+def can_send_to(raft: RaftState, progress: Progress) -> bool:
     """Whether a peer that lacks entries can be sent entries or a snapshot now."""
     return progress.next_index <= raft.log.base_index or progress.may_send(raft.config)
 
 
-def cluster_is_settled(raft: RaftState) -> bool:
+def cluster_is_stable(raft: RaftState) -> bool:
     """Whether no membership change, repair or leadership transfer is pending, so that the leader only has reads and
     entries to process. This is the case in nearly every turn."""
-    if raft.change or raft.delayed_changes or raft.leaving or raft.transfer or raft.now >= raft.yields_from:
+    if raft.change or raft.delayed_changes or raft.leaving or raft.transfer or raft.now >= raft.priority_check_at:
         return False
     for progress in raft.progress.values():
         if progress.incarnation:

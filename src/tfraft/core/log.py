@@ -40,7 +40,7 @@ class Log:
         """The kind of the entry at `index`, which must be in the log."""
         return EntryKind(self._kinds[self._row(index)])
 
-    def holds(self, index: int, term: int) -> bool:
+    def has_entry(self, index: int, term: int) -> bool:
         """Whether the log contains the leader's entry at `index`: the consistency check of AppendEntries (§3.5).
 
         Always true below the base: those entries are committed, so every leader has the same ones."""
@@ -83,7 +83,7 @@ class Log:
         del self._terms[:], self._kinds[:], self._data[:]
         self.last_index = base_index
 
-    def matching(self, prev_log_index: int, entries: Entries) -> int:
+    def count_matching(self, prev_log_index: int, entries: Entries) -> int:
         """How many of `entries`, which follow `prev_log_index`, the log already contains with the same terms (§3.5).
 
         Entries up to the base always count: they are committed."""

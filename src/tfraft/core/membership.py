@@ -8,7 +8,7 @@ Removed servers are notified for a while, so that they can shut down.
 
 from typing import assert_never
 
-from tfraft.core.configuration import Configuration, ServerId, name_fault
+from tfraft.core.configuration import Configuration, ServerId, invalid_name_reason
 from tfraft.core.effects import Token
 from tfraft.core.entry import EntryKind
 from tfraft.core.requests import (
@@ -19,7 +19,7 @@ from tfraft.core.requests import (
     RemoveServer,
     UpdateServer,
 )
-from tfraft.core.roles import new_catch_up, new_progress, tell_who_left
+from tfraft.core.roles import new_catch_up, new_progress, notify_removed_servers
 from tfraft.core.state import CatchUp, PendingChange, RaftState, Role
 
 LAST_HEARTBEATS = 3
@@ -32,44 +32,44 @@ def change_membership(raft: RaftState, request: MembershipChange, token: Token) 
     """Start a membership change. The result is returned when it is committed, or at once if it is refused."""
     if raft.role is not Role.LEADER:
         raft.settle(token, AnswerStatus.NOT_LEADER)
-    elif not (raft.has_committed_in_term or is_settled(raft)):
+    elif not (raft.has_committed_in_term or configuration_is_stable(raft)):
         # The last change is probably committed, but a leader only knows that with its first own entry (§3.6.2).
         raft.delayed_changes.append((request, token))
-    elif reason := change_in_progress(raft) or outdated(raft, request.configuration_index):
+    elif reason := in_progress_reason(raft) or outdated_reason(raft, request.configuration_index):
         # Refuse even if the current configuration already contains the requested change: it may still be rolled back.
         raft.settle(token, AnswerStatus.REFUSED, reason)
-    elif done := done_already(raft.configuration, request):
+    elif done := already_done_reason(raft.configuration, request):
         raft.settle(token, AnswerStatus.OK, done)
-    elif reason := objection(raft, request):
+    elif reason := invalid_request_reason(raft, request):
         raft.settle(token, AnswerStatus.REFUSED, reason)
     else:
-        begin(raft, request, token)
+        start_change(raft, request, token)
 
 
-def change_in_progress(raft: RaftState) -> str:
+def in_progress_reason(raft: RaftState) -> str:
     """Why no change may start now, or an empty string. Two changes at once could create two majorities (§4.1)."""
     if raft.transfer is not None:
         return f"leadership is being transferred to {raft.transfer.target}"
-    if raft.change is not None and raft.change.asked_for:
+    if raft.change is not None and raft.change.is_requested:
         return f"another change is in progress: {raft.change.subject}"
-    if not is_settled(raft):
+    if not configuration_is_stable(raft):
         return f"another change is in progress: the configuration at index {raft.configuration_index} is not committed"
     return ""
 
 
-def is_settled(raft: RaftState) -> bool:
+def configuration_is_stable(raft: RaftState) -> bool:
     """Whether the current configuration is known to be committed, and not joint (§4.3)."""
     return raft.configuration_index <= raft.commit_index and not raft.configuration.is_joint
 
 
-def outdated(raft: RaftState, configuration_index: int) -> str:
+def outdated_reason(raft: RaftState, configuration_index: int) -> str:
     """Why a change based on the configuration at this index may not start; an empty string if it may."""
     if configuration_index in (0, raft.configuration_index):
         return ""
     return f"the configuration has changed: the latest one is at index {raft.configuration_index}"
 
 
-def done_already(configuration: Configuration, request: MembershipChange) -> str:
+def already_done_reason(configuration: Configuration, request: MembershipChange) -> str:
     """The result if the request is already fulfilled; an empty string if it is not."""
     match request:
         case AddServer(new_server=server, address=address, learner=learner):
@@ -80,7 +80,7 @@ def done_already(configuration: Configuration, request: MembershipChange) -> str
             is_there = server in configuration.members and configuration.address_of(server) == address
             return f"{server} already has the address {address}" if is_there else ""
         case ChangeServers(voters=voters):
-            same = located(configuration, voters) == dict(configuration.voters)
+            same = addresses_of(configuration, voters) == dict(configuration.voters)
             return "these are already the voters" if same else ""
         case RemoveServer():
             return ""
@@ -88,38 +88,41 @@ def done_already(configuration: Configuration, request: MembershipChange) -> str
             assert_never(request)
 
 
-def objection(raft: RaftState, request: MembershipChange) -> str:
+def invalid_request_reason(raft: RaftState, request: MembershipChange) -> str:
     """Why this request is invalid; an empty string if it is valid."""
     configuration = raft.configuration
     match request:
         case AddServer(new_server=server, address=address, learner=learner):
             if server in configuration or (learner and configuration.is_learner(server)):
                 return f"{server} is already a member, at {configuration.address_of(server)}"
-            return unusable(configuration, server, address) or no_quorum(raft, request)
+            return invalid_member_reason(configuration, server, address) or quorum_loss_reason(raft, request)
         case RemoveServer(old_server=server):
             if server not in configuration.members:
                 return f"{server} is not a member"
             if configuration.ids == (server,):
                 return "a cluster needs a voter"
-            return no_quorum(raft, request)
+            return quorum_loss_reason(raft, request)
         case UpdateServer(server=server, address=address):
             if server not in configuration.members:
                 return f"{server} is not a member"
-            return unusable(configuration, server, address) if address else f"{server} needs an address"
+            return invalid_member_reason(configuration, server, address) if address else f"{server} needs an address"
         case ChangeServers(voters=voters):
             if not voters:
                 return "a cluster needs a voter"
-            reasons = (unusable(goal_of(raft, request), server, address) for server, address in voters)
-            return next(filter(None, reasons), "") or no_quorum(raft, request)
+            reasons = (
+                invalid_member_reason(target_configuration(raft, request), server, address)
+                for server, address in voters
+            )
+            return next(filter(None, reasons), "") or quorum_loss_reason(raft, request)
         case _:
             assert_never(request)
 
 
-def unusable(configuration: Configuration, server: ServerId, address: str) -> str:
+def invalid_member_reason(configuration: Configuration, server: ServerId, address: str) -> str:
     """Why a server cannot have this id or address; an empty string if it can."""
     if not server:
         return "a server needs an id"
-    if fault := name_fault("an id", server) or name_fault("an address", address):
+    if fault := invalid_name_reason("an id", server) or invalid_name_reason("an address", address):
         return fault
     if server in configuration.removed:
         return f"{server} was removed from this cluster, and its id cannot be reused: choose another one"
@@ -129,23 +132,23 @@ def unusable(configuration: Configuration, server: ServerId, address: str) -> st
     return ""
 
 
-def no_quorum(raft: RaftState, request: AddServer | RemoveServer | ChangeServers) -> str:
+def quorum_loss_reason(raft: RaftState, request: AddServer | RemoveServer | ChangeServers) -> str:
     """Why the change would leave a cluster that cannot commit; an empty string if it would not, or if it is forced.
 
     New servers count as available: they must respond and catch up before they may vote."""
     if request.force:
         return ""
-    goal = goal_of(raft, request)
+    goal = target_configuration(raft, request)
     old = set(raft.configuration.ids)
     limit = raft.now - raft.config.election_timeout_s
-    live = {server for server, progress in raft.speaking() if progress.heard_at >= limit}
+    live = {server for server, progress in raft.valid_progress() if progress.heard_at >= limit}
     newcomers = set(goal.ids) - old
     if not goal.has_quorum({raft.server_id} | live | newcomers):
         return "the remaining voters that answer would not be a quorum"
     return ""
 
 
-def goal_of(raft: RaftState, request: MembershipChange) -> Configuration:
+def target_configuration(raft: RaftState, request: MembershipChange) -> Configuration:
     """The configuration to append for this request."""
     configuration = raft.configuration
     match request:
@@ -158,19 +161,19 @@ def goal_of(raft: RaftState, request: MembershipChange) -> Configuration:
         case UpdateServer(server=server, address=address):
             return configuration.with_address(server, address)
         case ChangeServers(voters=voters):
-            return configuration.joint_with(located(configuration, voters))
+            return configuration.joint_with(addresses_of(configuration, voters))
         case _:
             assert_never(request)
 
 
-def located(configuration: Configuration, voters: tuple[tuple[ServerId, str], ...]) -> dict[ServerId, str]:
+def addresses_of(configuration: Configuration, voters: tuple[tuple[ServerId, str], ...]) -> dict[ServerId, str]:
     """The addresses of these voters: the known one if none is given."""
     return {server: address or configuration.address_of(server) for server, address in voters}
 
 
-def begin(raft: RaftState, request: MembershipChange, token: Token) -> None:
+def start_change(raft: RaftState, request: MembershipChange, token: Token) -> None:
     """Start the change. New voters first catch up without a vote, so that they do not delay commits (§4.2.1)."""
-    goal = goal_of(raft, request)
+    goal = target_configuration(raft, request)
     newcomers = [server for server in goal.ids if server not in raft.configuration]
     for server in newcomers:
         raft.progress.setdefault(server, new_progress(raft, server))
@@ -210,7 +213,7 @@ def advance_membership(raft: RaftState) -> None:
         token = raft.joint_token
         raft.joint_token = None
         append_configuration(raft, raft.configuration.without_old_voters(), token)
-    let_go(raft)
+    drop_removed_servers(raft)
 
 
 def is_removed(raft: RaftState) -> bool:
@@ -240,10 +243,10 @@ def append_configuration(raft: RaftState, configuration: Configuration, token: T
         raft.proposals[index] = token
     for server in raft.peers:
         raft.progress.setdefault(server, new_progress(raft, server))
-    tell_who_left(raft, list(raft.progress))
+    notify_removed_servers(raft, list(raft.progress))
 
 
-def let_go(raft: RaftState) -> None:
+def drop_removed_servers(raft: RaftState) -> None:
     """Stop contacting removed servers once they know that their removal is committed, or after a timeout."""
     for server, until in list(raft.leaving.items()):
         if raft.progress[server].match_index >= raft.configuration_index <= raft.commit_index:
@@ -274,8 +277,8 @@ def advance_catch_up(raft: RaftState, change: PendingChange) -> None:
             continue
         if round_ended:
             begin_next_round(raft, catch_up)
-        if reason := too_slow(raft, catch_up):
-            give_up(raft, change, reason)
+        if reason := too_slow_reason(raft, catch_up):
+            abort_change(raft, change, reason)
             return
 
 
@@ -286,7 +289,7 @@ def begin_next_round(raft: RaftState, catch_up: CatchUp) -> None:
     catch_up.round_started_at = raft.now
 
 
-def too_slow(raft: RaftState, catch_up: CatchUp) -> str:
+def too_slow_reason(raft: RaftState, catch_up: CatchUp) -> str:
     """Why a server cannot catch up; an empty string if it still may."""
     server = catch_up.server_id
     rounds = raft.config.catch_up_rounds
@@ -298,7 +301,7 @@ def too_slow(raft: RaftState, catch_up: CatchUp) -> str:
     return ""
 
 
-def give_up(raft: RaftState, change: PendingChange, reason: str) -> None:
+def abort_change(raft: RaftState, change: PendingChange, reason: str) -> None:
     """Abandon a change whose new servers cannot catch up. They never had a vote."""
     raft.change = None
     for server in change.goal.ids:

@@ -8,7 +8,7 @@ from tfraft.core.config import RaftConfig
 
 
 @dataclass(slots=True)
-class Sending:
+class OutgoingSnapshot:
     """The transfer of a snapshot to a server. `acked` bytes are confirmed, `offset` bytes have been sent."""
 
     snapshot: Snapshot
@@ -73,7 +73,7 @@ class Progress:
     busy_at: float = float("-inf")
     busy_until: float = float("-inf")
     """When the server's latest `Busy` notice arrived, and until when it is valid."""
-    sending: Sending | None = None
+    sending: OutgoingSnapshot | None = None
     incarnation: int = 0
     """How often the server's disk has lost its data. Replies from earlier incarnations are ignored."""
 

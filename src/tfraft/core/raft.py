@@ -14,13 +14,13 @@ from itertools import repeat
 from random import Random
 from typing import Final, assert_never
 
-from tfraft.core import busy, election, membership, reads, repair, replication, snapshot, transfer, vacancy
+from tfraft.core import busy, election, fast_failover, membership, reads, repair, replication, snapshot, transfer
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.config import MAX_ENTRY_BYTES, RaftConfig
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Committed, ConfirmedReads, Effects, Save, Saved, Settled, Token
 from tfraft.core.entry import NO_ENTRIES, EntryKind
-from tfraft.core.idle import cluster_is_settled, lacks_save
+from tfraft.core.idle import cluster_is_stable, needs_save
 from tfraft.core.log import Log
 from tfraft.core.messages import (
     AppendEntries,
@@ -92,7 +92,7 @@ class Raft:
             durable_index=base.index + len(found.entries),
             snapshot=latest,
             # A random start, so that late replies to requests from before a restart match no new request.
-            reads_asked=rng.getrandbits(NUMBER_BITS),
+            read_index_requests=rng.getrandbits(NUMBER_BITS),
             dirty_base=new_base,
             incarnation=saved.incarnation,
             repairing=saved.repairing,
@@ -115,16 +115,16 @@ class Raft:
             deadline = min(deadline, raft.transfer.deadline)
         if raft.reads_waiting and raft.open_rounds:
             deadline = min(deadline, raft.overlap.next_at(len(raft.open_rounds)))
-        if raft.asked_read is not None:
-            deadline = min(deadline, raft.asked_read.asked_at + raft.config.heartbeat_interval_s)
+        if raft.pending_read_index is not None:
+            deadline = min(deadline, raft.pending_read_index.asked_at + raft.config.heartbeat_interval_s)
         return deadline
 
-    def lead_off(self) -> None:
+    def skip_first_timeout(self) -> None:
         """Let the first server of a new cluster start elections at once and keep retrying, so that the cluster gets its
         first leader as soon as a majority is running (§3.4). A sole voter elects itself at once, also after a restart.
         Call this before the first tick."""
         raft = self.state
-        raft.leads_off = not raft.log.last_index and raft.configuration.ids[:1] == (raft.server_id,)
+        raft.skips_first_timeout = not raft.log.last_index and raft.configuration.ids[:1] == (raft.server_id,)
         raft.reset_election_timer()
         if raft.configuration.has_quorum((raft.server_id,)):
             # A leader that is removing itself may still have a lease that rests on our promise (§6.4.1).
@@ -133,12 +133,12 @@ class Raft:
     def tick(self, now: float) -> None:
         """Advance the time. Pass in all received messages first: one of them may be a heartbeat (§3.4)."""
         raft = self.state
-        raft.time_is(now)
+        raft.set_time(now)
         # On every tick, not only with heartbeats: clients are waiting, and another server may lead already.
-        if raft.role is Role.LEADER and replication.steps_down_without_quorum(raft):
+        if raft.role is Role.LEADER and replication.must_step_down(raft):
             become_follower(raft, raft.current_term)
         if raft.transfer is not None and now >= raft.transfer.deadline:
-            transfer.give_up_transfer(raft)
+            transfer.abort_transfer(raft)
         if raft.role is Role.LEADER and now >= raft.heartbeat_deadline:
             replication.on_heartbeat_timeout(raft)
         elif raft.role is not Role.LEADER and now >= raft.election_deadline:
@@ -147,7 +147,7 @@ class Raft:
     def receive(self, message: Message, now: float) -> None:
         """Process a message from another server. Messages may arrive in any order, and more than once."""
         raft = self.state
-        raft.time_is(now)
+        raft.set_time(now)
         match message:
             case AppendEntries():
                 replication.on_append_entries(raft, message)
@@ -178,17 +178,17 @@ class Raft:
 
     def was_busy(self, busy_s: float, now: float) -> None:
         """Report that a long command has kept this server from sending and receiving for `busy_s` seconds."""
-        self.state.time_is(now)
+        self.state.set_time(now)
         busy.was_busy(self.state, busy_s)
 
     def server_gone(self, server: ServerId, now: float) -> None:
-        """Report that the process of `server` seems to have ended. The report may be wrong (see `vacancy`)."""
-        self.state.time_is(now)
-        vacancy.on_server_gone(self.state, server)
+        """Report that the process of `server` seems to have ended. The report may be wrong (see `fast_failover`)."""
+        self.state.set_time(now)
+        fast_failover.on_server_gone(self.state, server)
 
     def disk_responded(self, now: float) -> None:
         """Report that the disk has finished a sync, although the save in progress needs more. It does not hang then."""
-        self.state.time_is(now)
+        self.state.set_time(now)
         self.state.save_started_at = self.state.now
 
     def propose(self, data: bytes, token: Token, kind: EntryKind = EntryKind.COMMAND) -> None:
@@ -203,7 +203,7 @@ class Raft:
         elif len(data) > MAX_ENTRY_BYTES:
             limit = f"the limit is {MAX_ENTRY_BYTES} bytes"
             raft.settle(token, AnswerStatus.REFUSED, f"the command has {len(data)} bytes, {limit}")
-        elif reason := replication.overload(raft):
+        elif reason := replication.overload_reason(raft):
             raft.settle(token, AnswerStatus.OVERLOADED, reason)
         elif raft.transfer is not None or not raft.has_vote:
             raft.delayed_proposals.append((kind, data, token))
@@ -231,7 +231,7 @@ class Raft:
 
     def refuse_reads(self) -> None:
         """Refuse the reads that wait for a read index from the leader, or for entries to be applied."""
-        reads.forget_reads(self.state)
+        reads.refuse_reads(self.state)
 
     def change_membership(self, request: MembershipChange, token: Token) -> None:
         """Request that a server joins, leaves or changes its address, or a new set of voters (ch. 4)."""
@@ -262,7 +262,7 @@ class Raft:
         if self.state.installing == installed:
             self.state.installing = None
 
-    def take_back(self, unapplied: Committed, unanswered: list[ConfirmedReads]) -> None:
+    def requeue(self, unapplied: Committed, unanswered: list[ConfirmedReads]) -> None:
         """Accept committed entries and confirmed reads for which the state machine needs more time. `take_effects`
         returns them again."""
         raft = self.state
@@ -277,10 +277,10 @@ class Raft:
 
         Entries that were overwritten during the save do not count as durable (see `truncate_log`)."""
         raft = self.state
-        save = raft.save_under_way
+        save = raft.save_in_progress
         assert save is not None, "saved() without a save in progress"
         assert (save.current_term, save.last_index) == (term, last_index), "saved() for another save"
-        raft.save_under_way = None
+        raft.save_in_progress = None
         raft.saved_term = save.current_term
         raft.saved_vote = save.voted_for
         raft.durable_index = max(raft.durable_index, raft.saving_through)
@@ -294,8 +294,8 @@ class Raft:
         raft = self.state
         if raft.role is Role.LEADER:
             become_follower(raft, raft.current_term)
-        transfer.give_up_transfer(raft)
-        reads.forget_reads(raft)
+        transfer.abort_transfer(raft)
+        reads.refuse_reads(raft)
         for token in raft.orphans.values():
             raft.settle(token, AnswerStatus.TIMEOUT, "the node stopped before the entry was committed")
         raft.orphans.clear()
@@ -309,7 +309,7 @@ class Raft:
         if raft.role is Role.LEADER:
             if raft.commit_index < raft.log.last_index:
                 replication.advance_commit_index(raft)
-            if not cluster_is_settled(raft):
+            if not cluster_is_stable(raft):
                 self._manage_cluster()
         if raft.role is Role.LEADER:
             if raft.reads_waiting or raft.open_rounds:
@@ -319,11 +319,11 @@ class Raft:
                     snapshot.send_snapshots(raft)
                 replication.replicate(raft)
             raft.broadcast_due = False
-        elif raft.reads_to_ask or raft.asked_read is not None:
-            reads.advance_asked_reads(raft)
+        elif raft.follower_reads or raft.pending_read_index is not None:
+            reads.advance_follower_reads(raft)
         repaired = raft.repairing and repair.end_repair(raft)
-        idle = raft.save_under_way is None
-        save = self._take_save() if idle and lacks_save(raft) else None
+        idle = raft.save_in_progress is None
+        save = self._take_save() if idle and needs_save(raft) else None
         effects = Effects(
             messages=raft.messages,
             save=save,
@@ -350,7 +350,7 @@ class Raft:
         if membership.is_removed(raft):
             transfer.resign(raft)
         else:
-            transfer.yield_to_priority(raft)
+            transfer.transfer_to_higher_priority(raft)
             transfer.advance_transfer(raft)
 
     def _take_save(self) -> Save:
@@ -373,7 +373,7 @@ class Raft:
                 raft.dirty_from = raft.saving_through + 1
         save = Save(raft.current_term, raft.voted_for, first, entries, raft.dirty_base)
         raft.dirty_base = None
-        raft.save_under_way = save
+        raft.save_in_progress = save
         raft.save_started_at = raft.now
         return save
 

@@ -9,18 +9,18 @@ from tfraft.core.effects import Token
 from tfraft.core.messages import ReadIndex, ReadIndexReply
 from tfraft.core.requests import AnswerStatus, Consistency, Witness
 from tfraft.core.roles import become_follower
-from tfraft.core.state import AskedRead, RaftState, ReadRound, RemoteRead, Role
+from tfraft.core.state import PendingReadIndex, RaftState, ReadRound, RemoteRead, Role
 
 
 def query(raft: RaftState, token: Token, now: float, consistency: Consistency, max_staleness_s: float) -> None:
     """Accept a read. It is confirmed or refused in this turn or a later one."""
-    raft.time_is(now)
+    raft.set_time(now)
     if consistency is Consistency.STALE:
         query_stale(raft, token, max_staleness_s)
     elif raft.role is Role.LEADER:
         query_leader(raft, token, consistency)
     elif consistency is Consistency.FOLLOWER:
-        ask_later(raft, token)
+        query_follower(raft, token)
     else:
         raft.settle(token, AnswerStatus.NOT_LEADER)
 
@@ -32,7 +32,7 @@ def query_leader(raft: RaftState, token: Token, consistency: Consistency) -> Non
     """Accept a read on the leader, confirmed by the lease if requested and valid, or by the next heartbeat round."""
     if len(raft.reads_waiting) >= raft.config.max_waiting:
         raft.settle(token, AnswerStatus.OVERLOADED, f"{len(raft.reads_waiting)} reads are already waiting")
-    elif consistency is Consistency.LEASE and lease_holds(raft):
+    elif consistency is Consistency.LEASE and lease_is_valid(raft):
         confirm_at_once(raft, token)
     else:
         raft.reads_waiting.append(token)
@@ -52,19 +52,20 @@ def is_confirmed_by(raft: RaftState, witness: Witness) -> bool:
         raft.role is Role.LEADER
         and raft.has_committed_in_term
         and witness.term == raft.current_term
-        and raft.configuration.speaks(witness.server_id, witness.incarnation)
+        and raft.configuration.is_voter(witness.server_id, witness.incarnation)
         and raft.configuration.has_quorum((raft.server_id, witness.server_id))
     )
 
 
-def lease_holds(raft: RaftState) -> bool:
+def lease_is_valid(raft: RaftState) -> bool:
     """Whether no other leader can have been elected yet (§6.4.1).
 
     Servers do not vote for an election timeout after a message from the leader. So the lease starts when we sent the
     latest message that a majority has answered, and lasts one election timeout, reduced by the clock drift bound, as
     the other clocks may run faster. Restarted servers also wait before they vote (see `Raft`). Sending TimeoutNow ends
     the lease."""
-    lease_end = raft.heard_majority_at() + raft.config.election_timeout_s / raft.config.clock_drift_bound
+    duration_s = raft.config.election_timeout_s / raft.config.clock_drift_bound
+    lease_end = raft.last_quorum_contact_at() + duration_s
     allowed = raft.config.lease_reads and not raft.lease_broken and raft.has_committed_in_term
     return allowed and raft.now < lease_end
 
@@ -99,9 +100,9 @@ def close_rounds(raft: RaftState) -> None:
         count += progress.acked_round >= rounds[0].number
     if 2 * count <= len(raft.configuration.voters):
         return
-    answered = {server: progress.acked_round for server, progress in raft.speaking()}
+    answered = {server: progress.acked_round for server, progress in raft.valid_progress()}
     answered[raft.server_id] = raft.read_round
-    agreed = raft.configuration.agreed(answered)
+    agreed = raft.configuration.quorum_value(answered)
     while rounds and rounds[0].number <= agreed:
         raft.overlap.finished(raft.now - rounds[0].opened_at)
         confirm(raft, rounds.pop(0))
@@ -129,28 +130,28 @@ def on_read_index(raft: RaftState, request: ReadIndex) -> None:
 # --- Reads on a follower ---
 
 
-def ask_later(raft: RaftState, token: Token) -> None:
+def query_follower(raft: RaftState, token: Token) -> None:
     """Accept a read on a follower. The leader is asked for its read index in the next request."""
-    waiting = len(raft.reads_to_ask) + (len(raft.asked_read.tokens) if raft.asked_read else 0)
+    waiting = len(raft.follower_reads) + (len(raft.pending_read_index.tokens) if raft.pending_read_index else 0)
     if waiting >= raft.config.max_waiting:
         raft.settle(token, AnswerStatus.OVERLOADED, f"{waiting} reads are already waiting")
     else:
-        raft.reads_to_ask.append(token)
+        raft.follower_reads.append(token)
 
 
-def advance_asked_reads(raft: RaftState) -> None:
+def advance_follower_reads(raft: RaftState) -> None:
     """Ask the leader for a read index for all waiting reads, and repeat the request after each heartbeat interval.
 
     Repeated requests keep their number: all of its reads arrived before the first one was sent, so a reply to any of
     them is valid, however late. Later reads need a new request, because their read index may be higher."""
     if raft.leader_id is None:
-        forget_asked_reads(raft)
+        refuse_follower_reads(raft)
         return
-    asked = raft.asked_read
+    asked = raft.pending_read_index
     if asked is None:
-        raft.reads_asked += 1
-        asked = raft.asked_read = AskedRead(raft.reads_asked, float("-inf"), raft.reads_to_ask)
-        raft.reads_to_ask = []
+        raft.read_index_requests += 1
+        asked = raft.pending_read_index = PendingReadIndex(raft.read_index_requests, float("-inf"), raft.follower_reads)
+        raft.follower_reads = []
     if raft.now >= asked.asked_at + raft.config.heartbeat_interval_s:
         asked.asked_at = raft.now
         request = ReadIndex(raft.current_term, raft.server_id, asked.number)
@@ -160,22 +161,22 @@ def advance_asked_reads(raft: RaftState) -> None:
 def ping_leader(raft: RaftState) -> None:
     """Send a request for a read index, with a number that no read has."""
     assert raft.leader_id is not None, "only a known leader can be asked"
-    raft.reads_asked += 1
-    raft.messages.append((raft.leader_id, ReadIndex(raft.current_term, raft.server_id, raft.reads_asked)))
+    raft.read_index_requests += 1
+    raft.messages.append((raft.leader_id, ReadIndex(raft.current_term, raft.server_id, raft.read_index_requests)))
 
 
-def forget_asked_reads(raft: RaftState) -> None:
+def refuse_follower_reads(raft: RaftState) -> None:
     """Refuse the waiting reads, as there is no leader to ask. The caller may try another server."""
-    waiting = raft.reads_to_ask + (raft.asked_read.tokens if raft.asked_read else [])
-    raft.reads_to_ask = []
-    raft.asked_read = None
+    waiting = raft.follower_reads + (raft.pending_read_index.tokens if raft.pending_read_index else [])
+    raft.follower_reads = []
+    raft.pending_read_index = None
     for token in waiting:
         raft.settle(token, AnswerStatus.NOT_LEADER)
 
 
-def forget_reads(raft: RaftState) -> None:
+def refuse_reads(raft: RaftState) -> None:
     """Refuse all waiting reads, as the server stops or does not keep up. The caller may try another server."""
-    forget_asked_reads(raft)
+    refuse_follower_reads(raft)
     for confirmed in raft.confirmed:
         for token in confirmed.tokens:
             raft.settle(token, AnswerStatus.NOT_LEADER)
@@ -186,10 +187,10 @@ def on_read_index_reply(raft: RaftState, reply: ReadIndexReply) -> None:
     """Confirm the reads for which the leader has returned a read index (§6.4)."""
     if reply.term > raft.current_term:
         become_follower(raft, reply.term)
-    asked = raft.asked_read
+    asked = raft.pending_read_index
     if asked is not None and asked.number == reply.number:
         raft.confirmed.append(ReadRound(asked.number, reply.read_index, asked.tokens))
-        raft.asked_read = None
+        raft.pending_read_index = None
 
 
 # --- Stale reads ---
@@ -214,6 +215,6 @@ def staleness(raft: RaftState) -> float:
     on the leader's clock. A former leader without a successor continues with its last value. The network delay of the
     fastest message is not included, as it cannot be measured."""
     if raft.role is Role.LEADER:
-        return raft.now - raft.heard_majority_at() if raft.has_committed_in_term else float("inf")
+        return raft.now - raft.last_quorum_contact_at() if raft.has_committed_in_term else float("inf")
     is_known = raft.clock_offset_s < float("inf")
     return raft.now - raft.clock_offset_s - raft.fresh_at if is_known else float("inf")

@@ -2,7 +2,7 @@
 
 Raft relies on what each server has stored: its votes, and the entries that it has acknowledged. A server that has lost
 them is effectively a different server with the same name, called a new *incarnation*. In elections, commits and reads
-it counts only if the current configuration contains this incarnation (see `Configuration.speaks`).
+it counts only if the current configuration contains this incarnation (see `Configuration.is_voter`).
 
 The leader first turns the server into a learner, as if it removed a server that has failed for good (§4.1). Then it
 brings the new incarnation up to date, and makes it a voter, like any new server (§4.2.1). The other servers commit both
@@ -20,7 +20,7 @@ def restore_votes(raft: RaftState) -> None:
     """Start the next step for a server that has lost its disk, unless a requested change or transfer is in progress."""
     lost = [server for server, progress in raft.progress.items() if progress.incarnation]
     busy = raft.transfer is not None or raft.configuration.is_joint
-    if not lost or busy or (raft.change is not None and raft.change.asked_for):
+    if not lost or busy or (raft.change is not None and raft.change.is_requested):
         return
     configuration = raft.configuration
     for server in lost:
@@ -28,17 +28,17 @@ def restore_votes(raft: RaftState) -> None:
         if server in configuration and configuration.incarnation_of(server) < incarnation:
             raft.change = PendingChange(server, configuration.without_vote(server, incarnation), token=None)
             return
-    waiting = [server for server in lost if configuration.awaits_vote(server) and answers(raft, server)]
+    waiting = [server for server in lost if configuration.awaits_vote(server) and is_responding(raft, server)]
     if waiting and raft.change is None:
-        give_vote(raft, waiting[0])
+        promote_to_voter(raft, waiting[0])
 
 
-def answers(raft: RaftState, server: ServerId) -> bool:
+def is_responding(raft: RaftState, server: ServerId) -> bool:
     """Whether `server` has replied within an election timeout. No change is started for servers that are down."""
     return raft.now - raft.progress[server].heard_at < raft.config.election_timeout_s
 
 
-def give_vote(raft: RaftState, server: ServerId) -> None:
+def promote_to_voter(raft: RaftState, server: ServerId) -> None:
     """Make a learner a voter once it is up to date."""
     address = raft.configuration.address_of(server)
     goal = raft.configuration.with_server(server, address)
@@ -61,5 +61,5 @@ def end_repair(raft: RaftState) -> bool:
     name = raft.server_id
     configuration = raft.configuration
     never_voted = configuration.is_learner(name) and not configuration.awaits_vote(name)
-    raft.repairing = not (never_voted or configuration.speaks(name, raft.incarnation))
+    raft.repairing = not (never_voted or configuration.is_voter(name, raft.incarnation))
     return not raft.repairing

@@ -10,11 +10,11 @@ current term is committed once a majority has stored it.
 
 from math import inf
 
-from tfraft.core.busy import present_at
+from tfraft.core.busy import alive_until
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import AppendEntries, AppendEntriesReply
 from tfraft.core.progress import Progress
-from tfraft.core.roles import become_follower, hear_leader
+from tfraft.core.roles import become_follower, on_leader_contact
 from tfraft.core.state import RaftState
 
 # --- The follower's side ---
@@ -30,18 +30,18 @@ def on_append_entries(raft: RaftState, request: AppendEntries) -> None:
         reply = AppendEntriesReply(raft.current_term, raft.server_id, success=False, incarnation=raft.incarnation)
         raft.replies.append((request.leader_id, reply))
         return
-    hear_leader(raft, request.term, request.leader_id)
+    on_leader_contact(raft, request.term, request.leader_id)
     if request.sent_at > raft.leader_busy_sent_at:
         raft.leader_busy_until = -inf
     if raft.now - raft.woke_at >= raft.config.heartbeat_interval_s:  # Others were delayed by our pause.
         raft.clock_offset_s = min(raft.clock_offset_s, raft.now - request.sent_at)
     if raft.repairing and raft.repair_index is None:
         raft.repair_index = request.leader_commit
-    if raft.log.holds(request.prev_log_index, request.prev_log_term):
+    if raft.log.has_entry(request.prev_log_index, request.prev_log_term):
         store_entries(raft, request)
-        raft.replies.append((request.leader_id, acceptance(raft, request)))
+        raft.replies.append((request.leader_id, success_reply(raft, request)))
     else:
-        raft.replies.append((request.leader_id, rejection(raft, request)))
+        raft.replies.append((request.leader_id, rejection_reply(raft, request)))
 
 
 def store_entries(raft: RaftState, request: AppendEntries) -> None:
@@ -53,7 +53,7 @@ def store_entries(raft: RaftState, request: AppendEntries) -> None:
         fresh = request.entries
         first = request.prev_log_index + 1
     else:
-        known = raft.log.matching(request.prev_log_index, request.entries)
+        known = raft.log.count_matching(request.prev_log_index, request.entries)
         fresh = request.entries.skip(known)
         first = request.prev_log_index + known + 1
     if fresh.data:
@@ -67,7 +67,7 @@ def store_entries(raft: RaftState, request: AppendEntries) -> None:
         raft.fresh_at = max(raft.fresh_at, request.sent_at)
 
 
-def acceptance(raft: RaftState, request: AppendEntries) -> AppendEntriesReply:
+def success_reply(raft: RaftState, request: AppendEntries) -> AppendEntriesReply:
     """Confirm that our log matches the leader's through the last entry of `request`. Later entries may differ."""
     return AppendEntriesReply(
         term=raft.current_term,
@@ -82,7 +82,7 @@ def acceptance(raft: RaftState, request: AppendEntries) -> AppendEntriesReply:
     )
 
 
-def rejection(raft: RaftState, request: AppendEntries) -> AppendEntriesReply:
+def rejection_reply(raft: RaftState, request: AppendEntries) -> AppendEntriesReply:
     """Report that we lack the entry before `request`. The conflict lets the leader skip a whole term (§3.5)."""
     conflict_term = raft.log.term_at(request.prev_log_index)
     too_short = request.prev_log_index > raft.log.last_index
@@ -128,7 +128,7 @@ def on_append_entries_reply(raft: RaftState, reply: AppendEntriesReply) -> None:
         progress.accepted(reply.match_index)
         progress.accepted_at = raft.now
     else:
-        progress.rejected(reply.prev_log_index, next_index_after(raft, reply))
+        progress.rejected(reply.prev_log_index, next_index_after_rejection(raft, reply))
 
 
 def has_lost_entries(progress: Progress, reply: AppendEntriesReply) -> bool:
@@ -138,7 +138,7 @@ def has_lost_entries(progress: Progress, reply: AppendEntriesReply) -> bool:
     return not reply.success and reply.prev_log_index <= progress.match_index and reply.sent_at > progress.accepted_at
 
 
-def next_index_after(raft: RaftState, reply: AppendEntriesReply) -> int:
+def next_index_after_rejection(raft: RaftState, reply: AppendEntriesReply) -> int:
     """The nextIndex after a rejection: behind our last entry of the conflicting term, or before that term (§3.5)."""
     shared = raft.log.last_index_of(reply.conflict_term)
     return min(shared + 1, reply.prev_log_index) if shared else reply.conflict_index
@@ -149,7 +149,7 @@ def advance_commit_index(raft: RaftState) -> None:
 
     The leader counts itself once its own disk has the entry. Entries of earlier terms are committed only together with
     a later one: Figure 3.7 shows how they could be lost otherwise (§3.6.2)."""
-    agreed = raft.stored_index()
+    agreed = raft.quorum_match_index()
     if agreed > raft.commit_index and raft.log.term_at(agreed) == raft.current_term:
         raft.commit_through(agreed)
 
@@ -168,15 +168,15 @@ def on_heartbeat_timeout(raft: RaftState) -> None:
         raft.transfer.timeout_now_due = True
 
 
-def steps_down_without_quorum(raft: RaftState) -> bool:
+def must_step_down(raft: RaftState) -> bool:
     """Whether a majority has been silent, or our own disk busy, for an election timeout (§6.2).
 
     A leader that cannot commit must step down: clients would keep waiting, and followers would take its heartbeats as a
     sign that all is well."""
     limit = raft.now - raft.config.election_timeout_s
-    heard = {server: present_at(progress) for server, progress in raft.speaking()}
+    heard = {server: alive_until(progress) for server, progress in raft.valid_progress()}
     heard[raft.server_id] = raft.now
-    return raft.disk_hangs or raft.configuration.agreed(heard) < limit
+    return raft.disk_hangs or raft.configuration.quorum_value(heard) < limit
 
 
 def replicate(raft: RaftState) -> None:
@@ -188,9 +188,9 @@ def replicate(raft: RaftState) -> None:
         lacks_entries = progress.next_index <= raft.log.last_index
         if progress.next_index <= raft.log.base_index:
             if raft.broadcast_due:
-                raft.messages.append((server, heartbeat_before_log(raft)))
+                raft.messages.append((server, empty_heartbeat(raft)))
         elif not (lacks_entries and send_entries(raft, server, progress, made)) and raft.broadcast_due:
-            raft.messages.append((server, append_entries(raft, progress.next_index, 0)))
+            raft.messages.append((server, append_entries_request(raft, progress.next_index, 0)))
 
 
 def send_entries(raft: RaftState, server: ServerId, progress: Progress, made: dict[int, AppendEntries]) -> bool:
@@ -202,7 +202,7 @@ def send_entries(raft: RaftState, server: ServerId, progress: Progress, made: di
     while progress.next_index <= raft.log.last_index and progress.may_send(raft.config):
         request = made.get(progress.next_index)
         if request is None:
-            request = append_entries(raft, progress.next_index, raft.config.max_batch_entries)
+            request = append_entries_request(raft, progress.next_index, raft.config.max_batch_entries)
             made[progress.next_index] = request
         raft.messages.append((server, request))
         progress.sent(request.prev_log_index + len(request.entries.data), sum(map(len, request.entries.data)))
@@ -210,7 +210,7 @@ def send_entries(raft: RaftState, server: ServerId, progress: Progress, made: di
     return sent
 
 
-def append_entries(raft: RaftState, next_index: int, max_entries: int) -> AppendEntries:
+def append_entries_request(raft: RaftState, next_index: int, max_entries: int) -> AppendEntries:
     """A request with up to `max_entries` entries, starting at `next_index`."""
     return AppendEntries(
         term=raft.current_term,
@@ -225,7 +225,7 @@ def append_entries(raft: RaftState, next_index: int, max_entries: int) -> Append
     )
 
 
-def heartbeat_before_log(raft: RaftState) -> AppendEntries:
+def empty_heartbeat(raft: RaftState) -> AppendEntries:
     """A heartbeat that every log accepts: it follows index 0, so it commits nothing."""
     return AppendEntries(
         term=raft.current_term,
@@ -239,7 +239,7 @@ def heartbeat_before_log(raft: RaftState) -> AppendEntries:
     )
 
 
-def overload(raft: RaftState) -> str:
+def overload_reason(raft: RaftState) -> str:
     """Why the leader rejects new proposals at the moment; an empty string if it accepts them."""
     config = raft.config
     waiting = len(raft.proposals) + len(raft.delayed_proposals)

@@ -11,7 +11,7 @@ from tfraft.core.state import CatchUp, RaftState, RemoteRead, Role
 
 LEAVING_TIMEOUTS = 10
 """Removed servers are notified of their removal for at most this many election timeouts."""
-YIELD_TIMEOUTS = 4
+PRIORITY_CHECK_TIMEOUTS = 4
 """Election timeouts before a new leader may yield to a server with a higher priority, and between two attempts."""
 
 
@@ -23,7 +23,7 @@ def become_follower(raft: RaftState, term: int, leader_id: ServerId | None = Non
     assert term >= raft.current_term, f"term would go back from {raft.current_term} to {term}"
     left = raft.role
     raft.role = Role.FOLLOWER
-    fresh_at = raft.heard_majority_at() if left is Role.LEADER and raft.has_committed_in_term else float("-inf")
+    fresh_at = raft.last_quorum_contact_at() if left is Role.LEADER and raft.has_committed_in_term else float("-inf")
     if term > raft.current_term or left is Role.CANDIDATE:
         # Nobody needs the replies and vote requests of the old term any more, and entries that they acknowledge may
         # have been truncated without a save.
@@ -89,13 +89,13 @@ def leave_leadership(raft: RaftState) -> None:
     raft.joint_token = None
 
 
-def hear_leader(raft: RaftState, term: int, leader_id: ServerId) -> None:
+def on_leader_contact(raft: RaftState, term: int, leader_id: ServerId) -> None:
     """Process the contact with the leader of `term`, which must not be lower than the current one (§3.4)."""
     if term > raft.current_term or leader_id != raft.leader_id:
         assert raft.role is not Role.LEADER or term > raft.current_term, "two leaders in one term"
         become_follower(raft, term, leader_id)
     raft.leader_heard_at = raft.now
-    raft.vacancy = None
+    raft.leader_failure = None
     raft.reset_election_timer()
 
 
@@ -108,11 +108,11 @@ def become_pre_candidate(raft: RaftState) -> None:
     raft.leader_id = None
     raft.votes_granted = {raft.server_id}
     raft.reset_election_timer()
-    request = pre_vote_of(raft)
+    request = pre_vote_request(raft)
     raft.messages.extend((server, request) for server in raft.others)
 
 
-def pre_vote_of(raft: RaftState) -> PreVote:
+def pre_vote_request(raft: RaftState) -> PreVote:
     """Our question whether a server would vote for us in the next term."""
     address = raft.address_of(raft.server_id)
     return PreVote(raft.current_term + 1, raft.server_id, raft.log.last_index, raft.log.last_term, address)
@@ -142,17 +142,17 @@ def become_leader(raft: RaftState) -> None:
     assert raft.configuration.has_quorum(raft.votes_granted), "a leader without a majority of votes"
     raft.role = Role.LEADER
     raft.leader_id = raft.server_id
-    raft.vacancy = None
+    raft.leader_failure = None
     settle_transfer(raft)
     # These reads arrived during the election, to be sent to the new leader.
-    raft.reads_waiting = raft.reads_to_ask
-    raft.reads_to_ask = []
+    raft.reads_waiting = raft.follower_reads
+    raft.follower_reads = []
     raft.progress = {server: new_progress(raft, server) for server in raft.peers}
     if len(raft.configurations) > 1:
         # The previous leader may have removed itself or crashed before it notified them.
-        tell_who_left(raft, raft.configurations[-2][1].members)
+        notify_removed_servers(raft, raft.configurations[-2][1].members)
     raft.lease_broken = False
-    raft.yields_from = raft.now + YIELD_TIMEOUTS * raft.config.election_timeout_s
+    raft.priority_check_at = raft.now + PRIORITY_CHECK_TIMEOUTS * raft.config.election_timeout_s
     raft.receiving = None
     raft.uncommitted_bytes = raft.log.size_bytes(raft.commit_index + 1, raft.log.last_index)
     if raft.first_version and not raft.log.last_index:
@@ -163,7 +163,7 @@ def become_leader(raft: RaftState) -> None:
     raft.heartbeat_deadline = raft.now + raft.config.heartbeat_interval_s
 
 
-def tell_who_left(raft: RaftState, former: Iterable[ServerId]) -> None:
+def notify_removed_servers(raft: RaftState, former: Iterable[ServerId]) -> None:
     """Keep contacting those in `former` that are no longer members, so that they learn of their removal (§4.2.2)."""
     until = raft.now + LEAVING_TIMEOUTS * raft.config.election_timeout_s
     for server in former:

@@ -11,10 +11,10 @@ from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Piece
 from tfraft.core.messages import AppendEntriesReply, InstallSnapshot, InstallSnapshotReply
-from tfraft.core.progress import Progress, Sending
+from tfraft.core.progress import OutgoingSnapshot, Progress
 from tfraft.core.requests import AnswerStatus
-from tfraft.core.roles import become_follower, hear_leader
-from tfraft.core.state import RaftState, Receiving
+from tfraft.core.roles import become_follower, on_leader_contact
+from tfraft.core.state import IncomingSnapshot, RaftState
 
 PATIENCE_TIMEOUTS = 10
 """A snapshot transfer without progress for this many election timeouts no longer prevents compaction."""
@@ -28,7 +28,7 @@ def compact(raft: RaftState, snapshot: Snapshot) -> Base | None:
     Some entries are kept for followers that lag slightly, and all entries after any snapshot that is being sent. If the
     log were compacted faster than a snapshot is transferred, the transfer would have to start again forever."""
     raft.snapshot = snapshot
-    needed = [sending.snapshot.base.index for sending in moving(raft)]
+    needed = [sending.snapshot.base.index for sending in active_transfers(raft)]
     index = min([entries_kept_after(raft, snapshot), raft.durable_index, raft.last_applied, *needed])
     return raft.compact_log(index) if index > raft.log.base_index else None
 
@@ -48,7 +48,7 @@ def entries_kept_after(raft: RaftState, snapshot: Snapshot) -> int:
     return min([index, *(match_index for match_index in matches if match_index >= earliest)])
 
 
-def moving(raft: RaftState) -> list[Sending]:
+def active_transfers(raft: RaftState) -> list[OutgoingSnapshot]:
     """The snapshot transfers that are making progress."""
     limit = raft.now - PATIENCE_TIMEOUTS * raft.config.election_timeout_s
     under_way = [progress.sending for progress in raft.progress.values() if progress.sending is not None]
@@ -71,7 +71,7 @@ def send_pieces(raft: RaftState, server: ServerId, progress: Progress) -> None:
     sending = progress.sending
     if sending is None or sending.snapshot != raft.snapshot:
         overtaken = sending.overtaken + (sending.acked > 0) if sending is not None else 0
-        sending = progress.sending = Sending(raft.snapshot, raft.now, raft.now, overtaken=overtaken)
+        sending = progress.sending = OutgoingSnapshot(raft.snapshot, raft.now, raft.now, overtaken=overtaken)
     piece_bytes = raft.config.snapshot_piece_bytes
     total_bytes = sending.snapshot.size_bytes
     while sending.offset < min(total_bytes, sending.acked + raft.config.snapshot_window * piece_bytes):
@@ -107,14 +107,14 @@ def on_install_snapshot(raft: RaftState, request: InstallSnapshot) -> None:
         reply = InstallSnapshotReply(raft.current_term, raft.server_id, base.index, 0)
         raft.replies.append((request.leader_id, reply))
         return
-    hear_leader(raft, request.term, request.leader_id)
+    on_leader_contact(raft, request.term, request.leader_id)
     if base.index <= raft.commit_index:
         # The snapshot is outdated: committed entries are never replaced by an older state.
-        forget_receiving(raft, base)
-        raft.replies.append((request.leader_id, agreement(raft, base)))
+        stop_receiving(raft, base)
+        raft.replies.append((request.leader_id, snapshot_success_reply(raft, base)))
         return
     if request.offset == 0 and (raft.receiving is None or raft.receiving.snapshot != request.snapshot):
-        raft.receiving = Receiving(request.snapshot)
+        raft.receiving = IncomingSnapshot(request.snapshot)
     receiving = raft.receiving
     if receiving is None or receiving.snapshot != request.snapshot:
         reply = InstallSnapshotReply(raft.current_term, raft.server_id, base.index, 0)
@@ -123,7 +123,7 @@ def on_install_snapshot(raft: RaftState, request: InstallSnapshot) -> None:
         raft.pieces.append(Piece(request.snapshot, request.offset, request.data))
         receiving.offset += len(request.data)
     else:
-        tell_offset(raft, receiving)
+        report_offset(raft, receiving)
 
 
 def on_piece_written(raft: RaftState, snapshot: Snapshot, written: int) -> None:
@@ -131,10 +131,10 @@ def on_piece_written(raft: RaftState, snapshot: Snapshot, written: int) -> None:
     receiving = raft.receiving
     if receiving is not None and receiving.snapshot == snapshot:
         receiving.written = written
-        tell_offset(raft, receiving)
+        report_offset(raft, receiving)
 
 
-def tell_offset(raft: RaftState, receiving: Receiving) -> None:
+def report_offset(raft: RaftState, receiving: IncomingSnapshot) -> None:
     """Report how much has been written, so that the leader sends no faster than our disk can write."""
     if raft.leader_id is not None:
         index = receiving.snapshot.base.index
@@ -155,25 +155,25 @@ def on_snapshot_received(raft: RaftState, snapshot: Snapshot) -> None:
     Otherwise, the log is dropped, and the state machine is replaced."""
     base = snapshot.base
     raft.snapshot = snapshot
-    forget_receiving(raft, base)
+    stop_receiving(raft, base)
     if base.index > raft.commit_index:
         if raft.log.term_at(base.index) == base.term:
             raft.commit_through(base.index)
         else:
             raft.replace_log(base)
             raft.installed = raft.installing = snapshot
-            settle_replaced(raft)
+            settle_replaced_proposals(raft)
     if raft.leader_id is not None and raft.leader_id != raft.server_id:
-        raft.replies.append((raft.leader_id, agreement(raft, base)))
+        raft.replies.append((raft.leader_id, snapshot_success_reply(raft, base)))
 
 
-def forget_receiving(raft: RaftState, base: Base) -> None:
+def stop_receiving(raft: RaftState, base: Base) -> None:
     """Stop receiving a snapshot that is not newer than `base`."""
     if raft.receiving is not None and raft.receiving.snapshot.base.index <= base.index:
         raft.receiving = None
 
 
-def settle_replaced(raft: RaftState) -> None:
+def settle_replaced_proposals(raft: RaftState) -> None:
     """Settle our earlier proposals that the snapshot decides. Those that it covers may or may not be part of it."""
     base = raft.log.base_index, raft.log.base_term
     for index, term in [place for place in raft.orphans if place[0] <= base[0] or place[1] < base[1]]:
@@ -184,7 +184,7 @@ def settle_replaced(raft: RaftState) -> None:
             raft.settle(token, AnswerStatus.NOT_LEADER)
 
 
-def agreement(raft: RaftState, base: Base) -> AppendEntriesReply:
+def snapshot_success_reply(raft: RaftState, base: Base) -> AppendEntriesReply:
     """Confirm that our log matches the leader's up to `base`, like everything that is committed."""
     return AppendEntriesReply(
         raft.current_term,

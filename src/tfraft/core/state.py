@@ -48,7 +48,7 @@ class RemoteRead:
 
 
 @dataclass(slots=True)
-class AskedRead:
+class PendingReadIndex:
     """Local reads that wait for the leader's reply to ReadIndex `number`."""
 
     number: int
@@ -79,7 +79,7 @@ class PendingChange:
     catching_up: dict[ServerId, CatchUp] = field(default_factory=dict)
 
     @property
-    def asked_for(self) -> bool:
+    def is_requested(self) -> bool:
         """Whether it was requested. If not, the leader started it, and any request takes precedence (see `repair`)."""
         return self.token is not None
 
@@ -96,17 +96,17 @@ class Transfer:
 
 
 @dataclass(slots=True)
-class Vacancy:
-    """The leader of `term` was reported gone, and counts as gone from `begins_at` on (see `vacancy`)."""
+class LeaderFailure:
+    """The leader of `term` was reported gone, and counts as gone from `begins_at` on (see `fast_failover`)."""
 
     term: int
     begins_at: float
-    favourite: PreVote | None = None
+    best_request: PreVote | None = None
     """The request of the best server that has got our pre-vote since."""
 
 
 @dataclass(slots=True)
-class Receiving:
+class IncomingSnapshot:
     """A snapshot from the leader. `offset` bytes have been received, and `written` bytes are in a file."""
 
     snapshot: Snapshot
@@ -144,13 +144,13 @@ class RaftState:
     commit_index: int = 0
     last_applied: int = 0
     election_deadline: float = 0.0
-    leads_off: bool = False
+    skips_first_timeout: bool = False
     """This is the first server of a new cluster. Until the first term, it starts elections without delay."""
     first_version: int = 0
     """The cluster version that this server records instead of its no-op if it starts the log; 0 for none."""
     leader_heard_at: float = float("-inf")
     """The last contact with a current leader (§4.2.3)."""
-    vacancy: Vacancy | None = None
+    leader_failure: LeaderFailure | None = None
     """Set if our leader was reported gone since that contact."""
     leader_busy_until: float = float("-inf")
     """Until when the leader's latest `Busy` notice is valid."""
@@ -180,7 +180,7 @@ class RaftState:
     """Removed servers, and until when they are notified of their removal."""
     transfer: Transfer | None = None
     """The current transfer. Kept after we step down, until the next leader is known."""
-    yields_from: float = 0.0
+    priority_check_at: float = 0.0
     """When the leader next looks for a voter with a higher priority."""
     delayed_proposals: list[tuple[EntryKind, bytes, Token]] = field(default_factory=list)
     """Proposals received during the transfer: appended if it fails, refused if it succeeds."""
@@ -192,11 +192,11 @@ class RaftState:
     """The size of the data above the commit index. Only maintained by leaders."""
 
     # Volatile on followers.
-    reads_to_ask: list[Token] = field(default_factory=list)
+    follower_reads: list[Token] = field(default_factory=list)
     """Reads that need a read index from the leader, for which no ReadIndex has been sent yet."""
-    asked_read: AskedRead | None = None
-    reads_asked: int = 0
-    receiving: Receiving | None = None
+    pending_read_index: PendingReadIndex | None = None
+    read_index_requests: int = 0
+    receiving: IncomingSnapshot | None = None
     clock_offset_s: float = float("inf")
     """The smallest difference seen between our clock and `sent_at` of the current leader's AppendEntries."""
     woke_at: float = float("-inf")
@@ -220,7 +220,7 @@ class RaftState:
     """Entries up to this index are on our disk, exactly as in the log."""
     dirty_from: int = 0
     """The first index that has changed since the last save started; 0 if none has."""
-    save_under_way: Save | None = None
+    save_in_progress: Save | None = None
     save_started_at: float = 0.0
     """When the save in progress began, or when the disk has last responded during it."""
     saving_through: int = 0
@@ -244,9 +244,9 @@ class RaftState:
 
     def __post_init__(self) -> None:
         self.overlap = Overlap(self.config.overlap_from_s)
-        self.put_in_force()
+        self.apply_latest_configuration()
 
-    def put_in_force(self) -> None:
+    def apply_latest_configuration(self) -> None:
         """Update the values derived from the last of `configurations`. Call this after each change."""
         self.configuration_index, self.configuration = self.configurations[-1]
         self.has_vote = self.server_id in self.configuration
@@ -256,7 +256,7 @@ class RaftState:
             for server, address in known.learners + known.old_voters + known.voters
         }
 
-    def time_is(self, now: float) -> None:
+    def set_time(self, now: float) -> None:
         """Set the time, and notice if our process was paused: otherwise, an election timer is never this late."""
         if now - self.now > 2 * self.config.election_timeout_s:
             self.woke_at = now
@@ -277,16 +277,16 @@ class RaftState:
         """Whether an entry of the current term is committed. If not, a leader's commit index may lag (§3.6.2, §6.4)."""
         return self.log.term_at(self.commit_index) == self.current_term
 
-    def speaking(self) -> list[tuple[ServerId, Progress]]:
+    def valid_progress(self) -> list[tuple[ServerId, Progress]]:
         """The progress of all other servers, except those that have lost their disk since they got their vote."""
         voting = dict(self.configuration.incarnations)
         return [(server, peer) for server, peer in self.progress.items() if peer.incarnation == voting.get(server, 0)]
 
-    def heard_majority_at(self) -> float:
+    def last_quorum_contact_at(self) -> float:
         """On a leader: when the latest message answered by a majority was sent. No other leader was elected before."""
-        answered = {server: progress.acked_sent_at for server, progress in self.speaking()}
+        answered = {server: progress.acked_sent_at for server, progress in self.valid_progress()}
         answered[self.server_id] = self.now
-        return self.configuration.agreed(answered)
+        return self.configuration.quorum_value(answered)
 
     def may_commit(self) -> bool:
         """On a leader: whether enough servers have uncommitted entries that they may be a majority. Most events only
@@ -299,13 +299,13 @@ class RaftState:
             ahead += progress.match_index > commit_index
         return 2 * ahead > len(self.configuration.voters)
 
-    def stored_index(self) -> int:
+    def quorum_match_index(self) -> int:
         """On a leader: the index up to which a majority, including our own disk, has stored the log."""
         if not self.may_commit():
             return self.commit_index
-        stored = {server: progress.match_index for server, progress in self.speaking()}
+        stored = {server: progress.match_index for server, progress in self.valid_progress()}
         stored[self.server_id] = self.durable_index
-        return self.configuration.agreed(stored)
+        return self.configuration.quorum_value(stored)
 
     def address_of(self, server: ServerId) -> str:
         """The address of `server`; an empty string if it is unknown."""
@@ -316,11 +316,11 @@ class RaftState:
     @property
     def disk_hangs(self) -> bool:
         """Whether the disk has not responded to a save for an election timeout."""
-        return self.save_under_way is not None and self.save_started_at < self.now - self.config.election_timeout_s
+        return self.save_in_progress is not None and self.save_started_at < self.now - self.config.election_timeout_s
 
     def reset_election_timer(self) -> None:
         """Restart the election timer with a new random timeout from [T, 2T) (§3.4)."""
-        if self.leads_off and not self.current_term:
+        if self.skips_first_timeout and not self.current_term:
             self.election_deadline = self.now + self.config.heartbeat_interval_s
         else:
             self.election_deadline = self.now + self.config.election_timeout_s * (1 + self.rng.random())
@@ -332,7 +332,7 @@ class RaftState:
         self.uncommitted_bytes += len(data)
         if kind is EntryKind.CONFIGURATION:
             self.configurations.append((index, Configuration.decode(data)))
-            self.put_in_force()
+            self.apply_latest_configuration()
         return index
 
     def extend_log(self, entries: Entries) -> None:
@@ -342,7 +342,7 @@ class RaftState:
         self.dirty_from = self.dirty_from or first
         if EntryKind.CONFIGURATION in entries.kinds:
             self.configurations.extend(configurations_in(entries, first))
-            self.put_in_force()
+            self.apply_latest_configuration()
 
     def truncate_log(self, index: int) -> None:
         """Remove the entries from `index` on, which must be above the commit index (§3.5).
@@ -358,7 +358,7 @@ class RaftState:
         self.saving_through = min(self.saving_through, index - 1)
         while self.configurations[-1][0] >= index:
             self.configurations.pop()
-        self.put_in_force()
+        self.apply_latest_configuration()
 
     def commit_through(self, index: int) -> None:
         """Advance the commit index to `index`."""
@@ -385,7 +385,7 @@ class RaftState:
         The old entries do not count as durable, even if a save that contains them completes later."""
         self.log.reset(base.index, base.term)
         self.configurations = [(base.configuration_index, base.configuration)]
-        self.put_in_force()
+        self.apply_latest_configuration()
         self.commit_index = self.last_applied = base.index
         self.durable_index = self.saving_through = base.index
         self.dirty_from = 0

@@ -4,7 +4,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Token
 from tfraft.core.messages import TimeoutNow
 from tfraft.core.requests import AnswerStatus, TransferLeadership
-from tfraft.core.roles import YIELD_TIMEOUTS, become_candidate, become_follower
+from tfraft.core.roles import PRIORITY_CHECK_TIMEOUTS, become_candidate, become_follower
 from tfraft.core.state import RaftState, Role, Transfer
 
 
@@ -19,26 +19,26 @@ def transfer_leadership(raft: RaftState, request: TransferLeadership, token: Tok
         raft.settle(token, AnswerStatus.OK, f"{target} is already the leader")
     elif target not in raft.others:
         raft.settle(token, AnswerStatus.REFUSED, f"{target} is not a voter" if target else "there is no other voter")
-    elif (raft.change is not None and raft.change.asked_for) or raft.configuration.is_joint:
+    elif (raft.change is not None and raft.change.is_requested) or raft.configuration.is_joint:
         raft.settle(token, AnswerStatus.REFUSED, "a change of the membership is in progress")
     else:
         raft.change = None
         raft.transfer = Transfer(target, raft.now + raft.config.election_timeout_s, token)
 
 
-def yield_to_priority(raft: RaftState) -> None:
+def transfer_to_higher_priority(raft: RaftState) -> None:
     """Transfer leadership to an available, up-to-date voter with a higher priority, if there is one (§3.10).
 
     This is checked only from time to time, as frequent changes of the leader would interrupt service."""
-    if raft.now < raft.yields_from:
+    if raft.now < raft.priority_check_at:
         return
-    raft.yields_from = raft.now + YIELD_TIMEOUTS * raft.config.election_timeout_s
+    raft.priority_check_at = raft.now + PRIORITY_CHECK_TIMEOUTS * raft.config.election_timeout_s
     if raft.change is not None:
         return  # A transfer would cancel our own change, which would then start again each time (see `repair`).
     limit = raft.now - raft.config.election_timeout_s
     better = {
         server: progress.priority
-        for server, progress in raft.speaking()
+        for server, progress in raft.valid_progress()
         if server in raft.configuration
         and progress.priority > raft.config.priority
         and progress.match_index >= raft.commit_index
@@ -50,7 +50,7 @@ def yield_to_priority(raft: RaftState) -> None:
 
 def most_up_to_date(raft: RaftState) -> ServerId:
     """The voter with the longest log, and among those the last one heard from; an empty string if there is none."""
-    voters = {server: progress for server, progress in raft.speaking() if server in raft.configuration}
+    voters = {server: progress for server, progress in raft.valid_progress() if server in raft.configuration}
     return max(voters, key=lambda server: (voters[server].match_index, voters[server].heard_at), default="")
 
 
@@ -80,11 +80,11 @@ def resign(raft: RaftState) -> None:
 def on_timeout_now(raft: RaftState, request: TimeoutNow) -> None:
     """Start an election at once, without PreVote, at the request of the current leader (§3.10)."""
     follows = raft.role in (Role.FOLLOWER, Role.PRE_CANDIDATE)
-    if request.term == raft.current_term and follows and raft.configuration.speaks(raft.server_id, raft.incarnation):
+    if request.term == raft.current_term and follows and raft.configuration.is_voter(raft.server_id, raft.incarnation):
         become_candidate(raft, leadership_transfer=True)
 
 
-def give_up_transfer(raft: RaftState) -> None:
+def abort_transfer(raft: RaftState) -> None:
     """Abandon the transfer after an election timeout. If we are still the leader, append the delayed proposals (§3.10).
 
     If we are being removed from the cluster, they remain delayed (see `Raft.propose`)."""

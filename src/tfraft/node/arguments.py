@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from tfraft.core.config import RaftConfig
-from tfraft.core.configuration import Configuration, name_fault
+from tfraft.core.configuration import Configuration, invalid_name_reason
 from tfraft.errors import SettingError
 from tfraft.node.own_machine import OwnMachine, check_machine
 from tfraft.node.service.equipment import Equipment
@@ -48,7 +48,7 @@ def check_membership(server_id: object, leader: object, configuration: object) -
     """Raise SettingError unless these say who the server is, and how it finds its cluster."""
     if not isinstance(server_id, str) or not server_id:
         raise SettingError(f'server_id must be a string such as "n1", not {described(server_id)}')
-    if fault := name_fault("a server id", server_id):
+    if fault := invalid_name_reason("a server id", server_id):
         raise SettingError(fault)
     _check_flag("leader", leader)
     _check_type("configuration", configuration, Configuration, 'Configuration.of({"n1": address, ...})')

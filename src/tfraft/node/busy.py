@@ -142,7 +142,7 @@ class BusyWatch:
     def check_save(self) -> None:
         """Give a long save more time if it is large, or the disk has finished a sync. Call this with each heartbeat."""
         raft = self._raft.state
-        if raft.save_under_way is None or self._disk is None:
+        if raft.save_in_progress is None or self._disk is None:
             return
         now = self._loop.time()
         is_working = self._disk.syncs != self._syncs or now < self._writing_until

@@ -37,7 +37,7 @@ def outage_after_s(election_timeout_s: float) -> float:
 
 def saving_s(raft: RaftState, now: float) -> float:
     """How long the save in progress has waited without any response of the disk; 0 if there is none."""
-    return 0.0 if raft.save_under_way is None else now - raft.save_started_at
+    return 0.0 if raft.save_in_progress is None else now - raft.save_started_at
 
 
 class _LateAnswers:
@@ -65,9 +65,9 @@ class _LateAnswers:
     def update(self, raft: RaftState, elapsed_s: float) -> None:
         """Let time pass, and note a new ping."""
         self._clock_s += elapsed_s
-        if raft.reads_asked != self._last_number:
-            self._last_number = raft.reads_asked
-            self._pings.append((raft.reads_asked, self._clock_s, raft.commit_index))
+        if raft.read_index_requests != self._last_number:
+            self._last_number = raft.read_index_requests
+            self._pings.append((raft.read_index_requests, self._clock_s, raft.commit_index))
 
     def answered(self, reply: ReadIndexReply) -> bool:
         """Note an answer, after which earlier pings no longer matter. False if it repeats one."""
@@ -116,10 +116,14 @@ class Lag:
         """Take the current state into account. While the node `is_expiring` many keys in steps, it does not fall
         behind: every server has to do that before the next entry."""
         raft = self._raft.state
-        if raft.now < self._paused_until and raft.reads_asked == self._reads_asked and raft.leader_id is not None:
+        if (
+            raft.now < self._paused_until
+            and raft.read_index_requests == self._reads_asked
+            and raft.leader_id is not None
+        ):
             return
         self._measure(raft, is_expiring)
-        self._reads_asked = raft.reads_asked
+        self._reads_asked = raft.read_index_requests
         is_well = self.was_up_to_date and not self.seconds and not self.is_behind
         self._paused_until = raft.now + _PAUSE_S if is_well else -inf
 
@@ -172,7 +176,7 @@ class Lag:
             interval_s = raft.config.heartbeat_interval_s
         else:
             interval_s = self._limit_s / 2 if self._pings_regularly else inf
-        if raft.asked_read is None:
+        if raft.pending_read_index is None:
             if raft.now < self._asked_at + interval_s:
                 return
             self._raft.ping_leader()

@@ -423,7 +423,7 @@ class RaftNode:
             self.service.before_applying()
             unapplied = self._applier.apply(committed)
             if unapplied is not None:
-                self.raft.take_back(unapplied, effects.reads)
+                self.raft.requeue(unapplied, effects.reads)
                 committed = committed.first(unapplied.first_index - committed.first_index)
                 effects = replace(effects, committed=committed, reads=[])
             if compaction is not None:

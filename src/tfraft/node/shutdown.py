@@ -106,5 +106,7 @@ def is_handed_over(state: RaftState) -> bool:
 def has_open_requests(state: RaftState) -> bool:
     """Whether any proposals or reads of this server are unanswered."""
     proposed = state.proposals or state.orphans or state.delayed_proposals
-    read = state.reads_waiting or state.open_rounds or state.confirmed or state.reads_to_ask or state.asked_read
+    read = (
+        state.reads_waiting or state.open_rounds or state.confirmed or state.follower_reads or state.pending_read_index
+    )
     return bool(proposed or read)

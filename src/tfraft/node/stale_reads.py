@@ -83,7 +83,7 @@ class StaleReads:
     def _lacks_leader(self, now: float) -> bool:
         raft = self._raft
         if raft.role is Role.LEADER:  # It needs a rest to find out whether it has to step down.
-            return now - raft.heard_majority_at() >= raft.config.election_timeout_s and not follower_is_busy(raft)
+            return now - raft.last_quorum_contact_at() >= raft.config.election_timeout_s and not follower_is_busy(raft)
         return now - raft.leader_heard_at >= raft.config.election_timeout_s
 
     def _check(self) -> None:

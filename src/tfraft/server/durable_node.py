@@ -73,7 +73,7 @@ async def start_node(
         observe=_log if observe is None else observe,
         repair=repair,
     )
-    node.raft.lead_off()
+    node.raft.skip_first_timeout()
     known = node.raft.state.configuration.address_of(server_id)
     if known not in ("", members[server_id]):
         text = "%s runs at %s, but the other servers look for it at %s: send UpdateServer, or use that address"

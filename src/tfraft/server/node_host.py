@@ -130,7 +130,7 @@ async def start_node(
     _refuse_older_nodes(node, server, connect, connect_for_notices)
     NoticeSender(node, connect_for_notices, partial(_current_address, host), links).start()
     ReplayPauses(node).start()
-    node.raft.lead_off()
+    node.raft.skip_first_timeout()
     server.show(partial(_leader_info, host, node, "" if redis_listener is None else redis_listener.redis_address))
     server.report_rivals(host.rivals.add)
     admin.attach(node)

@@ -36,9 +36,9 @@ def overwritten_by(raft: RaftState, message: Message) -> str:
         return ""
     index = message.prev_log_index
     entries = message.entries
-    if message.term < raft.current_term or not raft.log.holds(index, message.prev_log_term):
+    if message.term < raft.current_term or not raft.log.has_entry(index, message.prev_log_term):
         return ""
-    known = raft.log.matching(index, entries)
+    known = raft.log.count_matching(index, entries)
     first = index + known + 1
     last = raft.log.last_index
     if known == len(entries) or first > last:

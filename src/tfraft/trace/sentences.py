@@ -4,10 +4,10 @@ They are derived from the state afterwards, because the core does not log. The p
 """
 
 from tfraft.core.configuration import ServerId
-from tfraft.core.election import hears_leader, may_vote
+from tfraft.core.election import has_leader_contact, may_vote
+from tfraft.core.fast_failover import is_breaking_tie, preferred_candidate
 from tfraft.core.messages import PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from tfraft.core.state import RaftState, Role
-from tfraft.core.vacancy import better_rival, is_in_contest
 
 Sentence = tuple[str, str]
 """The text and the section. Either may be empty."""
@@ -20,7 +20,7 @@ def on_role(raft: RaftState, role_before: Role, term_before: int) -> Sentence:
     name = raft.server_id
     term = raft.current_term
     match raft.role:
-        case Role.PRE_CANDIDATE if is_in_contest(raft):
+        case Role.PRE_CANDIDATE if is_breaking_tie(raft):
             return f"{name} finds its leader gone → requests pre-votes", "§9.6"
         case Role.PRE_CANDIDATE:
             return f"{name} election timeout → requests pre-votes", "§9.6"
@@ -66,7 +66,7 @@ def on_vote(raft: RaftState, candidate: ServerId, reply: RequestVoteReply) -> Se
         if raft.repairing:
             text += "; it does not count until the disk is repaired"
         return text, "§3.6.1"
-    if hears_leader(raft):
+    if has_leader_contact(raft):
         return f"{name} ignores {candidate}: it has a leader", "§4.2.3"
     if not may_vote(raft):
         until = "its disk is repaired" if raft.repairing else "it has joined the cluster"
@@ -89,13 +89,13 @@ def on_pre_vote(raft: RaftState, request: PreVote, reply: PreVoteReply) -> Sente
     candidate = request.candidate_id
     if reply.vote_granted:
         return f"{name} would vote for {candidate} in term {request.term}", "§9.6"
-    if hears_leader(raft):
+    if has_leader_contact(raft):
         return f"{name} would not vote for {candidate}: it has a leader", "§4.2.3"
     if request.term <= raft.current_term:
         return f"{name} would not vote for {candidate}: its own term is already {raft.current_term}", "§3.3"
     if not raft.log.is_up_to_date(request.last_log_index, request.last_log_term):
         return on_refused_log(raft, request)
-    if rival := better_rival(raft, request):
+    if rival := preferred_candidate(raft, request):
         return f"{name} would not vote for {candidate}: {rival} asks too, with a better log or a lower id", "§9.6"
     return f"{name} would not vote for {candidate}: it has no vote itself", "§3.8"
 

@@ -102,9 +102,9 @@ class TracedRaft(Raft):
             self._report_role(role, term)
 
     def server_gone(self, server: ServerId, now: float) -> None:
-        before = self.state.vacancy
+        before = self.state.leader_failure
         super().server_gone(server, now)
-        if self.state.vacancy is not before:
+        if self.state.leader_failure is not before:
             self._step("LeaderGone", sentences.on_leader_gone(self.state))
 
     def saved(self, term: int, last_index: int) -> None:
@@ -180,7 +180,7 @@ class TracedRaft(Raft):
     def _on_commit(self, before: int) -> Sentence:
         raft = self.state
         index = raft.commit_index
-        holders = sorted([raft.server_id, *(name for name, one in raft.speaking() if one.match_index >= index)])
+        holders = sorted([raft.server_id, *(name for name, one in raft.valid_progress() if one.match_index >= index)])
         what = f"entry {index}" if index == before + 1 else f"entries {before + 1} to {index}"
         return f"{what}: committed, on the disks of {' '.join(holders)}", "§3.6.2"
 

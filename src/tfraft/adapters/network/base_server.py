@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from tfraft.adapters.network.wire.identity import Identity, LeaderInfo, Versions
-from tfraft.adapters.network.wire.names import address_fault, name_fault
+from tfraft.adapters.network.wire.names import address_fault, invalid_name_reason
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
 
@@ -20,8 +20,8 @@ class BaseServer:
             example = f'{type(self).__name__}("127.0.0.1", 7001)'
             raise SettingError(f"expected a host and a port, as in {example}, not {host!r} and {port!r}")
         errors = [
-            name_fault("a cluster id", cluster_id),
-            name_fault("a server id", server_id),
+            invalid_name_reason("a cluster id", cluster_id),
+            invalid_name_reason("a server id", server_id),
             address_fault(advertise) if advertise else "",
         ]
         if any(errors):

@@ -7,7 +7,7 @@ from weakref import WeakSet
 
 from tfraft.adapters.network.wire.identity import WITH_CLUSTER_VERSION, Claim, Versions
 from tfraft.adapters.network.wire.messages import VERSION
-from tfraft.adapters.network.wire.names import name_fault
+from tfraft.adapters.network.wire.names import invalid_name_reason
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
 from tfraft.ports import PeerConnection
@@ -32,7 +32,7 @@ class Connector(Generic[P]):
 
     def __init__(self, create: Callable[[ServerId, str, OnClaim], P], cluster_id: str, own_id: ServerId) -> None:
         for kind, name in (("a cluster id", cluster_id), ("a server id", own_id)):
-            if fault := name_fault(kind, name):
+            if fault := invalid_name_reason(kind, name):
                 raise SettingError(fault)
         self.cluster_id = cluster_id
         self.versions = Versions()

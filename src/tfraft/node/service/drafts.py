@@ -18,7 +18,7 @@ from functools import partial
 from typing import Final, Protocol
 
 from tfraft.core.entry import EntryKind
-from tfraft.core.replication import overload
+from tfraft.core.replication import overload_reason
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.core.state import Role
 from tfraft.node.service.breaks import Breaks, SliceKind
@@ -271,7 +271,7 @@ class DraftStage:
             took_s = self._clock() - began
             if is_open and took_s > self._left_s:
                 self._served = write
-            is_open &= took_s <= self._left_s and not overload(self._raft.state)
+            is_open &= took_s <= self._left_s and not overload_reason(self._raft.state)
             if writes.unprepared and len(self.held) <= left_for_later and took_s >= HALVED_FROM_S:
                 if draft.is_small() and draft.can_reach(self._now_ms() + _NEXT_TURN_MS) and not self._others:
                     break

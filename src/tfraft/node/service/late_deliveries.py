@@ -12,7 +12,7 @@ cluster would then deliver jobs twice. So a delivery is given up only in these c
 from collections.abc import Callable
 from typing import Final
 
-from tfraft.core.busy import present_at
+from tfraft.core.busy import alive_until
 from tfraft.core.requests import Answer, ClientRequest
 from tfraft.core.state import Role
 from tfraft.node.service.plain import NodeParts
@@ -67,7 +67,7 @@ class LateDeliveries:
         if not server and self._store.is_claimed(ticket):
             return age_s >= LATEST_S
         progress = raft.progress.get(server)
-        return progress is None or raft.now - present_at(progress) >= SILENT_S or age_s >= LATEST_S
+        return progress is None or raft.now - alive_until(progress) >= SILENT_S or age_s >= LATEST_S
 
     def _on_answer(self, answer: Answer) -> None:
         self._is_sent = False

@@ -16,10 +16,10 @@ from collections.abc import Callable, Iterator
 from math import inf
 from typing import Final, Protocol
 
-from tfraft.core.busy import present_at
+from tfraft.core.busy import alive_until
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, Consistency
-from tfraft.core.snapshot import moving
+from tfraft.core.snapshot import active_transfers
 from tfraft.core.state import Role
 from tfraft.node.reporting.counters import Sample
 from tfraft.node.service.drafts import DraftStage
@@ -182,7 +182,7 @@ class Limits:
         self.is_reserve_used = self._lacks_reserve(self._room)
         for server in self._other_voters():
             room, answered_at = self._answers.get(server, (self._room, -inf))
-            heard_at = present_at(raft.progress[server]) if server in raft.progress else inf
+            heard_at = alive_until(raft.progress[server]) if server in raft.progress else inf
             if self._time() < min(answered_at, heard_at) + FORGET_AFTER_S:
                 self.shortage = self.shortage or self._shortage_of(server, room)
                 self.is_reserve_used |= self._lacks_reserve(room)
@@ -288,7 +288,9 @@ class Limits:
         if self.shortage is None:
             room_bytes = min(self._room.memory_bytes, self._room.disk_bytes // 2)
             # A transfer to a follower must start again after a snapshot, so it gets more of the room.
-            return taker.unsaved_bytes >= max(room_bytes * (TRANSFER_FACTOR if moving(raft) else 1), WORTH_BYTES)
+            return taker.unsaved_bytes >= max(
+                room_bytes * (TRANSFER_FACTOR if active_transfers(raft) else 1), WORTH_BYTES
+            )
         if changes == self._changes and (taker.did_not_fit or taker.unsaved_bytes < WORTH_BYTES):
             return False
         log_bytes = log.size_bytes(log.base_index + 1, log.last_index)

@@ -111,9 +111,11 @@ class ServedObjects:
         raft = self._node.raft.state
         probe = self._methods.needs.found_for
         if probe and probe != self._common:
-            preferred = [server for server, progress in raft.speaking() if progress.priority > raft.config.priority]
+            preferred = [
+                server for server, progress in raft.valid_progress() if progress.priority > raft.config.priority
+            ]
             if preferred:
-                raft.yields_from = max(raft.yields_from, now + ANSWER_TIMEOUT_S)
+                raft.priority_check_at = max(raft.priority_check_at, now + ANSWER_TIMEOUT_S)
                 if not self.searches:
                     self._run(self._ask_preferred(probe, preferred))
 

@@ -21,7 +21,7 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.effects import Committed, Piece
 from tfraft.core.messages import InstallSnapshot, Message
 from tfraft.core.raft import Raft
-from tfraft.core.snapshot import moving
+from tfraft.core.snapshot import active_transfers
 from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, SnapshotNotWritten, TfRaftError, Unavailable
 from tfraft.node.settings import DEFAULT_SNAPSHOT_LOG_BYTES, NodeSettings
 from tfraft.node.snapshotting.pacing import LogPace
@@ -151,7 +151,7 @@ class SnapshotTaker:
             self.take()
 
     def _is_due(self) -> bool:
-        return self._is_own_time() and (self._has_grown(MAX_GROWTH) or not moving(self._raft.state))
+        return self._is_own_time() and (self._has_grown(MAX_GROWTH) or not active_transfers(self._raft.state))
 
     def _is_own_time(self) -> bool:
         """Whether enough entries were applied since the last snapshot, and it is this server's turn."""

@@ -93,7 +93,7 @@ def a_term_is_written_after_its_entries(self: Raft) -> Save:
     if not is_new:
         return save
     late = Save(raft.saved_term, raft.saved_vote, save.first_index, save.entries, save.base)
-    raft.save_under_way = late
+    raft.save_in_progress = late
     return late
 
 

@@ -178,7 +178,7 @@ def a_vote_that_its_owner_has_not_heard_of(cluster: ScriptedCluster) -> None:
 # --- Bugs ---
 
 
-@exhibit(raft_module, "lacks_save", "§3.8", "PySyncObj 84 and 202", script=a_voter_has_heard_of_the_term)
+@exhibit(raft_module, "needs_save", "§3.8", "PySyncObj 84 and 202", script=a_voter_has_heard_of_the_term)
 def a_vote_is_not_saved(raft: RaftState) -> bool:
     """The vote is not written to disk before the reply is sent. After a restart, the voter has forgotten it, votes
     again in the same term, and two servers lead that term. Anything that other servers rely on must be on disk before
@@ -201,7 +201,7 @@ def a_second_candidate_gets_a_vote_too(raft: RaftState, request: RequestVote) ->
     request waited for the disk, a second one found no vote, and both were granted. Here the check is missing
     altogether. The solution is a core that never waits."""
     granted = False
-    if not election.hears_leader(raft):
+    if not election.has_leader_contact(raft):
         if request.term > raft.current_term:
             roles.become_follower(raft, request.term)
         granted = request.term == raft.current_term and raft.log.is_up_to_date(
@@ -277,7 +277,7 @@ def half_of_an_even_number_is_a_quorum(self: Configuration, servers: Any) -> boo
 def a_pre_vote_goes_to_any_log(raft: RaftState, request: PreVote) -> None:
     """Before an election, a server asks the others whether they would vote for it. If they agree although its log is
     behind, it starts elections that it cannot win, each in a higher term that deposes the current leader."""
-    granted = request.term > raft.current_term and election.may_vote(raft) and not election.hears_leader(raft)
+    granted = request.term > raft.current_term and election.may_vote(raft) and not election.has_leader_contact(raft)
     reply = PreVoteReply(raft.current_term, raft.server_id, granted, pre_vote_term=request.term)
     raft.messages.append((request.candidate_id, reply))
 
@@ -300,10 +300,10 @@ def pre_votes_of_an_older_round_are_counted(raft: RaftState, reply: PreVoteReply
         roles.become_follower(raft, reply.term)
     elif raft.role is Role.PRE_CANDIDATE and reply.vote_granted:
         raft.votes_granted.add(reply.server_id)
-        election.stand_if_welcome(raft)
+        election.start_election_if_pre_voted(raft)
 
 
-@exhibit(election, "stand_if_welcome", "§9.6", CLASSIC, script=an_election)
+@exhibit(election, "start_election_if_pre_voted", "§9.6", CLASSIC, script=an_election)
 def one_pre_vote_is_enough_to_stand(raft: RaftState) -> None:
     """A server starts an election as soon as one server would vote for it. This is always true, because it would vote
     for itself. PreVote is then useless and only costs a round trip."""
@@ -320,7 +320,7 @@ def a_pre_candidate_takes_the_next_term_already(raft: RaftState) -> None:
     raft.voted_for = None
 
 
-@exhibit(election, "hears_leader", "§4.2.3", CLASSIC, script=one_link_is_broken.where(pre_vote=False))
+@exhibit(election, "has_leader_contact", "§4.2.3", CLASSIC, script=one_link_is_broken.where(pre_vote=False))
 def a_leader_that_is_heard_is_not_protected(raft: RaftState) -> bool:
     """A removed server receives no heartbeats, starts an election, and its higher term deposes a working leader, again
     and again. A server that has recently heard from a leader must ignore such requests."""

@@ -52,7 +52,7 @@ def one_majority_decides_for_both(self: Configuration) -> tuple[Members, ...]:
     return (self.voters,)
 
 
-@also(one_majority_decides_for_both, Configuration, "agreed")
+@also(one_majority_decides_for_both, Configuration, "quorum_value")
 def the_old_voters_need_not_agree(self: Configuration, reached: Mapping[ServerId, float]) -> float:
     """The second part of this bug: stored entries are counted in the same way."""
     return agreed_among(self.voters, reached)

@@ -99,7 +99,7 @@ def writes_that_waited_for_a_transfer_are_forgotten(raft: RaftState) -> None:
     leave_leadership(raft)
 
 
-@exhibit(transfer, "give_up_transfer", "§3.10", CLASSIC, script=a_transfer_fails)
+@exhibit(transfer, "abort_transfer", "§3.10", CLASSIC, script=a_transfer_fails)
 def writes_that_waited_are_refused_and_done_all_the_same(raft: RaftState) -> None:
     """The transfer fails, and the leader appends the waiting writes to its log. But it also tells the clients to try
     another server. They do, and every write is executed twice."""
@@ -111,7 +111,7 @@ def writes_that_waited_are_refused_and_done_all_the_same(raft: RaftState) -> Non
         raft.settle(token, AnswerStatus.NOT_LEADER)
 
 
-@exhibit(transfer, "give_up_transfer", "§3.10", "hashicorp/raft 696", script=a_transfer_fails)
+@exhibit(transfer, "abort_transfer", "§3.10", "hashicorp/raft 696", script=a_transfer_fails)
 def a_transfer_that_is_given_up_is_never_answered(raft: RaftState) -> None:
     """The other server did not take over in time, and the leader continues. The operator who requested the transfer
     never gets a reply."""

@@ -84,26 +84,26 @@ def holds(raft: RaftState, timeouts: float) -> bool:
     """Whether a lease with a length of `timeouts` election timeouts is valid."""
     answered = {server: progress.acked_sent_at for server, progress in raft.progress.items()}
     answered[raft.server_id] = raft.now
-    lease_end = raft.configuration.agreed(answered) + timeouts * raft.config.election_timeout_s
+    lease_end = raft.configuration.quorum_value(answered) + timeouts * raft.config.election_timeout_s
     allowed = raft.config.lease_reads and not raft.lease_broken and raft.has_committed_in_term
     return allowed and raft.now < lease_end
 
 
-@exhibit(reads, "lease_holds", "§6.4.1", CLASSIC, a_slow_leader_is_cut_off)
+@exhibit(reads, "lease_is_valid", "§6.4.1", CLASSIC, a_slow_leader_is_cut_off)
 def a_lease_is_longer_than_the_election_timeout(raft: RaftState) -> bool:
     """Followers elect another leader after an election timeout. A leader that relies on its lease for longer returns
     old values while the next leader accepts writes."""
     return holds(raft, 3.0)
 
 
-@exhibit(reads, "lease_holds", "§6.4.1", CLASSIC, a_slow_leader_is_cut_off)
+@exhibit(reads, "lease_is_valid", "§6.4.1", CLASSIC, a_slow_leader_is_cut_off)
 def a_lease_counts_on_clocks_that_are_all_alike(raft: RaftState) -> bool:
     """The lease is as long as the election timeout. But the clocks of the followers may run faster than the leader's.
     The lease must be shorter by the maximum clock drift, which must be configured."""
     return holds(raft, 1.0)
 
 
-@exhibit(reads, "lease_holds", "§6.4.1", CLASSIC, a_leader_hands_over)
+@exhibit(reads, "lease_is_valid", "§6.4.1", CLASSIC, a_leader_hands_over)
 def a_lease_outlives_a_transfer(raft: RaftState) -> bool:
     """The leader has asked another server to start an election at once. That server does not wait for a timeout and may
     already be the leader, while the old one still relies on its lease."""
@@ -111,23 +111,27 @@ def a_lease_outlives_a_transfer(raft: RaftState) -> bool:
     return holds(raft, 1 / raft.config.clock_drift_bound)
 
 
-@exhibit(reads, "lease_holds", "§6.4.1", CLASSIC, a_leader_hears_late_answers)
+@exhibit(reads, "lease_is_valid", "§6.4.1", CLASSIC, a_leader_hears_late_answers)
 def a_lease_begins_when_the_answer_comes(raft: RaftState) -> bool:
     """A follower's timeout starts when it receives the heartbeat, and its reply may take a second. If the lease starts
     with the reply, it ends a second after the timeout. It must start when the heartbeat was sent."""
     answered = {server: progress.heard_at for server, progress in raft.progress.items()}
     answered[raft.server_id] = raft.now
-    lease_end = raft.configuration.agreed(answered) + raft.config.election_timeout_s / raft.config.clock_drift_bound
+    lease_end = (
+        raft.configuration.quorum_value(answered) + raft.config.election_timeout_s / raft.config.clock_drift_bound
+    )
     return raft.config.lease_reads and not raft.lease_broken and raft.has_committed_in_term and raft.now < lease_end
 
 
-@exhibit(reads, "lease_holds", "§6.4", CLASSIC, a_new_leader_has_what_it_does_not_know_to_be_committed)
+@exhibit(reads, "lease_is_valid", "§6.4", CLASSIC, a_new_leader_has_what_it_does_not_know_to_be_committed)
 def a_lease_needs_no_entry_of_the_term(raft: RaftState) -> bool:
     """A lease proves that there is no other leader, but not which entries are committed. A new leader only knows this
     after an entry of its own term is committed."""
     answered = {server: progress.acked_sent_at for server, progress in raft.progress.items()}
     answered[raft.server_id] = raft.now
-    lease_end = raft.configuration.agreed(answered) + raft.config.election_timeout_s / raft.config.clock_drift_bound
+    lease_end = (
+        raft.configuration.quorum_value(answered) + raft.config.election_timeout_s / raft.config.clock_drift_bound
+    )
     return raft.config.lease_reads and not raft.lease_broken and raft.now < lease_end
 
 

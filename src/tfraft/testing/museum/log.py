@@ -13,7 +13,7 @@ from tfraft.testing.museum.scripted_cluster import ScriptedCluster
 chapter = Chapter("Log and commitment")
 exhibit = chapter.exhibit
 
-acceptance = replication.acceptance
+success_reply = replication.success_reply
 truncate_log = RaftState.truncate_log
 accepted = Progress.accepted
 
@@ -165,7 +165,7 @@ def entries_of_older_terms_are_committed_by_counting(raft: RaftState) -> None:
     it."""
     stored = {server: progress.match_index for server, progress in raft.progress.items()}
     stored[raft.server_id] = raft.durable_index
-    raft.commit_through(max(raft.commit_index, raft.configuration.agreed(stored)))
+    raft.commit_through(max(raft.commit_index, raft.configuration.quorum_value(stored)))
 
 
 @exhibit(replication, "advance_commit_index", "§10.2.1", "etcd 14370", script=the_disk_of_a_leader_hangs)
@@ -175,7 +175,7 @@ def a_leader_counts_what_is_only_in_its_memory(raft: RaftState) -> None:
     failure destroys."""
     stored = {server: progress.match_index for server, progress in raft.progress.items()}
     stored[raft.server_id] = raft.log.last_index
-    agreed = raft.configuration.agreed(stored)
+    agreed = raft.configuration.quorum_value(stored)
     if agreed > raft.commit_index and raft.log.term_at(agreed) == raft.current_term:
         raft.commit_through(agreed)
 
@@ -187,7 +187,7 @@ def a_follower_commits_what_was_not_verified(raft: RaftState, request: AppendEnt
     """A follower commits up to the leader's commit index, or to the end of its own log. But the end of its log may come
     from an old leader and be about to be replaced. Only entries that the current request has verified are known to
     match the leader's."""
-    known = raft.log.matching(request.prev_log_index, request.entries)
+    known = raft.log.count_matching(request.prev_log_index, request.entries)
     fresh = request.entries.skip(known)
     if fresh:
         first = request.prev_log_index + known + 1
@@ -204,22 +204,22 @@ def entries_are_dropped_without_a_conflict(raft: RaftState, request: AppendEntri
     first = request.prev_log_index + 1
     if raft.commit_index < first <= raft.log.last_index:
         raft.truncate_log(first)
-    known = raft.log.matching(request.prev_log_index, request.entries)
+    known = raft.log.count_matching(request.prev_log_index, request.entries)
     raft.extend_log(request.entries.skip(known))
     verified = request.prev_log_index + len(request.entries)
     raft.commit_index = max(raft.commit_index, min(request.leader_commit, verified))
 
 
-@exhibit(replication, "acceptance", "§3.5", "CCF 6016", script=an_old_suffix_meets_a_heartbeat)
+@exhibit(replication, "success_reply", "§3.5", "CCF 6016", script=an_old_suffix_meets_a_heartbeat)
 def a_follower_acknowledges_all_that_it_has(raft: RaftState, request: AppendEntries) -> AppendEntriesReply:
     """The reply contains the last index of the follower's log instead of the last one of the request. Later entries
     were never compared, so entries of an old leader count as copies of the new leader's."""
-    reply = acceptance(raft, request)
+    reply = success_reply(raft, request)
     reply.match_index = raft.log.last_index  # type: ignore[misc]
     return reply
 
 
-@exhibit(Log, "holds", "§3.5", CLASSIC, script=logs_that_differ_in_the_middle)
+@exhibit(Log, "has_entry", "§3.5", CLASSIC, script=logs_that_differ_in_the_middle)
 def the_entry_before_is_not_checked(self: Log, index: int, term: int) -> bool:
     """A follower checks whether it has an entry before the new ones, but not its term. Two logs can then agree at the
     end and differ in the middle. This breaks log matching, on which all of Raft relies."""
@@ -239,7 +239,7 @@ def acknowledgements_of_an_older_term_are_counted(raft: RaftState, reply: Append
         if reply.success:
             progress.accepted(min(reply.match_index, raft.log.last_index))
         else:
-            progress.rejected(reply.prev_log_index, replication.next_index_after(raft, reply))
+            progress.rejected(reply.prev_log_index, replication.next_index_after_rejection(raft, reply))
 
 
 @exhibit(Progress, "accepted", "§3.5", "etcd 149, and the first tf-raft", script=an_answer_comes_twice)

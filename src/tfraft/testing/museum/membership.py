@@ -161,7 +161,7 @@ def a_configuration_is_in_force_once_it_is_committed(self: RaftState, kind: Entr
     self.uncommitted_bytes += len(data)
     if kind is EntryKind.CONFIGURATION and self.commit_index >= index:
         self.configurations.append((index, Configuration.decode(data)))
-        self.put_in_force()
+        self.apply_latest_configuration()
     return index
 
 
@@ -172,7 +172,7 @@ def two_changes_are_under_way_at_once(raft: RaftState) -> bool:
     return raft.has_committed_in_term
 
 
-@also(two_changes_are_under_way_at_once, membership, "change_in_progress")
+@also(two_changes_are_under_way_at_once, membership, "in_progress_reason")
 def only_what_is_not_in_the_log_is_in_progress(raft: RaftState) -> str:
     """The second part of this bug: the same condition is also checked here."""
     return "a change is in progress" if raft.change is not None else ""
@@ -204,7 +204,7 @@ def a_node_that_is_removed_runs_on(node: RaftNode) -> None:
     """The second part of this bug: the node does not stop after its removal."""
 
 
-@exhibit(Configuration, "agreed", "§4.2.2", CLASSIC, script=a_leader_removes_itself_while_s3_is_silent)
+@exhibit(Configuration, "quorum_value", "§4.2.2", CLASSIC, script=a_leader_removes_itself_while_s3_is_silent)
 def a_removed_leader_counts_itself(self: Configuration, reached: Any) -> float:
     """While a leader removes itself, it is no longer a member, but still sends entries. If it counts its own copy, an
     entry is committed that a majority of the members does not have."""
@@ -219,7 +219,7 @@ def a_new_server_votes_before_it_is_caught_up(raft: RaftState, change: state.Pen
     change.catching_up.clear()
 
 
-@exhibit(Configuration, "agreed", "§4.2.1", "openraft 1802", script=a_learner_is_all_that_a_leader_has)
+@exhibit(Configuration, "quorum_value", "§4.2.1", "openraft 1802", script=a_learner_is_all_that_a_leader_has)
 def a_learner_counts_for_the_majority(self: Configuration, reached: Mapping[ServerId, float]) -> float:
     """Learners receive all entries, but have no vote. If their copies count, an entry seems committed although most
     voters, who elect the next leader, do not have it."""
@@ -231,7 +231,7 @@ def a_learner_counts_for_the_majority(self: Configuration, reached: Mapping[Serv
 def a_change_that_is_not_committed_is_confirmed(raft: RaftState, request: MembershipChange, token: Token) -> None:
     """An operator repeats a request to add a server. The server is already in the latest configuration, so the reply is
     OK. But that configuration may still be rolled back, and the server was never added."""
-    if raft.role is Role.LEADER and membership.done_already(raft.configuration, request):
+    if raft.role is Role.LEADER and membership.already_done_reason(raft.configuration, request):
         raft.settle(token, AnswerStatus.OK, "done already")
     else:
         change_membership(raft, request, token)
@@ -245,7 +245,9 @@ def a_server_out_of_its_configuration_tells_no_address(self: RaftState, server: 
     return self.configuration.address_of(server)
 
 
-@exhibit(membership, "unusable", "§4.1", "openraft, its FAQ", script=a_server_comes_back_under_its_old_name)
+@exhibit(
+    membership, "invalid_member_reason", "§4.1", "openraft, its FAQ", script=a_server_comes_back_under_its_old_name
+)
 def an_id_that_was_removed_is_given_again(configuration: Configuration, server: ServerId, address: str) -> str:
     """A new machine gets the id of a removed server. The old disk with its votes and entries may still exist, and so
     may old messages in the network. An id must never be reused."""
@@ -262,7 +264,7 @@ def the_removed_are_forgotten(self: Configuration, server: ServerId) -> Configur
     )
 
 
-@exhibit(membership, "no_quorum", "§4.1", CLASSIC, script=a_removal_that_would_be_the_end)
+@exhibit(membership, "quorum_loss_reason", "§4.1", CLASSIC, script=a_removal_that_would_be_the_end)
 def a_server_is_removed_that_is_needed(raft: RaftState, request: MembershipChange) -> str:
     """One of three servers is down, and an operator removes another one, perhaps by mistake. Both of the remaining two
     are now needed, but one does not answer: nothing can be committed, not even the reverse change. The leader knows

@@ -233,7 +233,7 @@ def a_late_request_of_an_older_term_confirms_reads(raft: RaftState, request: App
     """A refusal of a leader with an older term should only contain the new term. If it also contains the number of the
     heartbeat, and that server has become the leader again, it takes the reply for one to its latest heartbeat."""
     if request.term < raft.current_term:
-        raft.replies.append((request.leader_id, replication.rejection(raft, request)))
+        raft.replies.append((request.leader_id, replication.rejection_reply(raft, request)))
     else:
         on_append_entries(raft, request)
 
@@ -258,30 +258,30 @@ def followers_answer_reads(
 def a_follower_answers_before_it_has_applied_enough(raft: RaftState, reply: ReadIndexReply) -> None:
     """The follower has received the read index from the leader, but answers at once. It must first apply its log up to
     that index."""
-    asked = raft.asked_read
+    asked = raft.pending_read_index
     if asked is not None and asked.number == reply.number:
         raft.confirmed.append(state.ReadRound(asked.number, 0, asked.tokens))
-        raft.asked_read = None
+        raft.pending_read_index = None
 
 
 @exhibit(reads, "on_read_index_reply", "§6.4", "etcd 20418", script=an_old_index_arrives)
 def any_index_will_do_for_a_read(raft: RaftState, reply: ReadIndexReply) -> None:
     """The reply to an earlier ReadIndex request, from before the latest writes, is used for the current one. Each
     request needs a number, which the reply must repeat."""
-    asked = raft.asked_read
+    asked = raft.pending_read_index
     if asked is not None:
         raft.confirmed.append(state.ReadRound(asked.number, reply.read_index, asked.tokens))
-        raft.asked_read = None
+        raft.pending_read_index = None
 
 
-@exhibit(reads, "ask_later", "§6.4", "etcd 20418", script=one_follower_read_comes_after_another)
+@exhibit(reads, "query_follower", "§6.4", "etcd 20418", script=one_follower_read_comes_after_another)
 def later_reads_share_an_index_that_was_asked_for_earlier(raft: RaftState, token: Token) -> None:
     """While a ReadIndex request is pending, a new read waits for the same reply. Writes that were completed before this
     read arrived may have a higher index."""
-    if raft.asked_read is not None:
-        raft.asked_read.tokens.append(token)
+    if raft.pending_read_index is not None:
+        raft.pending_read_index.tokens.append(token)
     else:
-        raft.reads_to_ask.append(token)
+        raft.follower_reads.append(token)
 
 
 @exhibit(reads, "on_read_index", "§6.4", CLASSIC, script=a_follower_asks_an_old_leader)
@@ -298,27 +298,27 @@ def a_server_that_restarts_numbers_its_questions_anew(self: Raft, *args: Any, **
     """After a restart, requests are numbered from 1 again. A late reply to request 1 from before the restart then
     matches the new request 1."""
     raft_begins(self, *args, **more)
-    self.state.reads_asked = 0
+    self.state.read_index_requests = 0
 
 
-@exhibit(reads, "advance_asked_reads", "§6.4", OURS, script=answers_take_long)
+@exhibit(reads, "advance_follower_reads", "§6.4", OURS, script=answers_take_long)
 def a_question_without_an_answer_gets_a_new_number(raft: RaftState) -> None:
     """A follower repeats an unanswered request with a new number, and forgets the old one. If a reply always takes
     longer than this interval, it always belongs to a forgotten request: reads hang forever, although nothing is
     broken."""
     if raft.leader_id is None or raft.leader_id == raft.server_id:
-        reads.forget_asked_reads(raft)
+        reads.refuse_follower_reads(raft)
         return
-    asked = raft.asked_read
+    asked = raft.pending_read_index
     if asked is not None and raft.now >= asked.asked_at + raft.config.heartbeat_interval_s:
-        raft.reads_to_ask = asked.tokens + raft.reads_to_ask
+        raft.follower_reads = asked.tokens + raft.follower_reads
         asked = None
-    if asked is None and raft.reads_to_ask:
-        raft.reads_asked += 1
-        asked = state.AskedRead(raft.reads_asked, raft.now, raft.reads_to_ask)
-        raft.reads_to_ask = []
+    if asked is None and raft.follower_reads:
+        raft.read_index_requests += 1
+        asked = state.PendingReadIndex(raft.read_index_requests, raft.now, raft.follower_reads)
+        raft.follower_reads = []
         raft.messages.append((raft.leader_id, ReadIndex(raft.current_term, raft.server_id, asked.number)))
-    raft.asked_read = asked
+    raft.pending_read_index = asked
 
 
 @exhibit(reads, "staleness", "§6.4", CLASSIC, script=a_server_is_cut_off)
@@ -328,7 +328,7 @@ def a_stale_read_may_be_of_any_age(raft: RaftState) -> float:
     return 0.0
 
 
-@exhibit(RaftState, "time_is", "§6.4", f"{OURS}: seed 102680", script=a_server_sleeps)
+@exhibit(RaftState, "set_time", "§6.4", f"{OURS}: seed 102680", script=a_server_sleeps)
 def what_has_waited_is_taken_for_fresh(self: RaftState, now: float) -> None:
     """A follower estimates the difference between its clock and the leader's from the fastest message. Its process is
     paused, and then receives hours of messages from a new leader at once. Judged by the first of them, the state of

@@ -96,7 +96,7 @@ def a_vote_counts_whatever_its_voter_has_forgotten(raft: RaftState, reply: PreVo
         raft.votes_granted.add(reply.server_id)
 
 
-@exhibit(RaftState, "speaking", "§3.8", OURS, script=a_new_leader_has_only_a_lost_disk)
+@exhibit(RaftState, "valid_progress", "§3.8", OURS, script=a_new_leader_has_only_a_lost_disk)
 def who_has_lost_its_disk_is_counted_all_the_same(self: RaftState) -> Iterator[tuple[ServerId, Progress]]:
     """A leader counts a server with an empty disk as before. The server stores new entries, but has forgotten its
     earlier ones, and its term. With its help, an old leader can commit entries that conflict with those of a newer
@@ -115,7 +115,7 @@ def a_vote_passes_to_the_new_disk_in_one_step(raft: RaftState) -> None:
             raft.change = raft.change or PendingChange(server, goal, token=None)
 
 
-@exhibit(repair, "give_vote", "§4.2.1", CLASSIC, script=a_disk_is_lost)
+@exhibit(repair, "promote_to_voter", "§4.2.1", CLASSIC, script=a_disk_is_lost)
 def a_vote_is_never_given_back(raft: RaftState, server: ServerId) -> None:
     """A repaired server remains a learner. With each disk failure there is one voter fewer, until the next failure
     stops the cluster. There are no earlier signs."""

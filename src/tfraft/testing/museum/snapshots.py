@@ -7,11 +7,11 @@ from tfraft.core import snapshot as core
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.effects import Piece, Saved
 from tfraft.core.messages import InstallSnapshot
-from tfraft.core.progress import Sending
+from tfraft.core.progress import OutgoingSnapshot
 from tfraft.core.raft import Raft
 from tfraft.core.requests import AddServer, UpdateServer
-from tfraft.core.roles import hear_leader
-from tfraft.core.state import RaftState, Receiving
+from tfraft.core.roles import on_leader_contact
+from tfraft.core.state import IncomingSnapshot, RaftState
 from tfraft.node.settings import NodeSettings
 from tfraft.node.snapshotting import snapshots as node_snapshots
 from tfraft.node.snapshotting.compaction import Compaction
@@ -215,9 +215,9 @@ def a_snapshot_goes_backwards(raft: RaftState, snapshot: Snapshot) -> None:
     raft.receiving = None
     raft.replace_log(snapshot.base)
     raft.installed = raft.installing = snapshot
-    core.settle_replaced(raft)
+    core.settle_replaced_proposals(raft)
     if raft.leader_id is not None and raft.leader_id != raft.server_id:
-        raft.replies.append((raft.leader_id, core.agreement(raft, snapshot.base)))
+        raft.replies.append((raft.leader_id, core.snapshot_success_reply(raft, snapshot.base)))
 
 
 @also(a_snapshot_goes_backwards, core, "on_install_snapshot")
@@ -225,9 +225,9 @@ def pieces_are_taken_though_more_is_committed(raft: RaftState, request: InstallS
     """The second part of this bug: the pieces are not refused."""
     if request.term < raft.current_term:
         return
-    hear_leader(raft, request.term, request.leader_id)
+    on_leader_contact(raft, request.term, request.leader_id)
     if request.offset == 0:
-        raft.receiving = Receiving(request.snapshot)
+        raft.receiving = IncomingSnapshot(request.snapshot)
     receiving = raft.receiving
     if receiving is not None and receiving.snapshot == request.snapshot and request.offset == receiving.offset:
         raft.pieces.append(Piece(request.snapshot, request.offset, request.data))
@@ -240,7 +240,7 @@ def a_log_that_conflicts_with_the_snapshot_is_kept(raft: RaftState, snapshot: Sn
     term. Then the log comes from a leader that never committed it, and now counts as committed."""
     base = snapshot.base
     raft.snapshot = snapshot
-    core.forget_receiving(raft, base)
+    core.stop_receiving(raft, base)
     if base.index > raft.commit_index:
         if base.index <= raft.log.last_index:
             raft.commit_through(base.index)
@@ -248,7 +248,7 @@ def a_log_that_conflicts_with_the_snapshot_is_kept(raft: RaftState, snapshot: Sn
             raft.replace_log(base)
             raft.installed = snapshot
     if raft.leader_id is not None:
-        raft.replies.append((raft.leader_id, core.agreement(raft, base)))
+        raft.replies.append((raft.leader_id, core.snapshot_success_reply(raft, base)))
 
 
 @exhibit(core, "on_snapshot_received", "§5.1", CLASSIC, script=a_server_was_away)
@@ -265,7 +265,7 @@ def a_snapshot_is_acknowledged_before_it_is_whole(raft: RaftState, request: Inst
     entries that it has not received."""
     on_install_snapshot(raft, request)
     if raft.receiving is not None:
-        raft.replies.append((request.leader_id, core.agreement(raft, request.snapshot.base)))
+        raft.replies.append((request.leader_id, core.snapshot_success_reply(raft, request.snapshot.base)))
 
 
 @exhibit(core, "on_install_snapshot", "§5.1", CLASSIC, script=a_server_was_away)
@@ -275,11 +275,11 @@ def pieces_are_taken_in_any_order(raft: RaftState, request: InstallSnapshot) -> 
     if request.term < raft.current_term or request.snapshot.base.index <= raft.commit_index:
         on_install_snapshot(raft, request)
         return
-    hear_leader(raft, request.term, request.leader_id)
+    on_leader_contact(raft, request.term, request.leader_id)
     if raft.receiving is None or raft.receiving.snapshot != request.snapshot:
         if request.offset:
             return
-        raft.receiving = Receiving(request.snapshot)
+        raft.receiving = IncomingSnapshot(request.snapshot)
     raft.pieces.append(Piece(request.snapshot, request.offset, request.data))
 
 
@@ -343,17 +343,17 @@ def a_snapshot_leaves_a_configuration_in_force(self: RaftState, base: Base) -> N
     later = [place for place in self.configurations if place[0] > base.index]
     replace_log(self, base)
     self.configurations += later
-    self.put_in_force()
+    self.apply_latest_configuration()
 
 
 @exhibit(core, "moving", "§5.1", "consul 9609", script=a_snapshot_takes_longer_than_five_writes)
-def a_snapshot_is_replaced_while_it_is_sent(raft: RaftState) -> list[Sending]:
+def a_snapshot_is_replaced_while_it_is_sent(raft: RaftState) -> list[OutgoingSnapshot]:
     """A server needs a snapshot that takes ten minutes to send. After five minutes there is a newer one, the old one is
     deleted, the log is trimmed, and the transfer starts again. The busier the cluster, the less likely it ever ends."""
     return []
 
 
 @also(a_snapshot_is_replaced_while_it_is_sent, node_snapshots, "moving")
-def nothing_is_on_its_way(raft: RaftState) -> list[Sending]:
+def nothing_is_on_its_way(raft: RaftState) -> list[OutgoingSnapshot]:
     """The second part of this bug: the next snapshot does not wait either."""
     return []

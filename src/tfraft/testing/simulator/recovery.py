@@ -152,7 +152,7 @@ def quorum_is_lost(world: World) -> bool:
     furthest = max(running, key=lambda raft: (raft.log.last_term, raft.log.last_index))
     voters = furthest.configuration
     disks = world.disks
-    whole = [voter for voter in voters.ids if voters.speaks(voter, disks[voter].incarnation)]
+    whole = [voter for voter in voters.ids if voters.is_voter(voter, disks[voter].incarnation)]
     return not is_quorum(voters, whole)
 
 

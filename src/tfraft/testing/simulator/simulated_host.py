@@ -214,7 +214,7 @@ class SimulatedHost:
         self._watch(self.node)
         self.node.start("the disk" if self.disk.repairing else "")
         if self._plan.has_whole_servers and self.raft.current_term:
-            self.node.raft.lead_off()
+            self.node.raft.skip_first_timeout()
         self._after_event(self, "start", ())
         if self._plan.long_command_every_s is not None or self._plan.has_drills or self._plan.overload:
             self.node.busy.start(lambda: self.processor_s)

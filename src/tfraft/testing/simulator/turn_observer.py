@@ -41,7 +41,7 @@ class ObservedState:
             bool(raft.reads_waiting or raft.open_rounds),
             raft.transfer is not None,
             raft.repairing,
-            raft.save_started_at if raft.save_under_way is not None else None,
+            raft.save_started_at if raft.save_in_progress is not None else None,
         )
 
 
@@ -72,7 +72,7 @@ class TurnObserver:
             coverage[RareState.LEADER_DIES_IN_CHANGE] += raft.configuration_index > raft.commit_index
             coverage[RareState.LEADER_DIES_IN_JOINT] += raft.configuration.is_joint
             coverage[RareState.LEADER_DIES_IN_TRANSFER] += raft.transfer is not None
-        save = raft.save_under_way
+        save = raft.save_in_progress
         coverage[RareState.CRASH_IN_SAVE] += save is not None
         coverage[RareState.CRASH_BEFORE_INSTALLED] += raft.dirty_base is not None or (
             save is not None and save.base is not None

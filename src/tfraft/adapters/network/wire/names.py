@@ -3,9 +3,9 @@
 import re
 from typing import Final
 
-from tfraft.core.configuration import MAX_NAME_BYTES, name_fault
+from tfraft.core.configuration import MAX_NAME_BYTES, invalid_name_reason
 
-__all__ = ["ADDRESS_PATTERN", "MAX_NAME_BYTES", "address_fault", "name_fault"]
+__all__ = ["ADDRESS_PATTERN", "MAX_NAME_BYTES", "address_fault", "invalid_name_reason"]
 
 _HOST = r"(?:\[[0-9A-Fa-f:.]{2,45}(?:%[A-Za-z0-9_.-]+)?\]|[A-Za-z0-9_][A-Za-z0-9._-]{0,252})"
 _PORT = r"(?:[1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])"
@@ -19,7 +19,7 @@ _REACHABLE = re.compile(r"(\[[0-9A-Fa-f:.]+(%\w+)?\]|[^\s:/?#@\[\]]+):([0-9]{1,5
 
 def address_fault(address: str) -> str:
     """Why `address` is invalid, as a sentence; empty if it is a host and a port."""
-    if fault := name_fault("an address", address):
+    if fault := invalid_name_reason("an address", address):
         return fault
     match = _REACHABLE.fullmatch(address)
     if match is None or not 1 <= int(match[3]) <= 65_535:

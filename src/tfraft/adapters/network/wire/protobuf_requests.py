@@ -7,7 +7,7 @@ from typing import Final, TypeAlias, assert_never
 
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.wire.identity import Identification
-from tfraft.adapters.network.wire.names import address_fault, name_fault
+from tfraft.adapters.network.wire.names import address_fault, invalid_name_reason
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import (
     AddServer,
@@ -321,8 +321,8 @@ def _check(request: NodeRequest, has_ports: bool) -> None:
                 f"max_staleness_s must be a number of seconds of at least 0, not {query.max_staleness_s}"
             )
     for server, address in _members_in(request):
-        in_address = address_fault(address) if has_ports and address else name_fault("an address", address)
-        if fault := name_fault("an id", server) or in_address:
+        in_address = address_fault(address) if has_ports and address else invalid_name_reason("an address", address)
+        if fault := invalid_name_reason("an id", server) or in_address:
             raise UnfitRequest(fault)
 
 

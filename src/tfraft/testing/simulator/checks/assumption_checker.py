@@ -6,7 +6,7 @@ A wrong assumption leads to a visible error only by chance, often hundreds of se
 from collections.abc import Mapping
 from typing import Final
 
-from tfraft.core.busy import present_at
+from tfraft.core.busy import alive_until
 from tfraft.core.configuration import ServerId
 from tfraft.core.state import RaftState, Role
 from tfraft.testing.simulator.checks.message_checker import MessageChecker
@@ -144,10 +144,10 @@ class AssumptionChecker:
             _, since = self._counted_since[raft.server_id] = voting_servers, raft.now
         if since > limit:
             return
-        heard = [server for server in counted if present_at(raft.progress[server]) >= limit]
+        heard = [server for server in counted if alive_until(raft.progress[server]) >= limit]
         if not is_quorum(raft.configuration, [*heard, raft.server_id]):
             raise Violation("a leader without a quorum steps down", f"{raft.server_id} leads at {raft.now}: {heard}")
-        if raft.save_under_way is not None and raft.save_started_at < limit:
+        if raft.save_in_progress is not None and raft.save_started_at < limit:
             raise Violation(
                 "a leader whose disk hangs steps down",
                 f"{raft.server_id} leads at {raft.now}, its save began at {raft.save_started_at}",

@@ -56,7 +56,7 @@ class ReadChecker:
         A leader with a valid lease or witness may confirm it at once. A read index requested earlier must not be used
         for later reads."""
         raft = host.raft
-        asked = raft.asked_read
+        asked = raft.pending_read_index
         if asked is not None and is_among(on_answer, asked.tokens):
             raise Violation(
                 "an index to read at is asked for after the read came",

@@ -30,7 +30,7 @@ ENDING_FAULTS: Final = (FaultKind.CRASH, FaultKind.CRASH_MAJORITY, FaultKind.LOS
 """The faults that end the process of some servers."""
 TRUE_REPORTS: Final = 0.7
 FALSE_REPORTS: Final = 0.4
-"""The shares of these faults, and of all others, whose targets are reported gone (see `core/vacancy.py`)."""
+"""The shares of these faults, and of all others, whose targets are reported gone (see `core/fast_failover.py`)."""
 MISSING_REPORTS: Final = 0.15
 LATE_REPORTS: Final = 0.15
 """The shares of the servers that get no such report, or get it up to two election timeouts late."""

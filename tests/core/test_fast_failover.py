@@ -7,9 +7,9 @@ import pytest
 
 from tests.support.raftlab import Lab
 from tests.support.servers import CONFIG, PRE_VOTE
+from tfraft.core.fast_failover import GRACE_TIMEOUTS
 from tfraft.core.messages import Busy
 from tfraft.core.state import Role
-from tfraft.core.vacancy import GRACE_TIMEOUTS
 
 TIMEOUT_S = PRE_VOTE.election_timeout_s
 SOON_S = 2 * GRACE_TIMEOUTS * TIMEOUT_S

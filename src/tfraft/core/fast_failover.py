@@ -19,8 +19,8 @@ from typing import Final
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import PreVote
 from tfraft.core.reads import ping_leader
-from tfraft.core.roles import become_follower, pre_vote_of
-from tfraft.core.state import RaftState, Role, Vacancy
+from tfraft.core.roles import become_follower, pre_vote_request
+from tfraft.core.state import LeaderFailure, RaftState, Role
 
 GRACE_TIMEOUTS: Final = 0.01
 """The time in which a leader can disprove a report, in election timeouts: 5 ms by default."""
@@ -29,13 +29,13 @@ GRACE_TIMEOUTS: Final = 0.01
 def on_server_gone(raft: RaftState, server: ServerId) -> None:
     """If `server` is our leader, ask it for a heartbeat, and let the election timer expire soon."""
     is_our_leader = raft.role is Role.FOLLOWER and server == raft.leader_id
-    if not is_our_leader or not raft.config.pre_vote or raft.vacancy is not None:
+    if not is_our_leader or not raft.config.pre_vote or raft.leader_failure is not None:
         return
     timeout_s = raft.config.election_timeout_s
     begins_at = raft.now + GRACE_TIMEOUTS * timeout_s
     if raft.config.lease_reads:
         begins_at = max(begins_at, raft.leader_heard_at + timeout_s)
-    raft.vacancy = Vacancy(raft.current_term, begins_at)
+    raft.leader_failure = LeaderFailure(raft.current_term, begins_at)
     raft.election_deadline = begins_at
     raft.leader_busy_until = -inf
     ping_leader(raft)  # The leader confirms a read index with a round of heartbeats.
@@ -43,22 +43,22 @@ def on_server_gone(raft: RaftState, server: ServerId) -> None:
 
 def leader_is_gone(raft: RaftState) -> bool:
     """Whether our last leader was reported gone, and its time to disprove that is over."""
-    return raft.vacancy is not None and raft.now >= raft.vacancy.begins_at
+    return raft.leader_failure is not None and raft.now >= raft.leader_failure.begins_at
 
 
-def is_in_contest(raft: RaftState) -> bool:
+def is_breaking_tie(raft: RaftState) -> bool:
     """Whether this is the first attempt to replace a leader that is gone."""
-    vacancy = raft.vacancy
+    vacancy = raft.leader_failure
     if vacancy is None or vacancy.term != raft.current_term:
         return False
     return vacancy.begins_at <= raft.now < vacancy.begins_at + raft.config.election_timeout_s
 
 
-def better_rival(raft: RaftState, request: PreVote) -> ServerId | None:
+def preferred_candidate(raft: RaftState, request: PreVote) -> ServerId | None:
     """The server that we prefer to the sender of `request` in a contest, possibly this one; otherwise None."""
-    if raft.vacancy is None or not is_in_contest(raft) or request.term != raft.current_term + 1:
+    if raft.leader_failure is None or not is_breaking_tie(raft) or request.term != raft.current_term + 1:
         return None
-    best = pre_vote_of(raft) if raft.role is Role.PRE_CANDIDATE else raft.vacancy.favourite
+    best = pre_vote_request(raft) if raft.role is Role.PRE_CANDIDATE else raft.leader_failure.best_request
     return best.candidate_id if best is not None and rank_of(best) < rank_of(request) else None
 
 
@@ -67,14 +67,14 @@ def rank_of(request: PreVote) -> tuple[int, int, ServerId]:
     return -request.last_log_term, -request.last_log_index, request.candidate_id
 
 
-def take_side(raft: RaftState, request: PreVote, granted: bool) -> None:
+def break_tie(raft: RaftState, request: PreVote, granted: bool) -> None:
     """In a contest, give up our own attempt for a server that gets our pre-vote, or ask a worse one for its own."""
-    if raft.vacancy is None or not is_in_contest(raft):
+    if raft.leader_failure is None or not is_breaking_tie(raft):
         return
     if granted:
-        raft.vacancy.favourite = request
+        raft.leader_failure.best_request = request
         become_follower(raft, raft.current_term)
         raft.reset_election_timer()
-    elif better_rival(raft, request) == raft.server_id:
+    elif preferred_candidate(raft, request) == raft.server_id:
         # It may have refused our first request, because it got its report later than we did.
-        raft.messages.append((request.candidate_id, pre_vote_of(raft)))
+        raft.messages.append((request.candidate_id, pre_vote_request(raft)))
