@@ -224,7 +224,7 @@ def restored(place: BackupPlace, directory: Path, address: str = "127.0.0.1:7001
 
 
 def test_restored_server_has_the_data_and_is_the_only_member(place: LocalFile, tmp_path: Path) -> None:
-    """PITFALLS 42: the new cluster has an id of its own."""
+    """The new cluster has an id of its own, so that members of the old one cannot replicate to it."""
 
     async def story() -> None:
         old, directory = place, tmp_path / "m1"
@@ -264,7 +264,7 @@ def test_restored_server_has_the_data_and_is_the_only_member(place: LocalFile, t
 def test_request_answered_before_the_backup_is_not_executed_again_after_the_restore(
     place: LocalFile, tmp_path: Path
 ) -> None:
-    """§6.3, PITFALLS 31: client sessions are part of the state."""
+    """Client sessions are part of the state; without them, a retried write would be applied twice (§6.3)."""
     append = codec.encode([b"SSET", b"s", b"x"])
 
     async def story() -> None:

@@ -70,7 +70,7 @@ def test_log_that_does_not_match_the_snapshot_of_a_leader_is_ignored(index: int,
 
 
 def test_recovered_server_is_the_only_member_of_a_cluster_with_a_new_id(tmp_path: Path) -> None:
-    """PITFALLS 42: log and directory must agree on the new id, or the server refuses to run."""
+    """Log and directory must agree on the new id, or the server refuses to run."""
     log = stored(tmp_path, Save(3, "n2", 1, LOG, FOUNDING))
     with Recovery.open(tmp_path, "n1") as recovery:
         done = recovery.force_new_cluster("h:9")
@@ -91,7 +91,7 @@ def recovered(directory: Path, address: str) -> Recovered:
 
 
 def test_recovered_server_serves_all_its_data_and_refuses_former_members(tmp_path: Path) -> None:
-    """PITFALLS 42."""
+    """Former members may still run, and their logs conflict with that of the new cluster."""
     log = Entries.of(NO_OP, command(b"SET", b"greeting", b"hello"))
     stored(tmp_path, Save(1, None, 1, log, FOUNDING))
 

@@ -29,7 +29,7 @@ def test_node_that_ran_and_has_its_state_may_run_again(path: Path) -> None:
 
 
 def test_node_without_its_json_state_must_not_restart_under_its_id(path: Path) -> None:
-    """PITFALLS 27: it forgot its vote, and could vote twice in a term."""
+    """The node has forgotten its vote, and could vote twice in a term."""
     with opened(path, nodes=NODES) as directory:
         run_nodes(directory, "n1", "n2", "n3")
         directory.state_path("n2").unlink()
@@ -44,7 +44,7 @@ def test_node_without_its_json_state_must_not_restart_under_its_id(path: Path) -
 
 
 def test_node_without_its_write_ahead_log_must_not_restart_under_its_id(path: Path) -> None:
-    """PITFALLS 27: an empty directory counts as missing, too."""
+    """An empty directory counts as missing, too."""
     with opened(path, kind=ClusterKind.RPC, nodes=NODES) as directory:
         run_nodes_with_wal(directory, "n1", "n2", "n3")
         assert directory.wiped == ()

@@ -40,7 +40,7 @@ def status(lab: Lab, token: str) -> AnswerStatus:
 
 
 def test_removed_and_partitioned_servers_do_not_disturb_the_others() -> None:
-    """Pitfall 6 (§4.2.3): the term of the majority does not increase, however often they request votes."""
+    """§4.2.3: the term of the majority does not increase, however often they request votes."""
     lab = Lab("abcde", config=PRE_VOTE)
     lab.elect("a")
     lab.partition("abcd", "e")
@@ -57,7 +57,7 @@ def test_removed_and_partitioned_servers_do_not_disturb_the_others() -> None:
 
 
 def test_servers_with_and_without_pre_vote_elect_a_leader_together() -> None:
-    """Pitfall 7 (etcd 8501): the server without PreVote has a higher term, which must not block the election."""
+    """etcd 8501: the server without PreVote has a higher term, which must not block the election."""
     lab = Lab(config=PRE_VOTE)
     lab.elect("a")
     lab.partition("ab", "c")
@@ -74,8 +74,7 @@ def test_servers_with_and_without_pre_vote_elect_a_leader_together() -> None:
 
 
 def test_a_server_with_a_higher_term_can_follow_a_leader_despite_pre_vote() -> None:
-    """Pitfall 7 (openraft 1796): c has a higher term and a shorter log, so it can neither win nor follow a lower
-    term."""
+    """openraft 1796: c has a higher term and a shorter log, so it can neither win nor follow a lower term."""
     lab = Lab(config=PRE_VOTE)
     lab.elect("a")
     lab.partition("ab", "c")
@@ -91,8 +90,7 @@ def test_a_server_with_a_higher_term_can_follow_a_leader_despite_pre_vote() -> N
 
 
 def test_a_leader_whose_lease_has_expired_steps_down_within_an_election_timeout() -> None:
-    """Pitfall 7 (openraft 2080): a leader without a lease remained, so no server could lead, and none could be
-    elected."""
+    """openraft 2080: a leader without a lease remained, so no server could lead, and none could be elected."""
     lab = Lab(config=replace(PRE_VOTE, lease_reads=True))
     lab.elect("a")
     lab.partition("a", "bc")
@@ -104,7 +102,7 @@ def test_a_leader_whose_lease_has_expired_steps_down_within_an_election_timeout(
 
 @pytest.mark.parametrize("config", [CONFIG, PRE_VOTE], ids=["plain", "PreVote"])
 def test_a_promoted_learner_that_does_not_know_of_it_casts_the_deciding_vote(config: RaftConfig) -> None:
-    """Pitfall 8 (etcd campaign_learner_must_vote): b is down, so the vote of d decides."""
+    """etcd campaign_learner_must_vote: b is down, so the vote of d decides."""
     lab = Lab("ab", "d", config=config)
     lab.elect("a")
     lab.add_learner("a", "d")
@@ -126,7 +124,7 @@ def test_a_promoted_learner_that_does_not_know_of_it_casts_the_deciding_vote(con
 
 
 def test_a_paused_leader_answers_no_read_with_an_expired_lease() -> None:
-    """Pitfall 22: SIGSTOP; the others have elected another, and the first input after the pause is a read."""
+    """During a SIGSTOP, the others elect a new leader. The first input after the pause is a read."""
     lab = Lab(config=replace(PRE_VOTE, lease_reads=True))
     lab.elect("a")
     lab.heartbeat("a")
@@ -142,7 +140,7 @@ def test_a_paused_leader_answers_no_read_with_an_expired_lease() -> None:
 
 
 def test_lease_reads_are_disabled_by_default() -> None:
-    """Pitfall 22: the default is ReadIndex, which needs no clock."""
+    """The default is ReadIndex, which needs no clock."""
     assert not RaftConfig().lease_reads
 
 
@@ -150,7 +148,7 @@ def test_lease_reads_are_disabled_by_default() -> None:
 
 
 def test_a_snapshot_never_contains_an_uncommitted_configuration() -> None:
-    """Pitfall 26 (canonical/raft 250): the leader takes a snapshot while its change is in the log, uncommitted."""
+    """canonical/raft 250: the leader takes a snapshot while its change is in the log, uncommitted."""
     lab = Lab(config=SNAPSHOTS)
     lab.elect("a")
     lab.heartbeat("a")
@@ -163,7 +161,7 @@ def test_a_snapshot_never_contains_an_uncommitted_configuration() -> None:
 
 
 def test_a_snapshot_replaces_an_uncommitted_configuration() -> None:
-    """Pitfall 26 (openraft 1808): the log of c contains a change that was never committed."""
+    """openraft 1808: the log of c contains a change that was never committed."""
     lab = Lab("abc", config=SNAPSHOTS)
     lab.elect("c")
     lab.partition("ab", "c")
@@ -185,7 +183,7 @@ def test_a_snapshot_replaces_an_uncommitted_configuration() -> None:
 
 
 def test_a_new_server_gets_its_configuration_from_a_snapshot() -> None:
-    """Pitfall 26 (swarmkit 238): the configuration entry has been compacted."""
+    """swarmkit 238: the configuration entry has been compacted."""
     lab = Lab("ab", "d", config=SNAPSHOTS)
     lab.elect("a")
     lab.propose("a", "x")
@@ -201,14 +199,14 @@ def test_a_new_server_gets_its_configuration_from_a_snapshot() -> None:
 
 
 def test_a_server_with_an_empty_disk_has_no_vote() -> None:
-    """Pitfall 27 (openraft FAQ): wiped, it would vote again in a term in which it has voted."""
+    """A wiped server would vote again in a term in which it has voted (openraft FAQ)."""
     raft = server(voters="", config=PRE_VOTE)
     assert receive(raft, ask("b", 5, last=(9, 4))).replies == [("b", refusal("a", 5))]
     assert tick(raft, raft.deadline) == effects(), "it does not start an election either"
 
 
 def test_a_server_that_lost_its_disk_cannot_elect_a_leader_without_its_committed_entries() -> None:
-    """Pitfall 27: x is committed by a and b. b loses its disk and a is down: b and c must not count as a majority."""
+    """x is committed by a and b. b loses its disk and a is down: b and c must not count as a majority."""
     lab = Lab(config=PRE_VOTE)
     lab.elect("a")
     lab.partition("ab", "c")
@@ -228,7 +226,7 @@ def test_a_server_that_lost_its_disk_cannot_elect_a_leader_without_its_committed
 
 
 def test_changes_that_leave_no_live_quorum_are_refused() -> None:
-    """Pitfall 29: while c is down, a and b are needed as a quorum; removing c itself is possible."""
+    """While c is down, a and b are needed as a quorum; removing c itself is possible."""
     lab = Lab("abc", "d", config=PRE_VOTE)
     lab.elect("a")
     lab.crash("c")
@@ -246,7 +244,7 @@ def test_changes_that_leave_no_live_quorum_are_refused() -> None:
 
 
 def test_every_proposal_is_answered_during_a_successful_transfer() -> None:
-    """Pitfall 30 (hashicorp 487): proposals made before, during and after it are executed, or refused for good."""
+    """hashicorp 487: proposals made before, during and after it are executed, or refused for good."""
     lab = Lab(config=PRE_VOTE)
     lab.elect("a")
     lab.propose("a", "before")
@@ -262,7 +260,7 @@ def test_every_proposal_is_answered_during_a_successful_transfer() -> None:
 
 
 def test_every_proposal_is_answered_during_a_failed_transfer() -> None:
-    """Pitfall 30 (hashicorp 696): the successor is down. After an election timeout, the writes continue in order."""
+    """hashicorp 696: the successor is down. After an election timeout, the writes continue in order."""
     lab = Lab(config=PRE_VOTE)
     lab.elect("a")
     lab.crash("b")
@@ -275,7 +273,7 @@ def test_every_proposal_is_answered_during_a_failed_transfer() -> None:
 
 
 def test_a_leader_that_is_deposed_during_a_transfer_answers_waiting_proposals() -> None:
-    """Pitfall 30: a server other than the intended successor is elected."""
+    """A server other than the intended successor is elected."""
     lab = Lab(config=PRE_VOTE)
     lab.elect("a")
     lab.partition("a", "bc")
@@ -290,7 +288,7 @@ def test_a_leader_that_is_deposed_during_a_transfer_answers_waiting_proposals() 
 
 
 def test_a_new_server_has_no_configuration() -> None:
-    """Pitfall 27: unlike a server that lost its disk, a new one may vote once it has received its first entries."""
+    """Unlike a server that lost its disk, a new one may vote once it has received its first entries."""
     assert Saved().base == NO_BASE
     raft = server("d", voters="", term=0)
     save_done(raft, receive(raft, append("a", 1)))

@@ -17,7 +17,7 @@ SNAPSHOTS = replace(PRE_VOTE, keep_entries=0, snapshot_piece_bytes=50)
 
 
 def test_a_restart_does_not_apply_entries_that_the_snapshot_covers() -> None:
-    """Pitfall 37 (etcd 22443): the snapshot is on disk, but the log has not been compacted yet."""
+    """etcd 22443: the snapshot is on disk, but the log has not been compacted yet."""
     lab = Lab(config=replace(SNAPSHOTS, keep_entries=100))
     lab.elect("a")
     lab.propose("a", "x")
@@ -32,7 +32,7 @@ def test_a_restart_does_not_apply_entries_that_the_snapshot_covers() -> None:
 
 
 def test_a_server_recovers_from_a_crash_between_a_snapshot_and_the_next_save() -> None:
-    """Pitfall 37: the snapshot of a leader is on disk, and the log on disk ends before it."""
+    """The snapshot of a leader is on disk, and the log on disk ends before it."""
     lab = Lab(config=SNAPSHOTS)
     lab.elect("a")
     lab.partition("ab", "c")
@@ -55,7 +55,7 @@ def test_a_server_recovers_from_a_crash_between_a_snapshot_and_the_next_save() -
 
 
 def test_a_snapshot_replaces_a_conflicting_log_and_is_sent_only_once() -> None:
-    """Pitfall 38 (hashicorp 697): c has uncommitted entries, and its log is longer than the snapshot."""
+    """hashicorp 697: c has uncommitted entries, and its log is longer than the snapshot."""
     lab = Lab(config=SNAPSHOTS)
     lab.elect("c")
     lab.partition("ab", "c")
@@ -77,7 +77,7 @@ def test_a_snapshot_replaces_a_conflicting_log_and_is_sent_only_once() -> None:
 
 
 def test_an_older_snapshot_never_replaces_a_newer_state() -> None:
-    """Pitfall 38: its pieces arrive late, duplicated and out of order."""
+    """The pieces of the older snapshot arrive late, duplicated and out of order."""
     lab = Lab(config=SNAPSHOTS)
     lab.elect("a")
     lab.crash("c")
@@ -102,8 +102,7 @@ def test_an_older_snapshot_never_replaces_a_newer_state() -> None:
 
 
 def test_compaction_does_not_restart_a_snapshot_transfer_in_progress() -> None:
-    """Pitfall 39 (consul 9609): new entries are written during the transfer; those after the snapshot are kept for
-    it."""
+    """consul 9609: new entries are written during the transfer; those after the snapshot are kept for it."""
     lab = Lab(config=replace(SNAPSHOTS, snapshot_window=1))
     lab.elect("a")
     lab.crash("c")

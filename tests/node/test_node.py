@@ -193,7 +193,7 @@ def test_a_vote_request_is_never_returned_to_the_caller_of_a_unary_call() -> Non
 
 
 def test_a_failed_save_stops_the_node_without_an_acknowledgement() -> None:
-    """PITFALLS 35: a failed fsync is not retried; the answer to waiting requests is that the outcome is unknown."""
+    """A failed fsync is not retried; the answer to waiting requests is that the outcome is unknown."""
     lab = Lab().lead()
     lab.ask(SET)
     lab.take_sent()
@@ -256,7 +256,7 @@ class RaisingMachine:
 
 
 def test_a_node_answers_with_the_exception_of_its_state_machine_and_continues() -> None:
-    """PITFALLS 33: otherwise every server would stop at the same entry, after each restart again."""
+    """Otherwise every server would stop at the same entry, and again after each restart."""
     lab = Lab(machine=RaisingMachine()).lead()
     lab.ask(SET)
     lab.receive(AppendEntriesReply(1, "b", True, match_index=2))

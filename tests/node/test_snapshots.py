@@ -152,7 +152,7 @@ def test_no_second_snapshot_begins_while_one_is_in_progress() -> None:
 
 @pytest.mark.parametrize("at_the_end", [False, True])
 def test_a_disk_failure_that_affects_more_than_the_new_snapshot_stops_the_node(at_the_end: bool) -> None:
-    """PITFALLS 35: a disk that has failed once cannot be trusted."""
+    """A disk that has failed once cannot be trusted."""
     lab, snapshots = started()
     error = StorageFailed("disk full")
     if at_the_end:
@@ -198,7 +198,7 @@ class FailingSnapshotMachine(ThreePieceMachine):
 
 
 def test_a_node_continues_if_its_state_machine_cannot_create_a_snapshot() -> None:
-    """PITFALLS 33: the log grows, and the next snapshot is attempted when it is due."""
+    """The log grows, and the next snapshot is attempted when it is due."""
     snapshots = in_memory()
     lab = Lab(machine=FailingSnapshotMachine(), snapshots=snapshots, settings=EVERY_3).lead()
     taken: list[object] = []

@@ -102,7 +102,7 @@ def restore(site: Site, server_id: str) -> subprocess.CompletedProcess[str]:
 
 @pytest.mark.slow
 def test_restored_server_with_a_former_name_refuses_the_servers_of_the_old_cluster(tmp_path: Path) -> None:
-    """PITFALLS 42: the old leader still connects to this name and address."""
+    """The old leader still connects to this name and address."""
     with Site(tmp_path) as site:
         founded(site, "n2", "n3")
         assert site.tf_raft("prompt", at="n1", script="SET a old\n").stdout == "OK\n"
@@ -122,7 +122,7 @@ def test_restored_server_with_a_former_name_refuses_the_servers_of_the_old_clust
 
 @pytest.mark.slow
 def test_recovered_server_refuses_returning_members_of_the_old_cluster(tmp_path: Path) -> None:
-    """PITFALLS 42, for a quorum that was wrongly considered lost."""
+    """The quorum was wrongly considered lost, so the old cluster and the recovered one both run."""
     with Site(tmp_path) as site:
         founded(site, "n2", "n3")
         assert site.tf_raft("prompt", at="n1", script="SET a 1\nSET b 2\n").stdout == "OK\nOK\n"

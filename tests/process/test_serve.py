@@ -82,7 +82,7 @@ def test_removed_server_exits_and_refuses_to_start_under_its_id(tmp_path: Path) 
 
 
 def test_member_without_its_data_is_refused(tmp_path: Path) -> None:
-    """PITFALLS 27: it could vote twice in a term."""
+    """The server has forgotten its vote, and could vote twice in a term."""
     with Site(tmp_path) as site:
         founded(site, "n2")
         assert site.servers[1].end(signal.SIGKILL) == -9

@@ -171,7 +171,7 @@ def test_requests_between_the_pieces_of_a_snapshot_do_not_change_it(
 def test_every_command_has_an_outcome_even_if_its_bytes_are_invalid(
     noise: list[bytes], history: list[Registration | CommandEnvelope]
 ) -> None:
-    """Pitfall 33: applying an entry never raises, and has the same result on every server."""
+    """Applying an entry never raises, and has the same result on every server."""
     sessions, other = Sessions(Machine()), Sessions(Machine())
     for index, request in enumerate(history, start=1):
         run(sessions, index, request)

@@ -164,7 +164,7 @@ ANY_COMMAND = st.tuples(
 
 @given(st.lists(st.one_of(ANY_COMMAND, st.binary(max_size=60)), max_size=20))
 def test_every_command_gets_a_valid_reply_even_if_its_bytes_are_invalid(payloads: list[bytes]) -> None:
-    """Pitfall 33: applying an entry never raises. An error is a reply, and changes nothing."""
+    """Applying an entry never raises. An error is a reply, and changes nothing."""
     store = Store()
     for payload in payloads:
         replies.parse(store.query(payload))

@@ -80,7 +80,7 @@ def test_an_acknowledgement_cannot_be_withdrawn(sessions: Sessions) -> None:
 
 
 def test_a_failed_command_is_not_executed_again(sessions: Sessions, machine: Appender) -> None:
-    """Pitfall 33: an entry whose application raises must not stop the node."""
+    """An entry whose application raises must not stop the node."""
     register(sessions, 5)
     failed = Outcome(OutcomeKind.FAILED, b"", "the state machine raised ValueError(b'raise')")
     assert [apply(sessions, b"raise"), apply(sessions, b"raise", 5, 1), apply(sessions, b"raise", 5, 1)] == [failed] * 3

@@ -27,7 +27,7 @@ def filled(store: Store, run: Run) -> Store:
 
 @pytest.mark.parametrize("command", NOT_COMMANDS)
 def test_an_invalid_command_returns_an_error(filled: Store, command: bytes) -> None:
-    """Pitfall 33: an entry whose application raises must not stop the node."""
+    """An entry whose application raises must not stop the node."""
     digest = filled.digest()
     assert filled.apply(command).startswith(b"-ERR the bytes are not a command: ")
     assert filled.query(command).startswith(b"-ERR the bytes are not a command: ")
@@ -143,7 +143,7 @@ print(sessions.digest(), b"".join(sessions.snapshot()), store.query(codec.encode
 
 @pytest.mark.ci
 def test_state_order_and_digest_do_not_depend_on_the_hash_seed() -> None:
-    """Pitfall 34: the order of a Python set, or of anything hashed, must not reach state or reply."""
+    """The order of a Python set, or of anything hashed, must not reach state or reply."""
     outputs = set()
     for seed in ("1", "2"):
         environment = os.environ | {"PYTHONHASHSEED": seed}

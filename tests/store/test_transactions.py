@@ -119,7 +119,7 @@ def test_a_transaction_that_only_reads_is_a_query(store: Store, lines: tuple[str
     ],
 )
 def test_an_invalid_transaction_returns_an_error_and_changes_nothing(store: Store, words: list[bytes]) -> None:
-    """Pitfall 33: applying an entry must never raise, whatever its bytes are."""
+    """Applying an entry must never raise, whatever its bytes are."""
     digest = store.digest()
     encoded = codec.encode([b"TF.EXEC", *words])
     assert store.is_read(codec.decode(encoded))

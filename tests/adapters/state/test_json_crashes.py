@@ -46,7 +46,7 @@ def test_temporary_file_is_kept_if_the_state_file_is_damaged(path: Path) -> None
 
 
 def test_state_file_is_durable_before_on_saved_is_called(tmp_path: Path) -> None:
-    """PITFALLS: a name that is not synced may be lost in a power cut."""
+    """A name that is not synced may be lost in a power cut."""
     told: list[str] = []
 
     def on_saved(error: TfRaftError | None) -> None:
@@ -119,7 +119,7 @@ def test_state_loaded_after_a_kill_survives_a_later_power_cut(tmp_path: Path) ->
 
 @pytest.mark.parametrize("operation", ["create", "write", "sync", "rename", "sync_directory"])
 def test_disk_error_is_reported_and_no_operation_is_retried(tmp_path: Path, operation: str) -> None:
-    """PITFALLS 35: a failed fsync must not be retried, since the kernel has dropped the unwritten data."""
+    """A failed fsync must not be retried: the kernel may have dropped the data (PostgreSQL's bug until 2019)."""
     files = FailingFiles()
     errors = saves_around_a_failure(LocalStateManager("n1", tmp_path, files=files), files, SMALL, operation)
     assert all(isinstance(error, StorageFailed) for error in errors)

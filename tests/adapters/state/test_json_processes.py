@@ -117,7 +117,7 @@ def test_kill_9_at_each_system_call_loses_no_acknowledged_save(
 @needs_strace
 @pytest.mark.parametrize("moment", [3, 4])
 def test_failed_fsync_is_reported_and_never_retried(tmp_path: Path, moment: int) -> None:
-    """PITFALLS 35. The third sync is for the file of the second save, the fourth for its directory."""
+    """The third sync is for the file of the second save, the fourth for its directory."""
     with traced_saver(tmp_path, "fsync", f"error=EIO:when={moment}") as process:
         output = process.communicate(timeout=60)[0].splitlines()
     assert output == ["1", *[f"failed: {tmp_path}/n1.json could not be saved: Input/output error"] * 2]

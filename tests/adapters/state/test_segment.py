@@ -247,7 +247,7 @@ def test_invalid_save_is_refused(body: bytes, what: str) -> None:
 
 
 def test_replay_omits_entries_up_to_the_base() -> None:
-    """PITFALLS 37: entries below the snapshot never reappear."""
+    """Entries that a snapshot has replaced must not reappear after a restart."""
     rows = [Entry(1, EntryKind.COMMAND, b"%d" % index) for index in range(1, 9)]
     base = Base(4, 1, Configuration.of(["base"]), 2)
     replay = Replay(base)

@@ -31,7 +31,7 @@ def steps_of_a_snapshot(tmp_path: Path) -> int:
 @pytest.mark.ci
 @pytest.mark.parametrize("killed", [False, True])
 def test_crash_in_any_operation_leaves_the_old_or_the_new_snapshot_intact(tmp_path: Path, killed: bool) -> None:
-    """PITFALLS 40. A snapshot that was loaded must not disappear later, since the log may be trimmed to it."""
+    """A snapshot that was loaded must not disappear later, since the log may be trimmed to it."""
     outcomes = set()
     old, new = (snapshot_of(7, OLD), OLD), (snapshot_of(9, NEW), NEW)
     for steps in range(1, steps_of_a_snapshot(tmp_path) + 1):
@@ -145,7 +145,7 @@ def test_snapshot_is_synced_then_renamed_before_the_older_one_is_removed(tmp_pat
 def test_disk_error_ends_the_snapshot_writer_and_keeps_the_latest_snapshot(
     tmp_path: Path, operation: str, error: int
 ) -> None:
-    """PITFALLS 35: the writer retries nothing."""
+    """The writer retries nothing: a second fsync can succeed although the first one has lost the data."""
     make(tmp_path)
     files = FailingFiles(error)
 

@@ -1,4 +1,4 @@
-"""The write-ahead log during power cuts, for any loss of data that was not synced (PITFALLS 36, 40)."""
+"""The write-ahead log during power cuts, for any loss of data that was not synced."""
 
 from random import Random
 
@@ -178,7 +178,7 @@ def test_unsynced_data_of_a_killed_process_are_synced_when_they_are_loaded() -> 
 
 @pytest.mark.parametrize("number", [place for place, step in enumerate(SCRIPT) if isinstance(step, Save)])
 def test_data_after_a_failed_sync_are_written_again_when_they_are_loaded(number: int) -> None:
-    """PITFALLS 35: after a failed fsync, the kernel considers the dropped data written."""
+    """After a failed fsync, the kernel considers the dropped data written."""
     disk = VirtualLogFiles()
     writer = opened_log(disk, 1024).writer
     for step in SCRIPT[:number]:

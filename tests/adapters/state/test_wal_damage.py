@@ -1,4 +1,4 @@
-"""Damage to the files of a write-ahead log is either refused with the name of the file, or harmless (PITFALLS 36).
+"""Damage to the files of a write-ahead log is either refused with the name of the file, or harmless.
 
 Damage that looks like an incomplete write is tested in `test_wal_torn_end`.
 """

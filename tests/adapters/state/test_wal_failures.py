@@ -25,7 +25,7 @@ from tfraft.errors import CorruptState, DataError, StorageFailed, TfRaftError
 @pytest.mark.parametrize("operation", ["write_at", "sync_data"])
 @pytest.mark.parametrize("error", [errno.EIO, errno.ENOSPC])
 def test_disk_error_is_reported_and_no_operation_is_retried(tmp_path: Path, operation: str, error: int) -> None:
-    """PITFALLS 35: a failed fsync must not be retried, since the kernel has dropped the unwritten data."""
+    """A failed fsync must not be retried: the kernel may have dropped the data (PostgreSQL's bug until 2019)."""
     files = FailingFiles(error)
     errors = saves_around_a_failure(WalStateManager("n1", tmp_path, files=files), files, SMALL, operation)
     assert all(isinstance(error, StorageFailed) for error in errors)

@@ -49,7 +49,7 @@ class DelayedFiles(RecordingFiles):
 
 
 def test_next_segment_is_prepared_after_the_acknowledgement_of_the_save(tmp_path: Path) -> None:
-    """PITFALLS 40: its zeros are synced before its name, and its name before any reference to it."""
+    """The zeros of the segment are synced before its name, and its name before any reference to it."""
     told: list[str] = []
     may_create = threading.Event()
     may_create.set()
@@ -116,7 +116,7 @@ def test_torn_end_is_copied_first_and_its_header_is_cleared_last(directory: Path
 def test_new_directory_is_synced_in_its_parent_before_it_is_used(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """PITFALLS 40: otherwise a power cut could remove it with all synced data in it."""
+    """Otherwise a power cut could remove the directory, with all synced data in it."""
     synced: list[Path] = []
     monkeypatch.setattr(Files, "sync_directory", lambda _, path: synced.append(path))
     make_directory(tmp_path / "one" / "two")

@@ -212,7 +212,7 @@ def test_kill_9_at_each_system_call_loses_no_acknowledged_save(tmp_path: Path, c
 @pytest.mark.parametrize("calls", ["pwrite64", "fdatasync"])
 @pytest.mark.parametrize("error", ["EIO", "ENOSPC"])
 def test_failed_system_call_is_reported_and_never_retried(tmp_path: Path, calls: str, error: str) -> None:
-    """PITFALLS 35."""
+    """A second fsync can succeed although the first one has lost the data."""
     with traced_saver(tmp_path, calls, f"error={error}:when=3") as started:
         lines = rest_of(started)
     text = {"EIO": "Input/output error", "ENOSPC": "No space left on device"}[error]

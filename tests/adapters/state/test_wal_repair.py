@@ -1,4 +1,4 @@
-"""A damaged log that was set aside: its server restarts with an empty one, and remembers not to vote (PITFALLS 36)."""
+"""A damaged log that was set aside: its server restarts with an empty one, and remembers not to vote."""
 
 import asyncio
 import stat

@@ -1,4 +1,4 @@
-"""The torn end of a write-ahead log after a crash, and damage that looks like it (PITFALLS 36).
+"""The torn end of a write-ahead log after a crash, and damage that looks like it.
 
 Zeros at the very end of the log, or in place of a sector of its last save, cannot be distinguished from an incomplete
 write: these tests specify exactly when an acknowledged save is lost that way.

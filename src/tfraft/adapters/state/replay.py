@@ -28,7 +28,9 @@ class Replay:
         return self.base.index + len(self._data)
 
     def apply(self, save: Save) -> None:
-        """Apply `save`; entries up to the base are ignored (PITFALLS 37)."""
+        """Apply `save`. Its entries up to the base are ignored, but it still removes the later ones that it replaces.
+
+        etcd skipped such a save entirely, so overwritten entries came back after a restart (etcd-io/etcd#22442)."""
         self.current_term = save.current_term
         self.voted_for = save.voted_for
         if save.base is not None:
