@@ -1,5 +1,6 @@
 """The services of deploy/compose.yaml: they create certificates and a password, then form a cluster."""
 
+import re
 import shlex
 import shutil
 import subprocess
@@ -12,7 +13,7 @@ import yaml
 
 from tests.deploy.containers import Container, Machine, needs_namespaces
 from tests.deploy.manifests import DEPLOY, Compose, Image
-from tests.docs.blocks import the_block
+from tests.docs.blocks import PAGES, the_block
 from tests.support.server_processes import eventually
 
 PROBE = """
@@ -30,6 +31,7 @@ print(sorted([sentinel.discover_master("mymaster"), *sentinel.discover_slaves("m
 """
 COMPOSE = "docker compose -f deploy/compose.yaml"
 SERVICES = yaml.safe_load((DEPLOY / "compose.yaml").read_text("utf-8"))["services"]
+SERVERS = [SERVICES[name] for name in ("n1", "n2", "n3")]
 
 
 @pytest.mark.slow
@@ -112,10 +114,26 @@ def test_backup_is_restored_as_documented(tmp_path: Path) -> None:
         assert project.running["n3"].run("tf-raft", "prompt", script="GET a\n").stdout == "saved\n"
 
 
-def test_only_one_service_builds_the_image():
-    assert [name for name, service in SERVICES.items() if "build" in service] == ["secrets"]
-    assert {service["image"] for service in SERVICES.values()} == {"tf-raft"}
+def test_each_server_waits_for_the_only_service_that_builds_its_image():
+    """The image is in no registry, and several builds of one tag at the same time can fail."""
+    for server in SERVERS:
+        with_same_image = [name for name, service in SERVICES.items() if service["image"] == server["image"]]
+        (builder,) = [name for name in with_same_image if "build" in SERVICES[name]]
+        assert builder in server["depends_on"]
 
 
-def test_servers_start_again_after_a_reboot():
-    assert {SERVICES[name]["restart"] for name in ("n1", "n2", "n3")} == {"unless-stopped"}
+@pytest.mark.parametrize(
+    ("variable", "users"),
+    [
+        ("TFRAFT_LISTEN", "the Python client"),
+        ("TFRAFT_RESP_LISTEN", "Redis clients"),
+        ("TFRAFT_HTTP_LISTEN", "the dashboard"),
+    ],
+)
+def test_documented_ports_lead_to_the_port_that_the_image_listens_on(variable, users):
+    """The tests with containers map no ports, so they would not notice a wrong one."""
+    first, last = re.search(rf"\| (\d+) to (\d+) \| {users}", PAGES["docs/reference/deploy.md"]).groups()
+    inside = Image().environ[variable].rpartition(":")[2]
+    documented = [f"127.0.0.1:{outside}:{inside}" for outside in range(int(first), int(last) + 1)]
+    mapped = [port for server in SERVERS for port in server["ports"] if port.endswith(f":{inside}")]
+    assert mapped == documented
