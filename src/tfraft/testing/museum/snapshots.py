@@ -346,14 +346,14 @@ def a_snapshot_leaves_a_configuration_in_force(self: RaftState, base: Base) -> N
     self.apply_latest_configuration()
 
 
-@exhibit(core, "moving", "§5.1", "consul 9609", script=a_snapshot_takes_longer_than_five_writes)
+@exhibit(core, "active_transfers", "§5.1", "consul 9609", script=a_snapshot_takes_longer_than_five_writes)
 def a_snapshot_is_replaced_while_it_is_sent(raft: RaftState) -> list[OutgoingSnapshot]:
     """A server needs a snapshot that takes ten minutes to send. After five minutes there is a newer one, the old one is
     deleted, the log is trimmed, and the transfer starts again. The busier the cluster, the less likely it ever ends."""
     return []
 
 
-@also(a_snapshot_is_replaced_while_it_is_sent, node_snapshots, "moving")
+@also(a_snapshot_is_replaced_while_it_is_sent, node_snapshots, "active_transfers")
 def nothing_is_on_its_way(raft: RaftState) -> list[OutgoingSnapshot]:
     """The second part of this bug: the next snapshot does not wait either."""
     return []
