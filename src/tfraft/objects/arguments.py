@@ -1,4 +1,4 @@
-"""The leader's side of the arguments and the result of a call: nothing of them may be lost or misread."""
+"""Checks on the leader that no part of the arguments or the result of a call would be lost or misread."""
 
 from typing import Any, Final
 
@@ -24,7 +24,7 @@ _Given = dict[str, msgspec.Raw]
 
 
 def extras_in(encoded: bytes) -> Extras:
-    """What follows the arguments. Raises TypeMismatch."""
+    """The `Extras` that follow the encoded arguments of a call. Raises TypeMismatch."""
     rest = encoded.partition(SEPARATOR)[2]
     return _EXTRAS.decode(rest) if rest else _NO_EXTRAS
 
@@ -41,19 +41,22 @@ def checked_arguments(
     """The arguments of the call with the words `args`, if this server should run it.
 
     Raises CommandFailed or TypeMismatch."""
-    if method.plain and (arguments := method.plain.decode(args[3].removesuffix(method.plain_ending))) is not None:
-        return arguments, _NO_EXTRAS
+    if method.plain:
+        arguments = method.plain.decode(args[3].removesuffix(method.plain_ending))
+        if arguments is not None:
+            return arguments, _NO_EXTRAS
     given = given_in(args[3])
     extras = extras_in(args[3])
     if extras.digest == method.digest:
         return _decoded(method, given, extras), extras
     if extras.digest and extras.shape is None:
         raise CommandFailed(f"SHAPE the server has another version of {method.title}".encode())
-    theirs = extras.shape or {}
-    missing = missing_from(method.shape, theirs)
-    needed = part_of(missing, given) | {name: [] for name in given if name not in method.parameters}
+    caller_shape = extras.shape or {}
+    missing = missing_from(method.shape, caller_shape)
+    unknown_parameters: Shape = {name: [] for name in given if name not in method.parameters}
+    needed = part_of(missing, given) | unknown_parameters
     try:
-        if conflict := _conflict_with(theirs, method, given):
+        if conflict := _conflict_with(caller_shape, method, given):
             needed = missing
             raise TypeMismatch(f"{method.title} differs between the caller and the leader: {conflict}")
         arguments = _decoded(method, given, extras)
@@ -74,10 +77,16 @@ def checked_arguments(
     return arguments, extras
 
 
-def _conflict_with(theirs: Shape, method: MethodSignature, given: _Given) -> str:
-    """The kinds of values in arguments do not count, except for bytes: `_is_changed` looks at the values themselves."""
-    passed = {path: one for path, one in part_of(theirs, given).items() if ":" not in path or ":bytes" in path}
-    return compare(passed, method.shape).conflict or compare(method.result_shape, theirs).conflict
+def _conflict_with(caller_shape: Shape, method: MethodSignature, given: _Given) -> str:
+    """How one side would misread the arguments or the result; empty if neither would.
+
+    The kinds of values in arguments do not count, except for bytes: `_is_changed` looks at the values themselves."""
+    passed: Shape = {}
+    for path, meanings in part_of(caller_shape, given).items():
+        is_kind = ":" in path
+        if not is_kind or ":bytes" in path:
+            passed[path] = meanings
+    return compare(passed, method.shape).conflict or compare(method.result_shape, caller_shape).conflict
 
 
 def _is_changed(codec: ValueCodec, given: msgspec.Raw, value: Any) -> bool:
@@ -85,24 +94,29 @@ def _is_changed(codec: ValueCodec, given: msgspec.Raw, value: Any) -> bool:
     return not is_within(msgspec.json.decode(translated), msgspec.json.decode(encode_unchecked(value)))
 
 
-def check_result(method: MethodSignature, result: bytes, theirs: Shape, *, is_converted: bool) -> None:
+def check_result(method: MethodSignature, result: bytes, caller_shape: Shape, *, is_converted: bool) -> None:
     """Raises ResultUnknown if a caller with that shape of the method has another name for an attribute."""
     if b"{" not in result:  # It has no record.
         return
-    comparison = compare(method.result_shape, part_of(theirs, [RESULT]), is_converted=is_converted)
-    for their_path, (own_path, *_) in comparison.renames.items():
-        raise ResultUnknown(f"the method was executed, but its result has {own_path} where the caller has {their_path}")
+    comparison = compare(method.result_shape, part_of(caller_shape, [RESULT]), is_converted=is_converted)
+    if comparison.renames:
+        caller_path, own_paths = next(iter(comparison.renames.items()))
+        raise ResultUnknown(
+            f"the method was executed, but its result has {own_paths[0]} where the caller has {caller_path}"
+        )
 
 
 def _decoded(method: MethodSignature, given: _Given, extras: Extras) -> dict[str, Any]:
     if unknown := given.keys() - method.parameters.keys():
         raise TypeMismatch(f"{method.title} has no parameter {min(unknown)!r:.100} on the leader")
-    return {name: method.parameters[name].decode(one, extras.forms.get(name)) for name, one in given.items()}
+    return {name: method.parameters[name].decode(data, extras.forms.get(name)) for name, data in given.items()}
 
 
 def _dropped(method: MethodSignature, given: _Given, arguments: dict[str, Any], *, trusts_hooks: bool) -> str:
     """The path of an attribute that is in the JSON, but not in the arguments; empty if there is none."""
-    for name, value in arguments.items() if method.has_records else ():
+    if not method.has_records:
+        return ""
+    for name, value in arguments.items():
         for difference in differences(msgspec.json.decode(given[name]), value, name, trusts_hooks=trusts_hooks):
             if difference.dropped:
                 return difference.dropped[0]

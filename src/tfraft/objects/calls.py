@@ -30,7 +30,7 @@ from tfraft.objects.values.shapes import Shape
 from tfraft.record import inspected, record
 
 PROBE: Final = b"?"
-"""In place of the arguments, starts the question whether a server could run the method (see `needs`)."""
+"""A call whose arguments start with this only asks whether the server could run the method (see `deploys/needs.py`)."""
 
 running: Final = ContextVar("running", default="")
 """The name of the method that this thread is running, if any."""
@@ -104,7 +104,7 @@ class _Attempts:
         elif extras and str(error).startswith(_WITHOUT_EXTRAS):
             if msgspec.json.decode(extras, type=Extras).once_ttl_ms:
                 raise Refused("once_ttl_s needs a newer version of tf-raft on the leader: upgrade it") from None
-            self.words = [*self.words[:3], arguments, *self.words[4:]]
+            self._replace_arguments(arguments)
         else:
             raise error
         return 0.0
@@ -112,11 +112,14 @@ class _Attempts:
     def _change_extras(self, **changes: Any) -> None:
         arguments, _, extras = self.words[3].partition(SEPARATOR)
         changed = msgspec.structs.replace(msgspec.json.decode(extras or b"{}", type=Extras), **changes)
-        self.words = [*self.words[:3], arguments + SEPARATOR + encode_unchecked(changed), *self.words[4:]]
+        self._replace_arguments(arguments + SEPARATOR + encode_unchecked(changed))
+
+    def _replace_arguments(self, encoded: bytes) -> None:
+        self.words = [*self.words[:3], encoded, *self.words[4:]]
 
 
 def _is_from_cluster(error: Exception, kind: type[Exception]) -> bool:
-    """An exception that a method has raised has a cause."""
+    """Whether `error` is of this kind, and was not raised by the method itself: those errors have a `__cause__`."""
     return isinstance(error, kind) and error.__cause__ is None
 
 
@@ -229,15 +232,20 @@ class Caller:
     def _words(self, method: MethodSignature, args: tuple[Any, ...], kwargs: dict[str, Any]) -> list[bytes]:
         if outer := running.get():
             raise CommandError(f"{outer} runs on the leader, and cannot wait for {method.title}: call methods on self")
-        if method.plain and self.idempotency_key is None and (plain := method.plain.encode(args, kwargs)):
-            return [*method.words, plain + method.plain_ending, b"%d" % self.declared.schema]
+        if method.plain and self.idempotency_key is None:
+            plain = method.plain.encode(args, kwargs)
+            if plain:
+                return [*method.words, plain + method.plain_ending, b"%d" % self.declared.schema]
         given = method.named(args, kwargs)
         encoded = {name: method.parameters[name].encode(value) for name, value in given.items()}
-        keys = [] if self.idempotency_key is None or not method.writes else [self.idempotency_key]
+        keys = []
+        once_ttl_ms = 0
+        if self.idempotency_key is not None and method.writes:
+            keys.append(self.idempotency_key)
+            once_ttl_ms = ceil(1000 * (self.channel.once_ttl_s or 0))
         forms = {name: form for name, (_, form) in encoded.items() if form}
-        once_ttl_ms = ceil(1000 * (self.channel.once_ttl_s or 0)) if keys else 0
         arguments = encode_unchecked({name: msgspec.Raw(data) for name, (data, _) in encoded.items()})
-        extras = encode_unchecked(Extras(forms, once_ttl_ms, digest=method.digest))
+        extras = encode_unchecked(Extras(forms=forms, once_ttl_ms=once_ttl_ms, digest=method.digest))
         return [*method.words, arguments + SEPARATOR + extras, b"%d" % self.declared.schema, *keys]
 
     @contextmanager

@@ -11,7 +11,7 @@ from contextlib import suppress
 from copy import copy
 from enum import Enum
 from types import SimpleNamespace
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from tfraft.errors import CommandError, SettingError
 from tfraft.objects.defaults import is_field_call
@@ -24,38 +24,49 @@ _WRAPPERS: Final = (SimpleNamespace, UserDict, UserList, ChainMap)
 _LIBRARIES: Final = ("builtins", "abc", "typing", "tfraft", "msgspec", "pydantic")
 
 
+class _Watched(NamedTuple):
+    """A mutable object within the class attribute `title`. If it is the `__dict__` of an object, `owner` is the class
+    of that object."""
+
+    title: str
+    mutable: Any
+    owner: type | None
+
+
 class ClassState:
     """The attributes of an object's class `cls`, of the `records` in its `fields`, and of their bases. Raises
     SettingError if one of them can only be meant as state, but is no field."""
 
     def __init__(self, title: str, cls: type, fields: Container[str], records: list[type]) -> None:
-        bases = (base for one in (cls, *records) for base in one.__mro__)
+        bases = (base for used_class in (cls, *records) for base in used_class.__mro__)
         classes = [base for base in dict.fromkeys(bases) if base.__module__.partition(".")[0] not in _LIBRARIES]
         self._titles = dict.fromkeys(cls.__mro__, title)
         self._classes = list(classes)
         for outer in self._classes:  # The list grows, so classes are found at any depth.
-            inner = (one for one in vars(outer).values() if type(one) is type)
-            self._classes += [one for one in inner if one.__qualname__ == f"{outer.__qualname__}.{one.__name__}"]
+            self._classes += _classes_defined_in(outer)
         for base, name, value in self._attributes():
-            is_state = is_field_call(value) or (isinstance(value, Iterator) and not hasattr(value, "read"))
-            if is_state and base in classes and not (name in fields and base in cls.__mro__):
+            is_iterator = isinstance(value, Iterator) and not hasattr(value, "read")  # Files are iterators, too.
+            is_state = is_field_call(value) or is_iterator
+            is_field = name in fields and base in cls.__mro__
+            if is_state and base in classes and not is_field:
                 raise SettingError(
                     f"{self._title_of(base, name)} would not be replicated: declare a field, with its type"
                 )
-        self._watched: list[tuple[str, Any, type | None]] = []
-        """Each with the title of its attribute, and with the class of the object whose `__dict__` it is."""
+        self._watched: list[_Watched] = []
         self._live: list[Any] = []
+        """The watched objects, followed by the `__dict__` of each class."""
         self._copies: list[Any] = [None]
+        """A copy of each of these. It starts out unequal to `_live`, so that the first `remember` fills both."""
 
     def remember(self) -> None:
         """Call this before a method: the application itself may change its classes."""
         if self._live != self._copies:
             self._watched = [
-                (self._title_of(base, name), *found)
+                _Watched(self._title_of(base, name), mutable, owner)
                 for base, name, value in self._attributes()
-                for found in _mutables_of(value, base)
+                for mutable, owner in _mutables_of(value, base)
             ]
-            mutables = [one for _, one, _ in self._watched]
+            mutables = [watched.mutable for watched in self._watched]
             self._live = [*mutables, *map(vars, self._classes)]
             self._copies = [*map(copy, mutables), *(dict(vars(base)) for base in self._classes)]
 
@@ -64,15 +75,19 @@ class ClassState:
         if self._live == self._copies:
             return
         changed = []
-        for (name, live, owner), before in zip(self._watched, self._copies, strict=False):
+        for (title, live, owner), before in zip(self._watched, self._copies, strict=False):
             if live != before and not (owner and _has_only_cached(owner, live, before)):
-                changed.append(name)
+                changed.append(title)
                 _put_back(live, before)
-        for base, before in zip(self._classes, self._copies[len(self._watched) :], strict=True):
+        class_copies = self._copies[len(self._watched) :]
+        for base, before in zip(self._classes, class_copies, strict=True):
             for name in filter(_is_of_user, {*vars(base), *before}):
-                if name not in before or vars(base).get(name, self) is not before[name]:
+                if name not in before:
                     changed.append(self._title_of(base, name))
-                    setattr(base, name, before[name]) if name in before else delattr(base, name)
+                    delattr(base, name)
+                elif name not in vars(base) or vars(base)[name] is not before[name]:
+                    changed.append(self._title_of(base, name))
+                    setattr(base, name, before[name])
         if changed:
             raise CommandError(
                 f"{changed[0]} is an attribute of the class, so its change would not be replicated: "
@@ -83,7 +98,14 @@ class ClassState:
         return f"{self._titles.get(base, base.__name__)}.{name}"
 
     def _attributes(self) -> list[tuple[type, str, Any]]:
-        return [(base, name, one) for base in self._classes for name, one in vars(base).items() if _is_of_user(name)]
+        return [
+            (base, name, value) for base in self._classes for name, value in vars(base).items() if _is_of_user(name)
+        ]
+
+
+def _classes_defined_in(outer: type) -> list[type]:
+    classes = (member for member in vars(outer).values() if type(member) is type)
+    return [inner for inner in classes if inner.__qualname__ == f"{outer.__qualname__}.{inner.__name__}"]
 
 
 def _is_of_user(name: str) -> bool:
@@ -109,43 +131,65 @@ class _Contents:
     def __eq__(self, other: Any) -> bool:
         own = self.parts
         others = other.parts
-        pairs = zip(own, others, strict=False)
-        return len(own) == len(others) and all(one is two or (type(one) in ATOMS and one == two) for one, two in pairs)
+        if len(own) != len(others):
+            return False
+        pairs = zip(own, others, strict=True)
+        return all(part is twin or (type(part) in ATOMS and part == twin) for part, twin in pairs)
 
 
 def _mutables_of(value: Any, owner: type) -> Iterator[tuple[Any, type | None]]:
-    """Objects from other modules, such as loggers, are left alone: they may change when they are only used."""
+    """The `mutable` and the `owner` of each `_Watched` in an attribute of the class `owner`.
+
+    Objects from other modules, such as loggers, are left alone: they may change when they are only used."""
     is_own = isinstance(value, _WRAPPERS) or type(value).__module__ == owner.__module__
     holder = value
     if is_own and not callable(value) and not isinstance(value, MUTABLE):
         value = getattr(value, "__dict__", value)
     with suppress(RecursionError):
-        for one in mutables_in(value):
-            mutable = one if isinstance(one, MUTABLE) else getattr(one, "__dict__", one)
-            if not isinstance(mutable, MUTABLE) or any(
-                map(_has_own_equality, set(map(type, direct_parts_of(mutable))))
-            ):
+        for part in mutables_in(value):
+            mutable = part if isinstance(part, MUTABLE) else getattr(part, "__dict__", part)
+            if not _can_compare_with_copy(mutable):
                 mutable = _Contents(mutable)
-            is_of_holder = one is value and value is not holder
-            yield mutable, type(holder) if is_of_holder else type(one) if hasattr(one, "__dict__") else None
+            if part is value and value is not holder:
+                yield mutable, type(holder)
+            elif hasattr(part, "__dict__"):
+                yield mutable, type(part)
+            else:
+                yield mutable, None
+
+
+def _can_compare_with_copy(mutable: Any) -> bool:
+    """Whether `==` with a copy of this object finds every change."""
+    if not isinstance(mutable, MUTABLE):
+        return False
+    classes = {type(part) for part in direct_parts_of(mutable)}
+    return not any(_has_own_equality(cls) for cls in classes)
 
 
 def _has_own_equality(cls: type) -> bool:
-    return compared_names(cls) != declared_names(cls) if declared_names(cls) else False
+    names = declared_names(cls)
+    return bool(names) and compared_names(cls) != names
 
 
 def _has_only_cached(owner: type, live: Any, before: Any) -> bool:
-    """Whether an object has only got the results of cached properties, or what an enum remembers, as for `~flag`."""
+    """Whether all changes to an object are cached values: those of cached properties, or of an enum, as for `~flag`."""
     if isinstance(live, _Contents):
         live = live.mutable
         before = dict(pairs_in(before.parts))
 
     def is_cache(name: str) -> bool:
         is_of_enum = issubclass(owner, Enum) and name.startswith("_") and name.endswith("_")
-        return is_of_enum or name == "_attrs_cached_hash" or (name not in before and is_cached(owner, name))
+        if is_of_enum or name == "_attrs_cached_hash":
+            return True
+        return name not in before and is_cached(owner, name)
 
-    names = {*live, *before} if type(live) is dict else ()
-    return bool(names) and all(is_cache(name) or live.get(name, live) is before.get(name, before) for name in names)
+    def is_unchanged(name: str) -> bool:
+        return name in live and name in before and live[name] is before[name]
+
+    if type(live) is not dict:
+        return False
+    names = {*live, *before}
+    return bool(names) and all(is_cache(name) or is_unchanged(name) for name in names)
 
 
 def _put_back(live: Any, before: Any) -> None:

@@ -43,27 +43,46 @@ def is_field_call(member: object) -> bool:
 def default_of(cls: type, name: str, declared: Any) -> Default | None:
     """The default of the field `name`, for which the class has the value `declared`."""
     if is_field_call(declared):
-        if not any(declared.default_factory is unset for unset in _UNSET):
-            return Default(declared.default_factory, declared.default_factory not in EMPTY_FACTORIES)
-        declared = NO_DEFAULT if any(declared.default is unset for unset in _UNSET) else declared.default
+        factory = declared.default_factory
+        if not _is_unset(factory):
+            return Default(factory, is_computed=factory not in EMPTY_FACTORIES)
+        declared = NO_DEFAULT if _is_unset(declared.default) else declared.default
     if declared is NO_DEFAULT:
         return None
-    return Default(lambda: declared, not _is_literal(cls, name, declared))
+    return Default(lambda: declared, is_computed=not _is_literal(cls, name, declared))
+
+
+def _is_unset(option: object) -> bool:
+    return any(option is unset for unset in _UNSET)
 
 
 def _is_literal(cls: type, name: str, value: Any) -> bool:
     """Whether the source code has only constants for it, as in `60 * 60`, `Size.SMALL` and `Decimal("0.19")`."""
-    written = next((found[name] for found in map(_assignments_in, cls.__mro__) if name in found), None)
+    written = _assigned_expression(cls, name)
     if written is None:  # Without the source, only the usual starting values are taken for literals.
         return not value and declared_names(value.__class__) is None
     parts = [written]
-    callees = (
-        ("field",) if declared_names(value.__class__) else ("field", type(value).__name__)
-    )  # It may have factories.
-    if isinstance(written, ast.Call) and ast.unparse(written.func).rpartition(".")[2] in callees:
-        parts = [*written.args, *(one.value for one in written.keywords)]
-    member = f"{type(value).__name__}.{value.name}" if isinstance(value, Enum) else None
-    return all(_is_constant(part) or ".".join(ast.unparse(part).split(".")[-2:]) == member for part in parts)
+    constant_callees = ["field"]
+    if not declared_names(value.__class__):  # The constructor of a record may call factories.
+        constant_callees.append(type(value).__name__)
+    if isinstance(written, ast.Call) and _last_names(written.func, 1) in constant_callees:
+        parts = [*written.args, *(keyword.value for keyword in written.keywords)]
+    enum_member = f"{type(value).__name__}.{value.name}" if isinstance(value, Enum) else None
+    return all(_is_constant(part) or _last_names(part, 2) == enum_member for part in parts)
+
+
+def _assigned_expression(cls: type, name: str) -> ast.expr | None:
+    """The expression that the class, or the nearest of its bases, assigns to `name`."""
+    for base in cls.__mro__:
+        assignments = _assignments_in(base)
+        if name in assignments:
+            return assignments[name]
+    return None
+
+
+def _last_names(expression: ast.expr, count: int) -> str:
+    """The end of a dotted name: `Size.SMALL` for `shop.Size.SMALL` and a count of 2."""
+    return ".".join(ast.unparse(expression).split(".")[-count:])
 
 
 def _is_constant(expression: ast.expr) -> bool:
@@ -75,7 +94,8 @@ def _assignments_in(cls: type) -> dict[str, ast.expr]:
     """The expressions in the body of a class by their targets; none if its source is not available."""
     found: dict[str, ast.expr] = {}
     with suppress(OSError, TypeError, SyntaxError):
-        for statement in getattr(ast.parse(textwrap.dedent(inspect.getsource(cls))).body[0], "body", ()):
+        definition = ast.parse(textwrap.dedent(inspect.getsource(cls))).body[0]
+        for statement in getattr(definition, "body", ()):
             if isinstance(statement, ast.AnnAssign | ast.Assign) and statement.value is not None:
                 targets = statement.targets if isinstance(statement, ast.Assign) else [statement.target]
                 found |= dict.fromkeys(map(ast.unparse, targets), statement.value)

@@ -117,7 +117,8 @@ class ReplicatedBase:
             raise SettingError(f"{cls._name}.{method} would never be called: give the fields defaults instead")
         _check_is_one_step(cls.migrate)
         decimal.getcontext()  # It is created when it is first used.
-        cls._context, cls._thread_id = contextvars.copy_context(), threading.get_ident()
+        cls._context = contextvars.copy_context()
+        cls._thread_id = threading.get_ident()
 
     def __init__(self) -> None:
         name = type(self).__name__
@@ -149,8 +150,8 @@ class ReplicatedBase:
 
 
 def _check_is_one_step(function: Callable[..., Any]) -> None:
-    waits = inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
-    if waits or inspect.isgeneratorfunction(function):
+    is_async = inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
+    if is_async or inspect.isgeneratorfunction(function):
         raise SettingError(f"{function.__qualname__} runs in one step, so it cannot be async or a generator")
 
 
@@ -203,29 +204,35 @@ class MethodSignature:
         self.title = f"{owner}.{name}"
         self.function: Callable[..., Any] = declared.function
         self.writes = declared.writes
-        self.words = b"EVALMETHOD" if self.writes else b"EVALMETHOD_RO", owner.encode(), name.encode()
-        """The start of a call."""
+        command_name = b"EVALMETHOD" if self.writes else b"EVALMETHOD_RO"
+        self.words = command_name, owner.encode(), name.encode()
+        """The first three words of a call."""
         hints = _hints_of(self.function, self.title)
-        self.signature = inspect.Signature(list(inspect.signature(self.function).parameters.values())[1:])
-        self.parameters = {
-            one.name: _argument_codec(f"the argument {one.name} of {self.title}", _type_of_argument(one, hints))
-            for one in self.signature.parameters.values()
-        }
-        are_usual = all(one.kind is one.POSITIONAL_OR_KEYWORD for one in self.signature.parameters.values())
+        without_self = list(inspect.signature(self.function).parameters.values())[1:]
+        self.signature = inspect.Signature(without_self)
+        self.parameters: dict[str, ValueCodec] = {}
+        for parameter in without_self:
+            title = f"the argument {parameter.name} of {self.title}"
+            self.parameters[parameter.name] = _argument_codec(title, _type_of_argument(parameter, hints))
+        are_usual = all(parameter.kind is parameter.POSITIONAL_OR_KEYWORD for parameter in without_self)
         self._positions = list(self.parameters) if are_usual else None
         self.plain = PlainArguments.of(self.parameters) if are_usual else None
         result = hints.get("return", Any)
-        result = result | None if _is_stub(self.function) else result
+        if _is_stub(self.function):
+            result = result | None
         self.result = ValueCodec(f"the result of {self.title}", result, Containers.CONVERTED)
         self.result_shape = shape_of(RESULT, result)
         self.shape: Shape = {name: [] for name in self.parameters} | self.result_shape
         for name, codec in self.parameters.items():
             self.shape |= shape_of(name, codec.annotation)
         self.digest = digest_of(self.shape)
-        self.has_records = sum(not is_outer_kind(path) for path in self.shape) > len(self.parameters)
+        inner_paths = [path for path in self.shape if not is_outer_kind(path)]
+        self.has_records = len(inner_paths) > len(self.parameters)  # Each parameter has one path for its name.
         """Whether there are records or enums in the parameters or in the result."""
-        self.plain_ending = SEPARATOR + (b'{"digest":"%b"}' % self.digest.encode() if self.has_records else b"")
+        self.plain_ending = SEPARATOR
         """What follows `plain` arguments (see `calls.Extras`)."""
+        if self.has_records:
+            self.plain_ending += b'{"digest":"%b"}' % self.digest.encode()
 
     def named(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
         """The arguments of a call by their parameters. Raises TypeError."""
@@ -244,7 +251,7 @@ class MethodSignature:
 def _argument_codec(name: str, annotation: Any) -> ValueCodec:
     """An argument becomes what its parameter declares. Where that is left open, a tuple or a set stays one."""
     codec = ValueCodec(name, annotation, Containers.CONVERTED, is_input=True)
-    if any(isinstance(one, msgspec.inspect.AnyType | msgspec.inspect.CustomType) for one in types_in(codec.info)):
+    if any(isinstance(info, msgspec.inspect.AnyType | msgspec.inspect.CustomType) for info in types_in(codec.info)):
         codec.containers = Containers.KEPT_IF_POSSIBLE
     return codec
 
@@ -257,15 +264,20 @@ def _is_stub(function: Callable[..., Any]) -> bool:
 
 
 def _type_of_argument(parameter: inspect.Parameter, hints: dict[str, Any]) -> Any:
-    each: Any = hints.get(parameter.name, Any)
+    hint: Any = hints.get(parameter.name, Any)
     if parameter.kind is parameter.VAR_POSITIONAL:
-        return tuple[each, ...]
-    return dict[str, each] if parameter.kind is parameter.VAR_KEYWORD else each
+        return tuple[hint, ...]
+    if parameter.kind is parameter.VAR_KEYWORD:
+        return dict[str, hint]
+    return hint
 
 
 class DeclaredField:
-    """A field, and its descriptor. `kind` is the abstract class of a collection whose entries are stored one by one,
-    and which starts like `empty`; None for a single value, which may have a `default`."""
+    """A field, and its descriptor.
+
+    A dict, a set or a list is stored entry by entry. Its `kind` is the abstract class of that collection, and `empty`
+    is its initial value. Any other field is stored as a single value: its `kind` is None, and it may have a
+    `default`."""
 
     def __init__(self, owner: str, name: str, annotation: Any, default: Default | None = None) -> None:
         self.name = name
@@ -279,23 +291,30 @@ class DeclaredField:
         self.layout_name = b"$layout:" + self.member
         origin = get_origin(annotation) or annotation
         self.kind = _KINDS.get(origin)
-        keys = int
-        values = annotation
+        key_type: Any = int
+        value_type = annotation
         if self.kind is not None:
-            self.empty: Any = _empty_like(None if default is None else default.make(), self.kind, self.title)
+            initial = None if default is None else default.make()
+            self.empty: Any = _empty_like(initial, self.kind, self.title)
             first, *others = get_args(annotation) or (Any, Any)
-            keys, values = (int, first) if self.kind is MutableSequence else (first, (*others, None)[0])
-        self.keys = KeyCodec(f"a key of {self.title}", keys)
-        self.values = ValueCodec(self.title, values)
+            if self.kind is MutableSequence:
+                value_type = first
+            else:
+                key_type = first
+                value_type = others[0] if others else None  # A set is stored as a mapping whose values are None.
+        self.keys = KeyCodec(f"a key of {self.title}", key_type)
+        self.values = ValueCodec(self.title, value_type)
         parts = shape_of(self.stored_name, Annotated[annotation, *markers] if markers else annotation)
         self.shape: Shape = {self.stored_name: []} | parts
-        self.inner_shape = {path: one for path, one in parts.items() if not is_outer_kind(path) and "!" not in path}
+        self.inner_shape = {
+            path: meanings for path, meanings in parts.items() if not is_outer_kind(path) and "!" not in path
+        }
         """What decoding could silently drop or misread. Outside of records, msgspec itself refuses other kinds."""
         self.aliases = old_aliases_in(annotation)
         info = self.values.info
         if isinstance(info, msgspec.inspect.CustomType) and not _can_be_stored(info.cls):
-            instead = _DECLARED_AS.get(get_origin(values) or values, "")
-            raise SettingError(f"{self.title} has a type that cannot be stored: {values!r}{instead}")
+            instead = _DECLARED_AS.get(get_origin(value_type) or value_type, "")
+            raise SettingError(f"{self.title} has a type that cannot be stored: {value_type!r}{instead}")
         if self.kind is None and self.default is None:
             self.default = _empty_default(annotation, self.values)
         if self.kind is None and self.default is not None:
@@ -318,9 +337,11 @@ def _without_markers(annotation: Any) -> tuple[Any, list[Any]]:
     if get_origin(annotation) is not Annotated:
         return annotation, []
     inner, *metadata = get_args(annotation)
-    markers = [one for one in metadata if isinstance(one, StoredAs | NotRenamedFrom)]
-    others = [one for one in metadata if not isinstance(one, StoredAs | NotRenamedFrom)]
-    return Annotated[inner, *others] if others else inner, markers
+    markers = [item for item in metadata if isinstance(item, StoredAs | NotRenamedFrom)]
+    others = [item for item in metadata if not isinstance(item, StoredAs | NotRenamedFrom)]
+    if others:
+        return Annotated[inner, *others], markers
+    return inner, markers
 
 
 def _empty_default(annotation: Any, codec: ValueCodec) -> Default | None:
@@ -383,7 +404,9 @@ class ObjectType:
             other = self.by_stored_name.setdefault(field.stored_name, field)
             if other is not field:
                 raise SettingError(f"{other.title} and {field.title} would both be stored as {field.stored_name}")
-        self.shape = {path: one for field in self.fields.values() for path, one in field.shape.items()}
+        self.shape: Shape = {}
+        for field in self.fields.values():
+            self.shape |= field.shape
         self.named_by_migrate = _names_in(cls.migrate)
         self.may_compute = any(field.values.may_compute for field in self.fields.values())
         # The module may have called `decimal.setcontext` below the class.
@@ -396,7 +419,7 @@ class ObjectType:
         ]
         for name, field in self.fields.items():
             setattr(cls, name, field)
-        records = [one for field in self.fields.values() for one in (*field.keys.records, *field.values.records)]
+        records = [record for field in self.fields.values() for record in (*field.keys.records, *field.values.records)]
         self.class_state = ClassState(self.name, cls, self.fields, records)
 
     def _check_usable(self) -> None:
@@ -424,7 +447,7 @@ class ObjectType:
 
 
 def _names_in(function: Callable[..., Any]) -> set[str]:
-    """The attributes and the words in quotes that the body of a function has."""
+    """The identifiers in the body of a function: the names that it uses, and strings that could be names."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     words = [] if code is None else [*code.co_names, *code.co_consts]
     return {word for word in words if isinstance(word, str) and word.isidentifier()}

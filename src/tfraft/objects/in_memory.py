@@ -115,6 +115,11 @@ class PrivateStore:
         self._warnings.append(f"a server would stop {title}: {reason}")
 
     def _find(self, need: Need) -> tuple[Search, bytes]:
-        """An older version is like a server that cannot reach the new one. The latest has replaced all others."""
+        """Stands in for the search for another server.
+
+        An older version of the class acts like a server that cannot reach the newer one. The latest version acts as if
+        it had replaced all others."""
         is_older = self._data.latest is not self
-        return Search.UNANSWERED if is_older and need.is_optional else Search.NOT_FOUND, b""
+        if is_older and need.is_optional:
+            return Search.UNANSWERED, b""
+        return Search.NOT_FOUND, b""

@@ -19,10 +19,12 @@ from tfraft.store import codec
 
 
 def remembered(method: MethodSignature, encoded: bytes, result: bytes) -> bytes:
-    """The method, its `encoded` arguments and its result. A shape says what the members of enums in the result mean."""
+    """The stored outcome of a call: the name of the method, its `encoded` arguments and its result.
+
+    It includes the part of the result's shape that says what the members of enums mean."""
     if method.has_records:
-        meanings = {path: one for path, one in method.result_shape.items() if one}
-        extras = msgspec.structs.replace(extras_in(encoded), shape=meanings or None)
+        meaningful = {path: meanings for path, meanings in method.result_shape.items() if meanings}
+        extras = msgspec.structs.replace(extras_in(encoded), shape=meaningful or None)
         encoded = encoded.partition(SEPARATOR)[0] + SEPARATOR + encode_unchecked(extras)
     return codec.encode([method.words[2], encoded, result])
 
@@ -42,21 +44,25 @@ def earlier_result(method: MethodSignature, key: bytes, outcome: bytes, encoded:
     return result
 
 
-def _check_attributes(method: MethodSignature, result: bytes, theirs: Shape) -> None:
-    """The types of the attributes are not remembered, so each new one may stand for a lost one.
+def _check_attributes(method: MethodSignature, result: bytes, caller_shape: Shape) -> None:
+    """Raises ResultUnknown if an attribute of a remembered result may have been renamed since.
 
-    `theirs` is the caller's shape, whose version may be neither that of the result nor that of this server."""
-    unknown_here = [path for path in theirs if can_be_dropped(path) and path not in method.result_shape]
+    The types of the attributes are not remembered, so any new attribute may stand for any lost one. The caller's
+    version of the class may be neither that of the result nor that of this server."""
+    unknown_here = [path for path in caller_shape if can_be_dropped(path) and path not in method.result_shape]
     with suppress(TypeMismatch):  # The caller will get that error, unless its own version can read the result.
         value = method.result.unpack(result)
-        for dropped, defaulted in differences(msgspec.json.decode(result.partition(SEPARATOR)[0]), value, RESULT):
-            lost = [path for path in dropped if path not in theirs]
+        parsed = msgspec.json.decode(result.partition(SEPARATOR)[0])
+        for dropped, defaulted in differences(parsed, value, RESULT):
+            lost = [path for path in dropped if path not in caller_shape]
             if not lost:
                 continue
             place = lost[0].rpartition(".")[0]
             gained = [path for path in unknown_here if path.rpartition(".")[0] == place and path not in dropped]
-            for path in defaulted + gained:
-                raise ResultUnknown(f"the method was executed earlier, but its result has {lost[0]} instead of {path}")
+            if new_paths := defaulted + gained:
+                raise ResultUnknown(
+                    f"the method was executed earlier, but its result has {lost[0]} instead of {new_paths[0]}"
+                )
 
 
 def _are_same_arguments(method: MethodSignature, earlier: bytes, encoded: bytes) -> bool:

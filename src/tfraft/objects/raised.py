@@ -1,10 +1,10 @@
 """Carries an exception from a method on the leader to its caller, as JSON.
 
 The caller imports nothing for it. It looks for the class among those that it has loaded, which include all that its
-`except` clauses name, and otherwise takes the nearest base class. Arguments and attributes arrive as JSON has them,
-except for the exceptions in them, and arguments that are bytes: without these, many classes would not work.
+`except` clauses name, and otherwise takes the nearest base class. Arguments and attributes arrive as plain JSON values,
+so a tuple becomes a list. Only nested exceptions and arguments of type bytes are restored: many classes need them.
 
-pydantic's `ValidationError` has neither, and is rebuilt from its list of errors (see `values/models.py`).
+pydantic's `ValidationError` has no arguments or attributes. It is rebuilt from its errors (see `values/models.py`).
 """
 
 from base64 import b64decode
@@ -39,7 +39,7 @@ class Raised(msgspec.Struct):
     attributes: dict[str, Any]
     frames: list[str]
     binary: list[int] = []
-    """The places of the arguments that are bytes."""
+    """The indexes of the arguments that are bytes."""
     invalid: Invalid | None = None
 
 
@@ -54,35 +54,52 @@ def encode_error(error: BaseException, home: str) -> bytes:
 
 
 def _described(error: BaseException, home: str, frames: list[str], outer: tuple[BaseException, ...]) -> Raised:
+    """`outer` are the exceptions that contain this one."""
+    path = (*outer, error)
+
     def with_inner(value: Any) -> Any:
-        if isinstance(value, BaseException) and len(outer) < MAX_DEPTH and all(value is not one for one in path):
-            return {_INNER: _described(value, home, [], path)}
+        if isinstance(value, BaseException):
+            is_cycle = any(value is enclosing for enclosing in path)
+            if len(outer) < MAX_DEPTH and not is_cycle:
+                return {_INNER: _described(value, home, [], path)}
         return _mapped(with_inner, value)
 
     def as_json(value: object) -> object:
         with suppress(Exception):
-            if len(data := encode_unchecked(with_inner(value))) <= MAX_CHARACTERS:
+            data = encode_unchecked(with_inner(value))
+            if len(data) <= MAX_CHARACTERS:
                 return msgspec.Raw(data)
         return _printable(_text_of(value))
 
     def described(value: object) -> Value:
-        return (packed, None) if (packed := pack_simple(value)) else (None, as_json(value))
+        if packed := pack_simple(value):
+            return packed, None
+        return None, as_json(value)
 
-    path = (*outer, error)
-    given = OSError.__reduce__(error)[1] if isinstance(error, OSError) else error.args  # With the names of its files.
-    args = list(map(as_json, given))
+    # The `args` of an OSError lack the names of its files.
+    given = OSError.__reduce__(error)[1] if isinstance(error, OSError) else error.args
+    args = [as_json(argument) for argument in given]
     attributes = _mapped(as_json, vars(error))
-    binary = [place for place, one in enumerate(args) if type(given[place]) is bytes and type(one) is not str]
-    classes = [_name_of(cls, home) for cls in type(error).__mro__]
+    # Bytes that were too long have become text.
+    binary = [index for index, encoded in enumerate(args) if type(given[index]) is bytes and type(encoded) is not str]
     return Raised(
-        classes, _printable(_text_of(error)), args, attributes, frames, binary, describe_invalid(error, described)
+        classes=[_name_of(cls, home) for cls in type(error).__mro__],
+        text=_printable(_text_of(error)),
+        args=args,
+        attributes=attributes,
+        frames=frames,
+        binary=binary,
+        invalid=describe_invalid(error, described),
     )
 
 
 def _mapped(function: Callable[[Any], Any], value: Any) -> Any:
+    """Apply `function` to the items of a dict, a list or a tuple. Any other value is returned as it is."""
     if type(value) is dict:
         return {name: function(part) for name, part in value.items()}
-    return list(map(function, value)) if type(value) in (list, tuple) else value
+    if type(value) in (list, tuple):
+        return [function(part) for part in value]
+    return value
 
 
 def decode_error(data: str, home: str) -> Exception:
@@ -101,14 +118,19 @@ def _recreated(raised: Raised, home: str) -> Exception:
         packed, as_json = value
         return unpack_simple(*packed) if packed else with_inner(as_json)
 
-    raised.args = [b64decode(one) if at in raised.binary else with_inner(one) for at, one in enumerate(raised.args)]
+    raised.args = [
+        b64decode(argument) if index in raised.binary else with_inner(argument)
+        for index, argument in enumerate(raised.args)
+    ]
     raised.attributes = _mapped(with_inner, raised.attributes)
     summary = f"{raised.classes[0].rpartition(':')[2]}: {raised.text}"
     error: Exception = MethodFailed(summary)
-    for cls in sorted(_loaded(Exception, raised, home), key=lambda cls: raised.classes.index(_name_of(cls, home))):
-        attempts = [one for one in _instances_of(cls, raised) if _text_of(one) == raised.text or _has_text(one)]
-        if attempts:
-            error = min(attempts, key=lambda one: _text_of(one) != raised.text)
+    classes = sorted(_loaded(Exception, raised, home), key=lambda cls: raised.classes.index(_name_of(cls, home)))
+    for cls in classes:  # The most specific class comes first.
+        usable = [made for made in _instances_of(cls, raised) if _text_of(made) == raised.text or _has_text(made)]
+        if usable:
+            with_same_text = (made for made in usable if _text_of(made) == raised.text)
+            error = next(with_same_text, usable[0])
             break
     if raised.invalid is not None:
         error = recreate_invalid(raised.invalid, recreated) or error
@@ -118,7 +140,8 @@ def _recreated(raised: Raised, home: str) -> Exception:
 
 def _name_of(cls: type, home: str) -> str:
     """The module of the object's class is left out: one process may call it `ledger`, and another `__main__`."""
-    return f"{'' if cls.__module__ == home else cls.__module__}:{cls.__qualname__}"
+    module = "" if cls.__module__ == home else cls.__module__
+    return f"{module}:{cls.__qualname__}"
 
 
 def _loaded(base: type[Exception], raised: Raised, home: str) -> Iterator[type[Exception]]:
@@ -136,9 +159,8 @@ def _instances_of(cls: type[Exception], raised: Raised) -> Iterator[Exception]:
             error = cls(*args) if is_constructed else cls.__new__(cls, *args)
             vars(error).update(raised.attributes)
             yield error
-    with suppress(
-        Exception
-    ):  # Its own attributes may be better than those from JSON, as with Django's ValidationError.
+    # The attributes that the constructor sets may be better than those from JSON, as with Django's ValidationError.
+    with suppress(Exception):
         error = cls(*raised.args)
         vars(error).update(raised.attributes | vars(error))
         yield error

@@ -81,7 +81,8 @@ class MethodRunner:
         self._calls: Counter[tuple[bytes, str]] = Counter()
         self._last_args: list[bytes] = []
         self.within_time_limit: Callable[[Callable[[], Any]], Any] = lambda work: work()
-        """Returns the result of code of the user. Raises Overdue inside it, and then ScriptStopped."""
+        """Runs code of the user, and returns its result. After the time limit, it interrupts that code with Overdue,
+        and raises ScriptStopped."""
         self.start_migration: Callable[[Migration], None] = Migration.run
         """Runs a migration, or lets another thread do that."""
         self.is_leader: Callable[[], bool] = lambda: True
@@ -98,12 +99,14 @@ class MethodRunner:
     @property
     def sha(self) -> bytes:
         """The name of the method that runs, or ran last."""
-        return b".".join(self._last_args[1:3])[:100].decode(errors="replace").encode()
+        object_and_method = b".".join(self._last_args[1:3])
+        return object_and_method[:100].decode(errors="replace").encode()
 
     @property
     def text(self) -> bytes:
-        """The name of its module."""
-        declared = self.types.get(b"".join(self._last_args[1:2]))
+        """The name of the module of that method."""
+        object_name = self._last_args[1] if len(self._last_args) > 1 else b""
+        declared = self.types.get(object_name)
         return b"" if declared is None else declared.cls.__module__.encode()
 
     def run(self, database: Database, args: list[bytes], shortage: bytes = b"") -> ScriptResult:
@@ -116,30 +119,34 @@ class MethodRunner:
     def call(
         self, database: DatabaseView, args: list[bytes], shortage: bytes, states: dict[bytes, ObjectState]
     ) -> tuple[bytes, Writes, list[bytes]]:
-        """Like `run`, but changes nothing. Returns the reply, and the writes as words and encoded.
+        """Like `run`, but changes nothing. Returns the reply, the writes as words, and the same writes encoded.
 
-        Calls leave their `states` for later ones, by object. `database` must get their writes, and no others."""
-        self._last_args, state = args, states.pop(args[1], None)
+        A call leaves the state of its object in `states`, for the next call to reuse. Between such calls, `database`
+        must get their writes, and no others."""
+        self._last_args = args
+        object_name = args[1]
+        state = states.pop(object_name, None)
         writes: Writes = []
         is_probe = args[3].startswith(PROBE)
         call = None
         try:
             if state is not None and not state.reopen():
                 state = None
-            schema = stored_schema(database, args[1]) if state is None else state.schema
+            schema = stored_schema(database, object_name) if state is None else state.schema
             if is_probe:
                 return self.needs.answer(args, database, schema), [], []
-            if not args[2] and args[1] in self.types and args[0].upper() == b"EVALMETHOD":
-                writes = self.shape_writes(self.types[args[1]], database)
+            has_method_name = bool(args[2])
+            if not has_method_name and object_name in self.types and args[0].upper() == b"EVALMETHOD":
+                writes = self.shape_writes(self.types[object_name], database)
                 return replies.OK, writes, list(map(codec.encode, writes))
             method = self.needs.method_for(args, database, schema)
             if self.is_founding():
                 raise CommandFailed(b"TRYAGAIN the cluster is new, and its servers are still joining")
-            call = MethodCall(self, database, self.types[args[1]], method, args, shortage, writes, state)
+            call = MethodCall(self, database, self.types[object_name], method, args, shortage, writes, state)
             reply = replies.bulk(call.reply())
             outcome = "ok"
             if call.state is not None:
-                states[args[1]] = call.state
+                states[object_name] = call.state
         except CommandFailed as failure:
             reply = failure.reply
             outcome = "error"
@@ -149,7 +156,8 @@ class MethodRunner:
             reply = replies.error(b"RAISED " + encode_error(error, ""))
             outcome = "error"
         if not is_probe and not reply.startswith(_SENT_AGAIN):
-            self._calls[args[1] if args[1] in self.types else b"", outcome] += 1
+            counted_name = object_name if object_name in self.types else b""
+            self._calls[counted_name, outcome] += 1
         commands = list(map(codec.encode, writes))
         if self._effect_bytes is not None and sum(map(len, commands)) > self._effect_bytes:
             first = 0 if call is None else call.writes_of_migration  # A migration has the limit for itself.
@@ -166,8 +174,9 @@ class MethodRunner:
             yield "object_calls_total", {"object": name.decode(), "outcome": outcome}, count
 
     def shape_writes(self, declared: ObjectType, database: DatabaseView, *, is_command: bool = False) -> Writes:
-        """The command, if any, that notes that this class serves the data, and forgets what it has removed. From then
-        on, a leader with this class need not ask the other servers. Raises CommandFailed or TypeMismatch."""
+        """The command, if needed, that stores the shapes of this class and forgets the attributes that it has removed.
+
+        Afterwards, a leader with this class need not ask the other servers. Raises CommandFailed or TypeMismatch."""
         name = declared.name.encode()
         shapes = stored_shapes(database, declared)
         if stored_schema(database, name) != declared.schema or are_settled(declared, shapes):
@@ -191,12 +200,13 @@ class MethodRunner:
         name = declared.name.encode()
         migration = self.migrations.get(name)
         if migration is None or migration.is_outdated(database):
-            migration = self.migrations[name] = Migration(self.code[name], database, self._effect_bytes)
+            migration = Migration(self.code[name], database, self._effect_bytes)
+            self.migrations[name] = migration
             self.start_migration(migration)
         return migration
 
     def forget_migrations(self, database: DatabaseView) -> None:
-        """Free the migrations whose work `database` has."""
+        """Drop the migrations whose writes are already in `database`."""
         for name, migration in list(self.migrations.items()):
             with suppress(TypeMismatch):
                 if stored_schema(database, name) >= migration.declared.schema:
@@ -223,13 +233,15 @@ class MethodCall:
     shortage: bytes
     writes: Writes
     state: ObjectState | None
-    """One on `database` that is as good as new, if any; afterwards, one that a later command may reopen."""
+    """Before the call, a reopened state of the object, if any. Afterwards, a state that a later command may reopen."""
     writes_of_migration: int = 0
     """How many of the `writes` are those of a migration."""
 
     def reply(self) -> bytes:
         """The result as the caller can read it. Raises CommandFailed or CommandError."""
-        return self._result() if SEPARATOR in self.args[3] else self._result().partition(SEPARATOR)[0]
+        result = self._result()
+        accepts_form = SEPARATOR in self.args[3]
+        return result if accepts_form else result.partition(SEPARATOR)[0]
 
     def _result(self) -> bytes:
         method = self.method
@@ -238,8 +250,10 @@ class MethodCall:
         state = self.state if method.writes else None
         self.state = None
         arguments, extras = checked_arguments(method, self.args, self.runner.needs, self.database)
-        marker = self._marker if len(self.args) > 5 and method.writes else b""
-        if marker and isinstance(outcome := self.database.get(marker), bytes):
+        has_idempotency_key = len(self.args) > 5
+        marker = self._marker if has_idempotency_key and method.writes else b""
+        outcome = self.database.get(marker) if marker else None
+        if isinstance(outcome, bytes):
             result = earlier_result(method, self.args[5], outcome, self.args[3])
         else:
             result = self._execute(state, arguments, marker, extras.once_ttl_ms)
@@ -274,7 +288,8 @@ class MethodCall:
         if changes:
             raise CommandError(f"{self.method.title} changes a field: make it a @command instead of a @query")
         if is_completed and self._may_write:
-            return self._run(state, state.allow_completion)[1]
+            _, writes = self._run(state, state.allow_completion)
+            return writes
         return []
 
     @property
@@ -304,14 +319,15 @@ class MethodCall:
         # A command that frees space must pass during a shortage, so it is not refused for the defaults.
         if may_write and state.lacks_defaults():
             before = ObjectState(self.database, self.declared)
-            state = self._after([*self._run(before, before.store_defaults)[1], before.schema_write()])
+            _, default_writes = self._run(before, before.store_defaults)
+            state = self._after([*default_writes, before.schema_write()])
         return state
 
     def _migrated(self, may_write: bool, schema: int) -> Writes:
         """The writes of the migration.
 
         The draft of a query is dropped, and the next leader might get other values, such as new ids. So a caller that
-        could store them is asked to."""
+        can send its query as a command is asked to do that."""
         if _could_be_a_command(self.args):
             raise CommandFailed(f"UNSTORED the data of {self.declared.name} are not migrated yet".encode())
         migration = self.runner.migration_for(self.declared, self.database)
@@ -323,14 +339,16 @@ class MethodCall:
         self.writes_of_migration = len(writes)
         if writes and not (may_write and migration.is_long):
             return writes
-        self.writes += writes  # A long one has the limits of an entry for itself.
+        self.writes += writes  # A long migration is stored without the call, so that it can use a whole log entry.
         migration.is_long = True
         state = "is being stored" if writes else "is still running"
         raise CommandFailed(f"TRYAGAIN {migration.title} {state}, so the call was not executed".encode())
 
     def _after(self, writes: Writes) -> ObjectState:
+        """Add these writes to those of the call, and return the state after them."""
         self.writes += writes
-        self.database = pending = PendingWrites(self.database)
+        pending = PendingWrites(self.database)
+        self.database = pending
         pending.add(writes)
         return ObjectState(self.database, self.declared, is_query=not self.method.writes)
 

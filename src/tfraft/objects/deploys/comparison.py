@@ -111,8 +111,8 @@ def compare(written: Shape, reader: Shape, writer: Shape | None = None, *, is_co
 
 def missing_from(own: Shape, other: Shape) -> Shape:
     """The part of `other` that `own` lacks, or gives another meaning."""
-    missing = {path: one for path, one in other.items() if path not in own or _differ(own[path], one)}
-    return {path: one for path, one in missing.items() if not _is_remark(path)}
+    missing = {path: meanings for path, meanings in other.items() if path not in own or _differ(own[path], meanings)}
+    return {path: meanings for path, meanings in missing.items() if not _is_remark(path)}
 
 
 def can_be_dropped(path: str) -> bool:
@@ -121,7 +121,7 @@ def can_be_dropped(path: str) -> bool:
 
 
 def _is_remark(path: str) -> bool:
-    """Whether this path describes no part of the JSON."""
+    """Whether this path describes no part of the JSON, but a class name (`#`) or a `NotRenamedFrom` marker (`!`)."""
     return re.match("[^=]*[#!]", path) is not None
 
 
@@ -139,7 +139,9 @@ def _split(path: str) -> tuple[str, str]:
 
 
 def _conflicts(written: Shape, reader: Shape) -> Iterator[tuple[str, str]]:
+    """The path of each value that `reader` would misread, and an explanation."""
     for path, meanings in written.items():
+        # The mark is ":" before a kind of value, "#" before the name of a class, and otherwise empty.
         place, mark, name = re.split("([:#]|$)", path, maxsplit=1)
         taken_for: list[str] = []
         if _differ(reader.get(path, []), meanings):
@@ -188,7 +190,7 @@ def _possible_renames(written: Shape, old: Shape, new: Shape, is_converted: bool
         lost = [path for name, path in before.items() if name not in after and path in written]
         gained = [path for name, path in after.items() if name not in before]
         for path in gained:
-            candidates = [one for one in lost if _may_be_renamed(one, old, path, new, is_converted)]
+            candidates = [old_path for old_path in lost if _may_be_renamed(old_path, old, path, new, is_converted)]
             if candidates:
                 yield path, candidates
 
@@ -240,7 +242,9 @@ def _may_be_renamed(old_path: str, old: Shape, new_path: str, new: Shape, is_con
         # The new one reads the value of the old one, whatever the class says of them.
         return True
     # After a rollback, and for an old caller, it is the lost attribute that has the marker.
-    if f"{new_path}!{_split(old_path)[1]}" in new or f"{old_path}!{_split(new_path)[1]}" in old:
+    old_name = _split(old_path)[1]
+    new_name = _split(new_path)[1]
+    if f"{new_path}!{old_name}" in new or f"{old_path}!{new_name}" in old:
         return False
     return is_converted or _fit(_kinds_at(old, old_path), _kinds_at(new, new_path))
 
@@ -271,8 +275,10 @@ def _fit(some: set[str], others: set[str]) -> bool:
     """Whether attributes with these kinds may be the same. No kind at all stands for `Any`."""
     if not some or not others:
         return True
-    collections = [{_COLLECTIONS[kind] for kind in kinds if kind in _COLLECTIONS} for kinds in (some, others)]
-    if any(collections) and not set.intersection(*collections):
+    some_collections = {_COLLECTIONS[kind] for kind in some if kind in _COLLECTIONS}
+    other_collections = {_COLLECTIONS[kind] for kind in others if kind in _COLLECTIONS}
+    has_collections = bool(some_collections or other_collections)
+    if has_collections and some_collections.isdisjoint(other_collections):
         return False
     some = some - _COLLECTIONS.keys()
     others = others - _COLLECTIONS.keys()

@@ -56,7 +56,7 @@ class _Copies:
         return self._database.deadline_of(key)
 
     def are_current(self, database: DatabaseView) -> bool:
-        return all(_are_same(one, database.get(key)) for key, one in self._values.items())
+        return all(_are_same(copy, database.get(key)) for key, copy in self._values.items())
 
 
 def _are_same(copy: Any, value: Any) -> bool:
@@ -94,7 +94,7 @@ class Migration:
         self._effect_bytes = effect_bytes
         self.title = f"{self.declared.name}.migrate() to schema {self.declared.schema}"
         self.writes: Writes = []
-        """Those that convert the data; none until it has succeeded."""
+        """The writes that convert the data; empty until the migration has succeeded."""
         self.added_bytes = 0
         self.is_long = False
         """Whether a call has had to wait for it."""
@@ -144,7 +144,8 @@ class Migration:
         return self._copies.are_current(database)
 
     def _fail(self, error: BaseException, remedy: str) -> None:
-        """The caller gets the class of the error. Its text is extended, unless that class composes it itself."""
+        """Record the first failure. Callers get the class of `error`, with advice added to its message, or as a note if
+        that class builds its own message."""
         if self.failure:
             return
         advice = (

@@ -9,9 +9,10 @@ the other servers as a *probe* (see `node/service/objects.py`). If one of them h
     a parameter that was not passed, or an attribute of the result      the call runs
     an attribute or a member that may be in the stored data             the call runs: it was removed from the class
 
-Two rules keep leadership from swinging between versions. It never moves to a server that could not serve the stored
-data of some object as well as the leader. And from a server that was once found for a need, it moves for a call only
-to one that was started later.
+Two rules keep leadership from moving back and forth between versions:
+
+1. It never moves to a server that could not serve the stored data of some object as well as the leader can.
+2. If the leader has itself answered a probe with OK, a call moves leadership only to a server that was started later.
 """
 
 from collections.abc import Callable, Mapping
@@ -40,8 +41,8 @@ DECLINED: Final = b"-DECLINED "
 
 
 class _Terms(msgspec.Struct, omit_defaults=True):
-    """What a probe asks for besides the method and the schema: these parts of the shapes of the `call` and of the
-    stored `data` of each object, and a server that has started after `started_s`."""
+    """The conditions of a probe, besides the method and the schema. The server must have these parts of the shape of
+    the `call` and of the stored `data` of each object, and must have started after `started_s`."""
 
     call: Shape = {}
     data: dict[str, Shape] = {}
@@ -66,7 +67,7 @@ class Search(Enum):
     PENDING = auto()
     """It has not ended, or leadership is moving."""
     UNANSWERED = auto()
-    """Those servers that have answered lack it."""
+    """Some servers have not answered, and those that have lack what is needed."""
     NOT_FOUND = auto()
 
 
@@ -75,7 +76,7 @@ Find = Callable[[Need], tuple[Search, bytes]]
 
 
 class Needs:
-    """The needs of the calls of a server with these classes and migrations, both by name, that has `started_s`.
+    """Checks calls against the classes and migrations of this server, both by name. The server started at `started_s`.
 
     The methods that check a call with the words `args` raise CommandFailed if this server must not run it."""
 
@@ -87,7 +88,7 @@ class Needs:
         self.find: Find = lambda need: (Search.NOT_FOUND, b"")
         self._started_s = started_s
         self.found_for = b""
-        """The last probe that this server has answered with OK, without its term on the time of the start."""
+        """The last probe that this server has answered with OK, without its condition on the start time."""
 
     # --- Checks of a call ---
 
@@ -115,13 +116,15 @@ class Needs:
 
     def prefer(self, args: list[bytes], database: DatabaseView, call: Shape) -> None:
         """Like `refuse`, but returns if there is no such server."""
-        if self.find(Need(self._probe_for(args, database, call), is_optional=True))[0] is Search.PENDING:
+        need = Need(self._probe_for(args, database, call), is_optional=True)
+        search, _ = self.find(need)
+        if search is Search.PENDING:
             raise CommandFailed(f"TRYAGAIN the server does not have {min(call):.200}".encode())
 
     def check_data(self, database: DatabaseView, declared: ObjectType) -> bool:
         """Check that a class would neither drop nor misread the stored data.
 
-        Returns whether what it lacks of them may be forgotten, since no other server has it."""
+        Returns whether the attributes that the class lacks may be forgotten, because no other server has them."""
         comparison = compare_with_data(declared, database)
         refusal = refusal_of(declared, comparison)
         # The data of a whole field stay as they are, so other servers can go on using them.
@@ -130,11 +133,14 @@ class Needs:
             return True
         data = self._known_of(database)
         data[declared.name] = data.get(declared.name, {}) | missing
-        probe = _probe([b"", declared.name.encode(), b""], declared.schema, _Terms(data=data))
+        args_without_method = [b"", declared.name.encode(), b""]
+        probe = _probe(args_without_method, declared.schema, _Terms(data=data))
         search, declined = self.find(Need(probe, is_optional=not refusal))
         if refusal:
-            raise CommandFailed(f"TRYAGAIN {refusal}".encode()) if search is Search.PENDING else refusal
-        # Whether this class is older or has removed an attribute, only the other servers can tell.
+            if search is Search.PENDING:
+                raise CommandFailed(f"TRYAGAIN {refusal}".encode())
+            raise refusal
+        # Only the other servers' classes show whether this class is older, or has removed an attribute.
         is_removed = search is Search.NOT_FOUND and not declined
         dropped = min(filter(can_be_dropped, missing), default="")
         if search is Search.PENDING or (dropped and not is_removed):
@@ -161,7 +167,8 @@ class Needs:
         raise CommandFailed(declined or error or f"NOMETHOD the server does not have {missing}".encode())
 
     def _probe_for(self, args: list[bytes], database: DatabaseView, call: Shape) -> bytes:
-        terms = _Terms(call, self._known_of(database), self._started_s if self.found_for else 0.0)
+        started_after_s = self._started_s if self.found_for else 0.0
+        terms = _Terms(call=call, data=self._known_of(database), started_s=started_after_s)
         return _probe(args, max(schema_of(args), stored_schema(database, args[1])), terms)
 
     def _known_of(self, database: DatabaseView) -> dict[str, Shape]:
@@ -183,13 +190,18 @@ class Needs:
         terms = _TERMS.decode(args[3].removeprefix(PROBE) or b"{}")
         schema = max(schema_of(args), schema_of_data)
         method = None if declared is None else declared.methods.get(name)
-        if declared is None or declared.schema < schema or (name and method is None):
+        lacks_method = bool(name) and method is None
+        if declared is None or declared.schema < schema or lacks_method:
             raise CommandFailed(b"NOMETHOD the server does not have the class, the method or the schema")
         obstacle = self._obstacle(declared, database, terms)
-        if obstacle if method is None else missing_from(method.shape, terms.call):
+        if method is None:
+            has_other_version = bool(obstacle)
+        else:
+            has_other_version = bool(missing_from(method.shape, terms.call))
+        if has_other_version:
             raise CommandFailed(b"NOMETHOD the server has another version of the class")
         for other in self._types.values():
-            if not obstacle and (obstacle := self._obstacle(other, database, terms)):
+            if not obstacle and self._obstacle(other, database, terms):
                 obstacle = _declined(declared, f"cannot serve the data of {other.name}")
         if not obstacle and self._started_s <= terms.started_s:
             obstacle = _declined(declared, "was not started after the leader")
@@ -217,7 +229,7 @@ def _declined(declared: ObjectType, why: str) -> bytes:
 
 
 def schema_of(args: list[bytes]) -> int:
-    """The schema of the caller; 0 if it has not said."""
+    """The schema version in the words of a call; 0 if the caller has sent none."""
     return to_integer(args[4]) if len(args) > 4 else 0
 
 

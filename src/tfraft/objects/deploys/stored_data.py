@@ -20,7 +20,8 @@ def compare_with_data(
     """What a class would make of the data. With `has_old_data`, only the fields for which it is true count."""
     shapes = stored_shapes(database, declared)
     names = declared.by_stored_name.keys() | shapes_in(shapes).declared_fields()
-    filled = frozenset(filter(has_old_data or partial(has_data, database, declared), names))
+    has_field_data = has_old_data or partial(has_data, database, declared)
+    filled = frozenset(name for name in names if has_field_data(name))
     return _compare(declared, shapes, filled, stored_schema(database, declared.name.encode()))
 
 
@@ -111,8 +112,10 @@ def check_old_type(declared: ObjectType, field: DeclaredField, shapes: bytes) ->
     written: Shape = {name: []} | stored.fields.get(name, {})
     comparison = compare(written, field.shape, part_of(stored.declared, [name]), is_converted=True)
     conflicts = compare(stored.retired.get(name, {}), field.shape).conflicts | comparison.conflicts
-    for conflict in (conflicts | _lost_aliases(field, stored)).values():
-        raise TypeMismatch(_misread(field.title, conflict))
+    conflicts |= _lost_aliases(field, stored)
+    if conflicts:
+        first_conflict = next(iter(conflicts.values()))
+        raise TypeMismatch(_misread(field.title, first_conflict))
     lost = [path for paths in comparison.renames.values() for path in paths]
     lost += [path for path in comparison.dropped if _has_attribute(declared.shape, path.rpartition(".")[2])]
     if lost:

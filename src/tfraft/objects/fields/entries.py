@@ -28,8 +28,8 @@ from tfraft.store.types.values import MAX_VALUE_BYTES
 class Note(msgspec.Struct, omit_defaults=True):
     """`key` is the original key of an entry, `form` that of its value, and `groups` are explained in `sharing`.
 
-    The last two apply only to a value with this `checksum`: an older server or a Redis client may have replaced it.
-    `key_groups` are the groups in the key."""
+    `form` and `groups` apply only to a value with this `checksum`: an older server or a Redis client may have replaced
+    the value. `key_groups` are the groups in the key."""
 
     key: str = ""
     checksum: int = 0
@@ -45,7 +45,7 @@ _decode_note: Final = msgspec.json.Decoder(Note).decode
 
 @dataclass(slots=True)
 class Held:
-    """A value that the method has. `data` and `form` are its last encoding; `data` is None if it has none yet."""
+    """A value that the method has read or assigned. `data` and `form` are its last encoding, if it has one yet."""
 
     value: Any
     codec: ValueCodec
@@ -64,11 +64,11 @@ class FieldEntries:
         self._sharing = sharing
         self.held: dict[bytes, Held] = {}
         self.held_keys: dict[bytes, Held] = {}
-        """The keys that the method has, if they can be changed in place."""
+        """The keys that the method has read or added, if they can be changed in place."""
         self.version = 0
         """Increases when an entry is added or removed."""
         self.has_only_atoms = True
-        """Whether nothing that the method has can change in place, or has a form. The end of the call is then short."""
+        """Whether no held value can change in place, or has a form. If so, the end of the call skips most checks."""
         self.has_old_names = False
         """Whether release 0.2 may have named some entries (see `keys`)."""
         self.completed: list[bytes] = []
@@ -156,8 +156,9 @@ class FieldEntries:
             if has_parts(value):
                 return Held(value, codec)
         data, form = codec.encode(value)
-        self.has_only_atoms &= form is None
-        return Held(value, codec, data, form, True)
+        if form is not None:
+            self.has_only_atoms = False
+        return Held(value, codec, data, form, is_settled=True)
 
     def hold_key(self, name: bytes, codec: ValueCodec, key: Any) -> None:
         """Note the key of an entry, which the method has just read or added."""
@@ -181,7 +182,8 @@ class FieldEntries:
         self.notes.update_to(name, None)
 
     def clear(self) -> None:
-        self.version += bool(self.data)
+        if self.data:
+            self.version += 1
         for name in self.notes:
             self.release(name)
             self._release_key(name)
@@ -230,13 +232,18 @@ class FieldEntries:
     def set_note(self, name: bytes, groups: dict[str, str]) -> None:
         """Bring one note up to date."""
         held = self.held.get(name)
-        data, form = (b"", None) if held is None else (held.data or b"", held.form)
-        if held is not None and name not in self.data:  # An unchanged default.
-            if not groups:
-                return
-            self._write(name, held)
+        data = b""
+        form = None
+        if held is not None:
+            data = held.data or b""
+            form = held.form
+            if name not in self.data:  # An unchanged default.
+                if not groups:
+                    return
+                self._write(name, held)
         if form or groups or name in self.notes:
-            self._update_note(name, checksum=crc32(data) if form or groups else 0, form=form, groups=groups)
+            checksum = crc32(data) if form or groups else 0
+            self._update_note(name, checksum=checksum, form=form, groups=groups)
 
     def _update_note(self, name: bytes, **changes: Any) -> None:
         note = msgspec.structs.replace(self.note_of(name), **changes)
@@ -255,7 +262,9 @@ class FieldEntries:
 
 
 def _groups_in(value: Any, shared: dict[int, str]) -> dict[str, str]:
-    return {path: shared[id(one)] for path, one in paths_in(value) if id(one) in shared} if shared else {}
+    if not shared:
+        return {}
+    return {path: shared[id(part)] for path, part in paths_in(value) if id(part) in shared}
 
 
 def _has_gained_attributes(codec: ValueCodec, data: bytes, value: Any) -> bool:
@@ -269,4 +278,7 @@ def _has_changed(held: Held, data: bytes, form: Form | None) -> bool:
     if held.data is None:
         return True
     before = held.codec.decode(held.data, held.form)
-    return data != held.codec.json_of(before) or form != held.codec.encode(before)[1]
+    if data != held.codec.json_of(before):
+        return True
+    _, form_before = held.codec.encode(before)
+    return form != form_before

@@ -1,7 +1,7 @@
 """A hash of the store with the changes of one call, and the commands that make them."""
 
 from collections import OrderedDict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import chain, filterfalse, tee
 from typing import Any, Final, Protocol
 
@@ -49,7 +49,7 @@ class ChangedHash(Overlay):
     def __contains__(self, name: object) -> bool:
         return name in self._added or (name in self._original and name not in self._removed)
 
-    # These four save nested calls for each use of an entry.
+    # The next four methods replace inherited ones, to save nested calls at each use of an entry.
 
     def get(self, name: bytes, default: Any = None) -> Any:
         if name in self._added or name in self._removed:
@@ -65,7 +65,10 @@ class ChangedHash(Overlay):
         return self._added[name]
 
     def __setitem__(self, name: bytes, data: bytes) -> None:
-        (self._changed if name in self._original and name not in self._removed else self._added)[name] = data
+        if name in self._original and name not in self._removed:
+            self._changed[name] = data
+        else:
+            self._added[name] = data
 
     def __iter__(self) -> Iterator[bytes]:
         return chain(self._remaining(is_reversed=False), self._added)
@@ -78,9 +81,9 @@ class ChangedHash(Overlay):
         if is_reversed not in self._ends:
             self._ends[is_reversed], _ = tee(reversed(self._original) if is_reversed else self._original)
         end = self._ends[is_reversed]
-        while next(tee(end)[1], None) in self._removed:
+        while next(_branch_of(end), None) in self._removed:
             next(end)
-        return filterfalse(self._removed.__contains__, tee(end)[1])
+        return filterfalse(self._removed.__contains__, _branch_of(end))
 
     @property
     def is_changed(self) -> bool:
@@ -103,7 +106,11 @@ class ChangedHash(Overlay):
         commands = [] if self._original is self.stored else [[b"DEL", self.key]]
         if self._removed:
             commands.append([b"HDEL", self.key, *sorted(self._removed)])
-        if written := self.changes()[1] if self._removed or self._added else self._changed:
+        if self._removed or self._added:
+            _, written = self.changes()
+        else:
+            written = self._changed
+        if written:
             commands.append([b"HSET", self.key, *chain.from_iterable(written.items())])
         return commands
 
@@ -111,6 +118,16 @@ class ChangedHash(Overlay):
         """How much larger the hash is after `writes`; negative if it is smaller."""
         removed, written = self.changes()
         stored = self.stored
-        replaced = {*removed, *filter(stored.__contains__, written)} if self._original is stored else stored
+        replaced: Iterable[bytes]
+        if self._original is stored:
+            replaced = set(removed) | {name for name in written if name in stored}
+        else:  # The hash was cleared.
+            replaced = stored
         before = sum(len(name) + len(stored[name]) for name in replaced)
         return sum(len(name) + len(data) for name, data in written.items()) - before
+
+
+def _branch_of(names: Iterator[bytes]) -> Iterator[bytes]:
+    """An iterator that starts where `names` is, and does not advance it. `names` must be a result of `tee`."""
+    _, branch = tee(names)
+    return branch

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import UTC, date, datetime, time
 from functools import cached_property
-from itertools import chain, islice
+from itertools import islice
 from typing import Any, Final
 
 from tfraft.errors import TypeMismatch
@@ -27,10 +27,11 @@ _IS_COMPLETE: Final = b""
 
 
 class _OwnEquality(Exception):
-    """Only the class of a key can tell which keys are equal."""
+    """The class of a key has its own `__eq__`, so the key has no identity."""
 
 
 def _compared(part: Any) -> Any:
+    """A part of a key as it counts for `==`: `True` and `1.0` become 1, and a record becomes its compared fields."""
     if isinstance(part, bool) or (isinstance(part, float) and part.is_integer()):
         return int(part)
     if isinstance(part, time) and part.utcoffset() is not None:
@@ -90,8 +91,13 @@ class KeyFinder:
             vars(self).pop("_index", None)
 
     def _lookup(self, key: Any, name: bytes) -> bytes | None:
-        others = self._other_names(key, name) if self._codec.has_many_names else ()
-        return next(filter(self._names.__contains__, chain([name], others)), None)
+        if name in self._names:
+            return name
+        if self._codec.has_many_names:
+            for other_name in self._other_names(key, name):
+                if other_name in self._names:
+                    return other_name
+        return None
 
     def _lookup_without_zones(self, key: Any) -> bytes | None:
         """Release 0.2 has stored an unclear time without a mark, and without a note on its zone."""
@@ -116,11 +122,15 @@ class KeyFinder:
     def _other_names(self, key: Any, name: bytes) -> Iterator[bytes]:
         if isinstance(key, int | float):
             whole = int(key)
-            numbers = [whole, *([float(whole)] if abs(whole) < 1e308 else []), bool(whole), -0.0]
+            numbers: list[float] = [whole]
+            if abs(whole) < 1e308:  # A larger one may not fit into a float.
+                numbers.append(float(whole))
+            numbers += [bool(whole), -0.0]
             yield from (encode_unchecked(number) for number in numbers if number == key)
         elif self._is_indexed(key):
             try:
-                yield (identity := self._identity(name))
+                identity = self._identity(name)
+                yield identity
                 yield self._index.get(identity, name)
             except _OwnEquality:
                 yield self._by_equality.get(key, name)
@@ -132,7 +142,8 @@ class KeyFinder:
             classes = sorted(
                 type(part).__name__ for part in parts_of(key) if declared_names(part.__class__) is not None
             )
-            identity = [identity, *classes] if classes else identity
+            if classes:
+                identity = [identity, *classes]
         return encode_unchecked(identity) + mark_in(name)
 
     def _add_to(self, index: ChangedHash, name: bytes) -> None:

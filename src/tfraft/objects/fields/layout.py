@@ -24,14 +24,20 @@ class Layout(msgspec.Struct, omit_defaults=True):
     def of(cls, field: DeclaredField, form: Form | None, has_old_names: bool) -> "Layout":
         """The layout of a field that is stored entry by entry."""
         assert field.kind is not None
-        return cls(field.kind.__name__, field.keys.is_text, form, has_old_names and not field.keys.is_plain)
+        return cls(
+            kind=field.kind.__name__,
+            has_text_keys=field.keys.is_text,
+            form=form,
+            has_old_names=has_old_names and not field.keys.is_plain,
+        )
 
 
 decode_layout: Final = msgspec.json.Decoder(Layout).decode
 
 
 def fits(field: DeclaredField, entries: ChangedHash, stored: Layout | None) -> bool:
-    """Whether a field can have these entries, judging by the first. Releases up to 0.2 have `stored` no layout."""
+    """Whether a field can have these entries, judging by the first one. `stored` is None for data of release 0.2 or
+    older, which have no layout."""
     if stored is not None:
         if field.kind is None or stored.kind != field.kind.__name__:
             return False

@@ -10,7 +10,7 @@ Writes = list[list[bytes]]
 
 
 class _PendingHash(ChangedHash, HashValue):
-    """Calls take it for a stored hash. The dict that it inherits stays empty."""
+    """A `ChangedHash` that passes for a stored hash in later calls. The dict that it inherits stays empty."""
 
 
 class PendingWrites:
@@ -24,13 +24,18 @@ class PendingWrites:
     def get(self, key: bytes) -> Value | None:
         if key in self._hashes:
             return self._hashes[key] or None
-        return self._strings[key][2] if key in self._strings else self._base.get(key)
+        if key in self._strings:
+            _, _, value, *_ = self._strings[key]  # SET key value …
+            return value
+        return self._base.get(key)
 
     def deadline_of(self, key: bytes) -> int | None:
         return self._base.deadline_of(key)
 
     def can_merge(self, writes: Writes) -> bool:
-        """Whether no key has a time to live. It ends if a hash is empty in between, which net changes do not show."""
+        """Whether none of the written keys has a time to live.
+
+        A time to live ends when its hash becomes empty, even briefly, and the merged writes would not show that."""
         for words in writes:
             if words[1] not in self._hashes and self._base.deadline_of(words[1]) is not None:
                 return False
@@ -58,4 +63,8 @@ class PendingWrites:
 
     def writes(self) -> Writes:
         """Commands with the same result as all that were added."""
-        return [*(words for changed in self._hashes.values() for words in changed.writes()), *self._strings.values()]
+        writes: Writes = []
+        for changed in self._hashes.values():
+            writes += changed.writes()
+        writes += self._strings.values()
+        return writes

@@ -10,19 +10,23 @@ value there are members of groups (see `entries`), and one hash has the number o
 
 import os
 from collections import Counter
-from collections.abc import (
-    Callable,
-    Hashable,
-    Iterable,
-    Mapping,
-)
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from functools import cached_property
-from typing import Any
+from typing import Any, NamedTuple
 
 from tfraft.errors import CommandError
 from tfraft.objects.fields.hashes import ChangedHash
 from tfraft.objects.values.hooks import Originals
 from tfraft.objects.values.mutables import contents_of
+
+
+class _GroupMember(NamedTuple):
+    """An object in the field `title` that belongs to a `group`, with the `contents` that it had when it was read."""
+
+    value: Any
+    group: str
+    contents: list[Any]
+    title: str
 
 
 class Sharing:
@@ -33,8 +37,8 @@ class Sharing:
         self._opened: set[Hashable] = set()
         self._released: dict[str, int] = {}
         """For each group, how many members are in entries that the call has read, replaced or removed."""
-        self._members: dict[int, tuple[Any, str, list[Any], str]] = {}
-        """The members that the method has, by identity: each with its group, its first contents, and its field."""
+        self._members: dict[int, _GroupMember] = {}
+        """The members that the method has read, by identity."""
         self._first_members: dict[str, int] = {}
         """For each group, the member that the method got first."""
         self.is_used = False
@@ -58,16 +62,18 @@ class Sharing:
         for path, member in found:
             if path in groups and self._stored_count(groups[path]) > 1:
                 self.is_used = True
-                self._members[id(member)] = member, groups[path], contents_of(member), title
+                self._members[id(member)] = _GroupMember(member, groups[path], contents_of(member), title)
                 first = self._first_members.setdefault(groups[path], id(member))
                 if first != id(member):
                     self._check_on_read(first)
 
     def _check_on_read(self, identity: int) -> None:
-        """If a member has changed, the method would now see another without that change, and might undo it later."""
-        member, group, contents, title = self._members[identity]
-        if contents_of(member) != contents:
-            self._members[identity] = member, group, [object()], title
+        """Called when the method reads a second member of a group: if the first has changed, keep that on record.
+
+        The method now sees a copy without the change, so the call must fail even if it undoes the change later."""
+        member = self._members[identity]
+        if contents_of(member.value) != member.contents:
+            self._members[identity] = member._replace(contents=[object()])  # These equal no other contents.
 
     def regroup(self, mutables: list[Any]) -> dict[int, str]:
         """The groups of the objects that the call leaves in several places, by identity. Raises CommandError.
@@ -78,9 +84,10 @@ class Sharing:
         self.is_used = True
         occurrences = Counter(map(id, mutables))
         counts = Counter({group: self._stored_count(group) - number for group, number in self._released.items()})
-        self._check(counts + Counter(group for _, group, _, _ in self._members.values()))
+        seen = Counter(member.group for member in self._members.values())
+        self._check(counts + seen)
         groups = {identity: os.urandom(6).hex() for identity, number in occurrences.items() if number > 1}
-        groups |= {identity: group for identity, (_, group, _, _) in self._members.items()}
+        groups |= {identity: member.group for identity, member in self._members.items()}
         for identity, group in groups.items():
             counts[group] += occurrences[identity]
         for group, number in counts.items():

@@ -53,12 +53,12 @@ class ObjectState:
         self._is_query = is_query
         self._key = PREFIX + declared.name.encode()
         self._hashes: dict[bytes, ChangedHash] = {}
-        """Those that are only for this code: layouts, indexes and groups."""
+        """The hashes with bookkeeping instead of values: layouts, indexes and groups."""
         self._sharing = Sharing(partial(self._hash, b":$shared"))
         self._values = self._entries(b"")
         self._collections: dict[DeclaredField, _Collection] = {}
         self._spare: dict[DeclaredField, _Collection] = {}
-        """Those that only earlier calls have used (see `reopen`)."""
+        """The collections that only earlier calls have used (see `reopen`)."""
         self.schema = schema_in(self._values.data.stored)
         self.shapes = self._values.data.stored.get(SHAPES, b"")
         """The shapes with which the data were stored."""
@@ -69,7 +69,8 @@ class ObjectState:
 
     def read(self, field: DeclaredField) -> Any:
         if field.kind is not None:
-            return (self._collections.get(field) or self._collection(field)).value
+            collection = self._collections.get(field) or self._collection(field)
+            return collection.value
         name = field.member
         if name in self._values.data or name in self._values.held:
             return self._values.get(name, field.values)
@@ -88,7 +89,7 @@ class ObjectState:
                 self._check_single(field)
             self._values.put(field.member, field.values, value)
         else:
-            _form_of_assigned(field, value)
+            _form_of_assigned(field, value)  # Only checks the type.
             # Stored at the end, as the method may use both again: `batch, self.jobs = self.jobs, []`.
             self._collection(field).value = value
 
@@ -160,8 +161,8 @@ class ObjectState:
         commands = []
         for entries in used:
             commands += entries.data.writes() + entries.notes.writes()
-        for one in self._hashes.values():
-            commands += one.writes()
+        for changed_hash in self._hashes.values():
+            commands += changed_hash.writes()
         return commands
 
     def schema_write(self) -> list[bytes]:
@@ -196,7 +197,8 @@ class ObjectState:
             if field.keys.is_plain and collection.value is collection.view:
                 collection.entries.reopen(database)
                 if field.kind is MutableSequence:
-                    collection.view = collection.value = StoredSequence(collection.entries, field.values)
+                    collection.view = StoredSequence(collection.entries, field.values)
+                    collection.value = collection.view
                 self._spare[field] = collection
         self._collections = {}
         self.instance = self._declared.instance(self)
@@ -227,14 +229,15 @@ class ObjectState:
         if groups := self._values.note_of(name).groups:
             self._values.release(name)
             self._sharing.watch([("", view)], groups, field.title)
-        return _Collection(entries, view, view, form)
+        return _Collection(entries, view=view, value=view, form=form)
 
     def _view(self, field: DeclaredField, entries: FieldEntries, form: Form | None) -> Any:
         if field.kind is MutableSequence:
             return StoredSequence(entries, field.values)
         finder = KeyFinder(field.keys, entries, partial(self._hash, b":$keys" + field.suffix))
         if field.kind is MutableMapping:
-            return StoredMapping(entries, finder, field.keys, field.values, restored({}, form) if form else field.empty)
+            empty = restored({}, form) if form else field.empty
+            return StoredMapping(entries, finder, field.keys, field.values, empty)
         return StoredSet(StoredMapping(entries, finder, field.keys, field.values, {}))
 
     def _entries(self, suffix: bytes) -> FieldEntries:
@@ -267,13 +270,15 @@ class ObjectState:
                 values += collection.view.tail
             if collection.value is not collection.view:
                 values.append(collection.value)
-        return mutables_in(values)[1:]
+        return mutables_in(values)[1:]  # The first is the list `values` itself.
 
     def _take(self, field: DeclaredField, default: Any) -> Any:
         name = field.member
-        used = next((one for declared, one in self._collections.items() if declared.member == name), None)
-        if used is not None and used.value is not used.view and (used.value or not used.view):
-            return self._take_assigned(field, used)
+        used = next((opened for declared, opened in self._collections.items() if declared.member == name), None)
+        if used is not None and used.value is not used.view:  # The migration has assigned a collection.
+            only_old_entries = not used.value and bool(used.view)
+            if not only_old_entries:
+                return self._take_assigned(field, used)
         if field.kind is not None:
             return self._take_collection(field, used)
         if name in self._values.data or name in self._values.held:
@@ -281,7 +286,8 @@ class ObjectState:
             self._values.data.setdefault(name, b"")  # It may be a default that was changed in place.
             self._values.delete(name)
             return value
-        if self._has_entries(field) if used is None else used.view:
+        has_entries = self._has_entries(field) if used is None else bool(used.view)
+        if has_entries:
             raise other_type(field.title, "entry by entry")
         return default
 
@@ -317,13 +323,17 @@ class ObjectState:
 
     def _replace(self, field: DeclaredField, collection: _Collection) -> None:
         """Store an assigned collection in new entries. The old ones stay, as their view may be in any field."""
-        collection.entries, collection.form = self._entries(field.suffix), _form_of_assigned(field, collection.value)
-        collection.view = view = self._view(field, collection.entries, Form("dict"))
+        collection.entries = self._entries(field.suffix)
+        collection.form = _form_of_assigned(field, collection.value)
+        view = self._view(field, collection.entries, Form("dict"))
+        collection.view = view
         view.clear()
         if field.kind is MutableMapping:
             view.update(collection.value.items())
+        elif field.kind is MutableSequence:
+            view.extend(collection.value)
         else:
-            (view.extend if field.kind is MutableSequence else view.update)(collection.value)
+            view.update(collection.value)
 
     def _all_entries(self) -> list[FieldEntries]:
         return [self._values, *(collection.entries for collection in self._collections.values())]
@@ -334,7 +344,7 @@ class ObjectState:
 
     def _annotate(self, used: list[FieldEntries]) -> None:
         """Update the notes of all values that the method has used."""
-        declared = {field: one for field, one in self._collections.items() if self._is_declared(field)}
+        declared = {field: collection for field, collection in self._collections.items() if self._is_declared(field)}
         mutables = [collection.value for collection in declared.values()]
         for entries in used:
             for held in (*entries.held.values(), *entries.held_keys.values()):
@@ -355,8 +365,11 @@ class ObjectState:
                 self._hash(b"").update_to(field.layout_name, encode_unchecked(layout))
 
     def _update_shapes(self) -> None:
-        changed = {field.stored_name for field, one in self._collections.items() if one.entries.data.is_changed}
-        changed.update(name.decode() for name in self._values.data.changes()[1])
+        changed = {
+            field.stored_name for field, collection in self._collections.items() if collection.entries.data.is_changed
+        }
+        _, written = self._values.data.changes()
+        changed.update(name.decode() for name in written)
         if changed & self.outdated_fields or self._is_migrating:
             self._hash(b"").update_to(SHAPES, updated(self._declared, self.shapes, self.has_old_data, changed))
 
@@ -368,10 +381,11 @@ def _form_of_assigned(field: DeclaredField, value: Any) -> Form | None:
         return None  # It becomes a list.
     with suppress(Altered):
         if isinstance(value, field.kind) and (field.kind is MutableMapping or value.__class__ is type(field.empty)):
-            form, first = (container_form(one, object) for one in (value, field.empty))
-            if form == first == Form("defaultdict"):  # It would get the factory of the default.
+            form = container_form(value, object)
+            initial_form = container_form(field.empty, object)
+            if form == initial_form == Form("defaultdict"):  # It would get the factory of the default.
                 _check_factory(field, value)
-            return None if form == first else form
+            return None if form == initial_form else form
     raise TypeMismatch(f"{field.title}: Expected `{type(field.empty).__name__}`, got `{value.__class__.__name__}`")
 
 

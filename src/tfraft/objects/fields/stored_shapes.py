@@ -22,14 +22,15 @@ SHAPES: Final = b"$shapes"
 
 
 class StoredShapes(msgspec.Struct, omit_defaults=True):
-    """`fields` has what the data of each field may contain. `retired` has the members of its enums that the class has
-    lost: the data may still have their values.
+    """The shapes that are stored with the data of an object.
 
-    `declared` is the shape of the class that has served the object last, also of what was never stored. It tells a
-    rename from an addition and a later removal. Releases up to 0.3 store none.
-
-    `named_by_migrate` has the names that any `migrate` has used so far, so that a new step can be noticed. `aliases`
-    has those of each field that may still have data of such a release."""
+    * `fields`: what the data of each field may contain.
+    * `retired`: for each field, the members of enums that the class has removed. The data may still have their values.
+    * `declared`: the shape of the class that has served the object last, including what was never stored. It
+      distinguishes a rename from an addition with a later removal. Releases up to 0.3 do not store it.
+    * `named_by_migrate`: the names that any `migrate` has used so far, so that a new step can be noticed.
+    * `aliases`: the pydantic aliases of each field that may still have data of a release up to 0.3.
+    """
 
     fields: dict[str, Shape] = {}
     retired: dict[str, Shape] = {}
@@ -83,7 +84,7 @@ def shape_bytes_in(writes: list[list[bytes]]) -> int:
 
 @lru_cache(64)
 def shapes_in(data: bytes) -> StoredShapes:
-    """Do not change the result. Raises TypeMismatch."""
+    """Decode stored shapes. The result is cached, so do not change it. Raises TypeMismatch."""
     stored: StoredShapes = _SHAPES_CODEC.decode(data or b"{}")
     return stored
 
@@ -120,10 +121,18 @@ def updated(declared: ObjectType, data: bytes, has_old_data: Callable[[str], boo
             aliases[name] = {alias: label for alias, label in aliases[name].items() if alias in field.aliases}
         own = field.inner_shape
         old = fields.get(name, own)
-        fields[name] = own if name in changed else {path: old[path] for path in old if path in own}
-        if lost := {path: meanings for path, meanings in old.items() if meanings and path not in own}:
+        if name in changed:
+            fields[name] = own
+        else:
+            fields[name] = {path: meanings for path, meanings in old.items() if path in own}
+        lost = {path: meanings for path, meanings in old.items() if meanings and path not in own}
+        if lost:
             retired[name] = retired.get(name, {}) | lost
-    fields = {name: fields[name] for name in sorted(fields) if fields[name]}
-    aliases = {name: some for name, some in aliases.items() if some}
-    named = sorted(declared.named_by_migrate.union(stored.named_by_migrate))
-    return encode_unchecked(StoredShapes(fields, retired, declared.shape, named, aliases))
+    new_shapes = StoredShapes(
+        fields={name: fields[name] for name in sorted(fields) if fields[name]},
+        retired=retired,
+        declared=declared.shape,
+        named_by_migrate=sorted(declared.named_by_migrate.union(stored.named_by_migrate)),
+        aliases={name: of_field for name, of_field in aliases.items() if of_field},
+    )
+    return encode_unchecked(new_shapes)

@@ -17,18 +17,21 @@ class TakenObjects:
 
     def __init__(self) -> None:
         self._originals: list[tuple[Any, list[Any], str]] = []
+        """Each object, with its contents when it was taken, and the name of its field."""
 
     def detached(self, value: Any, before: list[Any], after: list[Any], name: str) -> Any:
         """`value`, which was taken from the field `name`, with copies of those objects.
 
-        `before` and `after` are the mutable objects that the migration has from all fields."""
-        gone = {id(one): one for one in before}
-        for one in after:
-            gone.pop(id(one), None)
+        `before` and `after` are the mutable objects that the migration has from all fields, before and after `take`."""
+        gone = {id(mutable): mutable for mutable in before}
+        for mutable in after:
+            gone.pop(id(mutable), None)
         if not gone:
             return value
-        self._originals += [(one, contents_of(one), name) for one in gone.values()]
-        kept = {id(one): one for one in mutables_in(value) if id(one) not in gone and one is not value}
+        self._originals += [(mutable, contents_of(mutable), name) for mutable in gone.values()]
+        kept = {
+            id(mutable): mutable for mutable in mutables_in(value) if id(mutable) not in gone and mutable is not value
+        }
         return deepcopy(value, kept)
 
     def check(self) -> None:

@@ -41,9 +41,11 @@ class _View:
 
     def __new__(cls, *args: Any, **named: Any) -> Any:
         """`type(view)(items)` makes a real collection. `dataclasses.asdict` and other generic code rely on that."""
-        if args and type(args[0]) is (StoredMapping if cls is StoredSet else FieldEntries):
+        backing_type = StoredMapping if cls is StoredSet else FieldEntries
+        if args and type(args[0]) is backing_type:  # Only `ObjectState` passes this.
             return object.__new__(cls)
-        return (dict if cls is StoredMapping else type(cls._empty))(*args, **named)
+        real_type = dict if cls is StoredMapping else type(cls._empty)
+        return real_type(*args, **named)
 
     @property  # type: ignore[misc]
     def __class__(self) -> type:
@@ -73,13 +75,15 @@ def _reflected(name: str, relevant: Callable[[Any, Any], Any] = lambda view, oth
     def method(self: _View, other: Any) -> Any:
         caller = sys._getframe(1)
         is_in_place = caller.f_lasti in _augmented_assignments(caller.f_code)
-        return getattr(operator, f"__i{name}__" if is_in_place else f"__{name}__")(other, relevant(self, other))
+        function = getattr(operator, f"__i{name}__" if is_in_place else f"__{name}__")
+        return function(other, relevant(self, other))
 
     return method
 
 
 @lru_cache(256)
 def _augmented_assignments(code: CodeType) -> set[int]:
+    """The offsets of the instructions for `+=`, `|=` and the like."""
     return {step.offset for step in dis.get_instructions(code) if step.opname == "BINARY_OP" and "=" in step.argrepr}
 
 
@@ -151,16 +155,15 @@ class StoredMapping(_View, MutableMapping[Any, Any]):
             return self._move_to_end
         if name == "subtract":
             return partial(type(self._empty).subtract, self)
-        return (
-            partial(self._change_copy, partial(_call_method, name))
-            if callable(member) and name != "default_factory"
-            else member
-        )
+        if callable(member) and name != "default_factory":
+            return partial(self._change_copy, partial(_call_method, name))
+        return member
 
     def __eq__(self, other: Any) -> Any:
         kinds = {self.__class__, other.__class__}
-        sizes_count = kinds <= {dict, defaultdict, OrderedDict, Counter} and kinds != {Counter}  # Those ignore zeros.
-        if other is None or (sizes_count and len(self) != len(other)):
+        # Two Counters of different sizes may be equal, because they ignore zeros.
+        needs_same_size = kinds <= {dict, defaultdict, OrderedDict, Counter} and kinds != {Counter}
+        if other is None or (needs_same_size and len(self) != len(other)):
             return False
         return self.copy() == (other.copy() if isinstance(other, _View) else other)
 
@@ -174,7 +177,9 @@ class StoredMapping(_View, MutableMapping[Any, Any]):
     __le__ = _with_copy(operator.le)
     __gt__ = _with_copy(operator.gt)
     __ge__ = _with_copy(operator.ge)
-    __iadd__, __isub__, __iand__ = map(_on_copy, (operator.iadd, operator.isub, operator.iand))
+    __iadd__ = _on_copy(operator.iadd)
+    __isub__ = _on_copy(operator.isub)
+    __iand__ = _on_copy(operator.iand)
 
     def __pos__(self) -> Any:
         return +self.copy()
@@ -196,21 +201,25 @@ class StoredMapping(_View, MutableMapping[Any, Any]):
     def setdefault(self, key: Any, default: Any = None) -> Any:
         value = self.get(key, MISSING)
         if value is MISSING:
-            value = self[key] = default
+            self[key] = default
+            return default
         return value
 
     def pop(self, key: Any, default: Any = MISSING) -> Any:
         value = self.get(key, MISSING)
         if value is not MISSING:
             del self[key]
-        elif default is MISSING:
+            return value
+        if default is MISSING:
             raise KeyError(key)
-        return default if value is MISSING else value
+        return default
 
     def popitem(self, *args: Any, **options: Any) -> tuple[Any, Any]:
+        # The real type checks the arguments and chooses the end: it pops `iter` for the first, `reversed` for the last.
         probe = copy(self._empty)
-        if self:  # The type decides which end is meant.
-            probe[iter] = probe[reversed] = None
+        if self:
+            probe[iter] = None
+            probe[reversed] = None
         order, _ = probe.popitem(*args, **options)
         key = next(order(self))
         return key, self.pop(key)
@@ -280,6 +289,7 @@ class StoredMapping(_View, MutableMapping[Any, Any]):
             self[key] = value
 
     def _change_copy(self, function: Callable[..., Any], /, *args: Any, **named: Any) -> Any:
+        """Call `function` with a real copy, and then make the same changes here."""
         real = self.copy()
         before = dict(real)
         try:
@@ -328,7 +338,11 @@ class _Items(_Part, ItemsView[Any, Any]):
     _read = StoredMapping._item_of
 
     def __contains__(self, item: object) -> bool:
-        return isinstance(item, tuple) and len(item) == 2 and item[1:] == (self._mapping.get(item[0], MISSING),)
+        if not isinstance(item, tuple) or len(item) != 2:
+            return False
+        key, value = item
+        stored = self._mapping.get(key, MISSING)
+        return value is stored or bool(value == stored)
 
 
 def _in_place(method: str) -> Any:
@@ -382,7 +396,7 @@ class StoredSet(_View, MutableSet[Any]):
 
     def __getattr__(self, name: str) -> Any:
         """The remaining methods of a set do not change it."""
-        getattr(self._empty, name)
+        getattr(self._empty, name)  # Raises AttributeError if a set has no such method.
         return lambda *others: getattr(self.copy(), name)(*others)
 
     def add(self, value: Any) -> None:
@@ -409,10 +423,12 @@ class StoredSet(_View, MutableSet[Any]):
     def intersection(self, *others: Iterable[Any]) -> set[Any]:
         """As for a set."""
         sets = list(map(set, others))
-        return self._part_for(min(sets, key=len)).intersection(*sets) if sets else self.copy()
+        if not sets:
+            return self.copy()
+        return self._part_for(min(sets, key=len)).intersection(*sets)
 
     def _part_for(self, members: set[Any]) -> set[Any]:
-        """A real set that has at least those `members` that are in this one, and no others than this one."""
+        """A real subset of this set, which includes all of its members that are also in `members`."""
         try:
             return _common(self, members) if len(members) < len(self) else self.copy()
         except TypeMismatch:  # A value of another type may still be equal to a member.
@@ -435,7 +451,10 @@ class StoredSet(_View, MutableSet[Any]):
     def symmetric_difference_update(self, other: Iterable[Any]) -> None:
         """As for a set."""
         for member in set(other):
-            (self.discard if member in self else self.add)(member)
+            if member in self:
+                self.discard(member)
+            else:
+                self.add(member)
 
 
 class StoredSequence(_View, MutableSequence[Any]):
@@ -471,7 +490,10 @@ class StoredSequence(_View, MutableSequence[Any]):
 
     def __delitem__(self, index: Any) -> None:
         found = self._places(index, "assignment ")
-        places = range(found, found + 1) if isinstance(found, int) else found if found.step > 0 else found[::-1]
+        if isinstance(found, int):
+            places = range(found, found + 1)
+        else:
+            places = found if found.step > 0 else found[::-1]
         if places:
             tail = self._tail_from(places[0])
             del tail[places[0] - self._start : places[-1] + 1 - self._start : places.step]
@@ -503,7 +525,7 @@ class StoredSequence(_View, MutableSequence[Any]):
         self._tail.append(value)
 
     def insert(self, index: int, value: Any) -> None:
-        place, _, _ = slice(operator.index(index), None).indices(len(self))
+        place, _, _ = slice(operator.index(index), None).indices(len(self))  # Clamps the index, as a list does.
         self._tail_from(place).insert(place - self._start, value)
 
     def pop(self, index: int = -1) -> Any:

@@ -37,11 +37,12 @@ from tfraft.objects.values.renaming import Renaming
 from tfraft.objects.values.type_parts import class_of, is_union, unwrapped
 
 SEPARATOR: Final = b"\r\t"
-"""Separates JSON from what is said about it, such as its form. With nothing after it, it is only white space."""
+"""Separates JSON from metadata, such as its form. With nothing after it, it is only white space."""
 _SURELY_READ_BYTES: Final = 600
 """Text and integers up to this size need not be decoded for the check. Python limits the digits of an integer."""
 _MAX_SIMPLE_BYTES: Final = 1_000
 _UNDECIDED: Final = object()
+"""Returned instead of a value if msgspec and pydantic cannot decode it as it was stored, so that it must be rebuilt."""
 _OTHER_KEYS: Final = "only a field itself can have tuples, records or None as keys: use a list of pairs here"
 
 
@@ -83,7 +84,7 @@ def _decode_with_defaults(decode: Callable[[Any], Any], data: bytes | msgspec.Ra
 
 
 def _is_as_stored(read: Any, data: bytes | msgspec.Raw) -> bool:
-    """False says nothing. A record may have got further attributes since it was stored."""
+    """Whether a decoded value has the JSON `data`, possibly with further attributes. False only means "not sure"."""
     again = encode_unchecked(read)
     stored = bytes(data)
     if again == stored:
@@ -96,16 +97,16 @@ def _is_as_stored(read: Any, data: bytes | msgspec.Raw) -> bool:
 def _check_type(annotation: Any) -> None:
     """Raises TypeError for a model of an old pydantic, and for a `StoredAs` that cannot work."""
     _refuse_stored_as(annotation)
-    for one in annotations_in(annotation):
-        cls = class_of(one)
+    for part in annotations_in(annotation):
+        cls = class_of(part)
         if isinstance(cls, type):
             check_pydantic(cls)
-        for argument in get_args(one):
+        for argument in get_args(part):
             _refuse_stored_as(argument)
-        types = attribute_types(one)
+        types = attribute_types(part)
         renamed = renamed_among(types)
         labels = [renamed.get(name, name) for name in types]
-        kind = kind_in(one)
+        kind = kind_in(part)
         keys = [kind.tag_field, *map(kind.stored_key, types)] if kind else []
         for label in renamed.values():
             if labels.count(label) > 1 or keys.count(label) > 1:
@@ -115,7 +116,8 @@ def _check_type(annotation: Any) -> None:
 
 
 def _refuse_stored_as(annotation: Any) -> None:
-    if any(isinstance(marker, StoredAs) for marker in unwrapped(annotation)[1]):
+    _, metadata = unwrapped(annotation)
+    if any(isinstance(marker, StoredAs) for marker in metadata):
         example = 'balance: Annotated[int | None, StoredAs("credits")]'
         raise TypeError(f"StoredAs belongs around the whole type of an attribute or a field, as in `{example}`")
 
@@ -123,8 +125,8 @@ def _refuse_stored_as(annotation: Any) -> None:
 class ValueCodec:
     """The values of one type. `name` says in errors what they are, as in `Ledger.accounts`.
 
-    The hooks of records (see `hooks`) refuse or change what is decoded only if it `is_input`, which any client may have
-    written. Raises SettingError if the type is not supported."""
+    With `is_input`, values may come from any client, and the hooks of records (see `hooks`) may refuse or change them.
+    Otherwise, a value is decoded as it was stored. Raises SettingError if the type is not supported."""
 
     def __init__(
         self, name: str, annotation: Any, containers: Containers = Containers.KEPT_OR_REFUSED, *, is_input: bool = False
@@ -165,11 +167,13 @@ class ValueCodec:
             decode = msgspec.json.Decoder(annotation, dec_hook=_as_custom).decode
             info = inspect.type_info(annotation)
         except TypeError:
-            if not any(is_union(one) and kinds_in(one) for one in annotations_in(annotation)):
+            if not any(is_union(part) and kinds_in(part) for part in annotations_in(annotation)):
                 raise
             return None, inspect.UnionType(inspect.multi_type_info(self._rebuilder.plain_types))
         kind = kind_in(annotation)
-        return partial(_decode_model, kind) if isinstance(kind, Model) else decode, info
+        if isinstance(kind, Model):
+            return partial(_decode_model, kind), info
+        return decode, info
 
     def _recoder_for(self, annotation: Any) -> Callable[[bytes], bytes]:
         codec = ValueCodec(self.name, annotation, is_input=self._is_input)
@@ -180,14 +184,14 @@ class ValueCodec:
         return Rebuilder(self._decoded_type)
 
     def encode(self, value: object) -> tuple[bytes, Form | None]:
-        """The JSON and the form of a value. Hooks judge it only if it is input. Raises TypeMismatch."""
+        """The JSON and the form of a value. Hooks can refuse it only if it is input. Raises TypeMismatch."""
         if type(value) is int and self._plain_type is int and value.bit_length() < _SURELY_READ_BYTES:
             return b"%d" % value, None
         data, form, _ = self.encode_for_field(value)
         return data, form
 
     def encode_for_field(self, value: object) -> tuple[bytes, Form | None, bool]:
-        """Like `encode`, and whether `judge` may have something against the value."""
+        """Like `encode`. The third result says whether the value must also be passed to `judge`."""
         try:
             data = encode_unchecked(value)
             if type(value) is self._plain_type and len(data) < _SURELY_READ_BYTES:
@@ -197,7 +201,8 @@ class ValueCodec:
             hints = self._hints_for(value) if self._labels or self._deriving else None
             if self._renaming and self._renaming.changes_output:
                 data = self._renaming.written(data, hints.classes if hints else {})
-            return data, *self._checked_form(value, data, hints)
+            form, needs_judging = self._checked_form(value, data, hints)
+            return data, form, needs_judging
         except (TypeError, ValueError, RecursionError) as error:
             is_key = not isinstance(error, ValueError) and any(map(_has_other_keys, types_in(self.info)))
             raise TypeMismatch(f"{self.name}: {_OTHER_KEYS if is_key else error}") from None
@@ -215,10 +220,12 @@ class ValueCodec:
         if self._renaming is None or not self._renaming.applies_to(data):
             return data, form
         data, classes = self._renaming.read(data, form.classes if form else {}, as_input=as_input)
-        return data, msgspec.structs.replace(form or Form(), classes=classes) if classes else form
+        if classes:
+            form = msgspec.structs.replace(form or Form(), classes=classes)
+        return data, form
 
     def judge(self, data: bytes, form: Form | None, originals: Originals) -> None:
-        """Let hooks judge a value that a method has built or changed. Raises TypeMismatch, or their own exception."""
+        """Run the hooks on a value that a method has built or changed. Raises TypeMismatch, or their own exception."""
         try:
             originals.check(complaints_about(self.decode(data, form)))
         except (TypeError, ValueError) as error:
@@ -241,10 +248,11 @@ class ValueCodec:
             raise TypeMismatch(f"{self.name}: {error}") from None
 
     def has_its_classes(self, value: Any, form: Form | None) -> bool:
-        """Whether the records in a value have the classes that a form says."""
+        """Whether the records in a value have the classes that are noted in a form."""
         return form is None or not form.classes or Reading(form.classes).fits(value)
 
     def _checked_form(self, value: Any, data: bytes, hints: Form | None) -> tuple[Form | None, bool]:
+        """Decode `data` and compare the result with `value`. Returns the form, and whether it needs `judge`."""
         if self._renaming and self._renaming.applies_to(data):
             read = self._validated(*self.translated(data, hints, as_input=self._is_input))
         else:
@@ -266,13 +274,18 @@ class ValueCodec:
         return form, read is _UNDECIDED and self.has_hooks
 
     def _hints_for(self, value: Any) -> Form | None:
+        """The part of a form that decoding needs: the classes of records in unions, and their derived attributes."""
         classes = {}
         derived = {}
-        for path, part in [("$", value)] if self._is_one_record else parts_in(value):
-            if type(part) in self._labels:
-                classes[path] = self._labels[type(part)]
-            if type(part) in self._deriving and (attributes := _packed(self._deriving[type(part)].derived_of(part))):
-                derived[path] = attributes
+        parts = [("$", value)] if self._is_one_record else parts_in(value)
+        for path, part in parts:
+            cls = type(part)
+            if cls in self._labels:
+                classes[path] = self._labels[cls]
+            if cls in self._deriving:
+                attributes = _packed(self._deriving[cls].derived_of(part))
+                if attributes:
+                    derived[path] = attributes
         return Form(classes=classes, derived=derived) if classes or derived else None
 
     def _validated(self, data: bytes | msgspec.Raw, form: Form | None) -> Any:
@@ -294,18 +307,23 @@ class ValueCodec:
         return self._rebuilder.read(msgspec.json.decode(data), "$", reading)
 
     def _decode_input(self, data: bytes | msgspec.Raw, form: Form | None) -> Any:
-        given, known = self.translated(data, form, as_input=True) if self._renaming else (data, form)
+        given, given_form = self.translated(data, form, as_input=True)
         try:
-            read = self._decode_at_once(given) if self._decode_at_once else self._rebuilt(given, known, is_input=True)
-            if self.has_its_classes(read, known):
+            if self._decode_at_once:
+                read = self._decode_at_once(given)
+            else:
+                read = self._rebuilt(given, given_form, is_input=True)
+            if self.has_its_classes(read, given_form):
                 return restored(read, form)
         except Exception:
             if form is None:
                 raise
         # Only the form says which members of unions are meant, and which attributes were not set.
         data, form = self.translated(data, form)
-        for error in complaints_about(restored(self._rebuilt(data, form), form), is_input=True).values():
-            raise error
+        # The check may change the value, so it gets a copy of its own.
+        complaints = complaints_about(restored(self._rebuilt(data, form), form), is_input=True)
+        if complaints:
+            raise next(iter(complaints.values()))
         return restored(self._rebuilt(data, form), form)
 
     def pack(self, value: object) -> bytes:
@@ -335,7 +353,7 @@ class PlainArguments:
     def of(cls, parameters: Mapping[str, ValueCodec]) -> "PlainArguments | None":
         """The shortcut for these parameters, if there is one."""
         types = {name: codec.annotation for name, codec in parameters.items()}
-        return cls(types) if all(one in (str, int, bool) for one in types.values()) else None
+        return cls(types) if all(annotation in (str, int, bool) for annotation in types.values()) else None
 
     def encode(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bytes | None:
         """The JSON of the arguments by name."""
@@ -363,8 +381,10 @@ def pack_simple(value: object) -> tuple[str, str] | None:
     """A small value of a common type together with that type, for places that declare none. None for other values."""
     with suppress(KeyError, TypeMismatch):
         codec = _SIMPLE[type(value).__name__]
-        if type(value) is codec.annotation and len(packed := codec.pack(value)) <= _MAX_SIMPLE_BYTES:
-            return type(value).__name__, packed.decode()
+        if type(value) is codec.annotation:
+            packed = codec.pack(value)
+            if len(packed) <= _MAX_SIMPLE_BYTES:
+                return type(value).__name__, packed.decode()
     return None
 
 
@@ -387,7 +407,7 @@ def _has_other_keys(info: inspect.Type) -> bool:
     if not isinstance(info, inspect.DictType):
         return False
     others = inspect.CollectionType | inspect.TupleType | inspect.NoneType
-    return any(isinstance(one, others) or hasattr(one, "fields") for one in types_in(info.key_type))
+    return any(isinstance(key_info, others) or hasattr(key_info, "fields") for key_info in types_in(info.key_type))
 
 
 def types_in(info: inspect.Type) -> Iterator[inspect.Type]:
@@ -395,11 +415,11 @@ def types_in(info: inspect.Type) -> Iterator[inspect.Type]:
     seen: set[int] = set()
     remaining: list[Any] = [info]
     while remaining:
-        one = remaining.pop()
-        if isinstance(one, tuple):
-            remaining += one
-        elif isinstance(one, inspect.Type | inspect.Field) and id(one) not in seen:
-            seen.add(id(one))
-            remaining += msgspec.structs.astuple(one)
-            if isinstance(one, inspect.Type):
-                yield one
+        part = remaining.pop()
+        if isinstance(part, tuple):
+            remaining += part
+        elif isinstance(part, inspect.Type | inspect.Field) and id(part) not in seen:
+            seen.add(id(part))
+            remaining += msgspec.structs.astuple(part)
+            if isinstance(part, inspect.Type):
+                yield part

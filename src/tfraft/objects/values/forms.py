@@ -35,8 +35,9 @@ _FACTORIES: Final[dict[str, Any]] = _CONTAINERS | {cls.__name__: cls for cls in 
 class Form(msgspec.Struct, omit_defaults=True):
     """How a decoded value becomes the original one: its `parts` are restored, and then it is converted to `type`.
 
-    Only the form of a whole value has the last two, which are needed to decode it. By the place of a record in the
-    JSON, they have its label (see `records.labels_in`), and the attributes that its hooks have derived."""
+    Only the form of a whole value has `classes` and `derived`, which are needed to decode it. Both are keyed by the
+    path of a record in the JSON. They hold its label (see `records.labels_in`), and the attributes that its hooks have
+    derived."""
 
     type: str = ""
     detail: Any = None
@@ -74,15 +75,18 @@ def form_of(value: Any, read: Any, containers: Containers) -> Form | None:
     if type(value) is OrderedDict and type(read) is dict and value.keys() == read.keys() and list(value) != list(read):
         return _form_of_order(value, read, containers)
     if isinstance(read, list | tuple | dict | set | frozenset | deque):
-        parts = _forms_of_parts(*_paired(value, read), containers)
+        values, reads, labels = _paired(value, read)
+        parts = _forms_of_parts(values, reads, labels, containers)
     elif read == value:
         parts = {}
     else:
         raise _altered(value, read)
     if value.__class__ is type(read):
         own = _form_of_settings(value, read)
+    elif containers is Containers.CONVERTED:
+        own = None
     else:
-        own = None if containers is Containers.CONVERTED else container_form(value, type(read), containers)
+        own = container_form(value, type(read), containers)
     if own:
         return Form(own.type, own.detail, parts)
     return Form(parts=parts) if parts else None
@@ -91,7 +95,7 @@ def form_of(value: Any, read: Any, containers: Containers) -> Form | None:
 def _is_plainly_same(value: Any, read: Any) -> bool:
     """A shortcut for usual values other than atoms, which makes a call with many records four times as fast.
 
-    False says nothing."""
+    False only means that `form_of` must make the full comparison."""
     cls = value.__class__
     if cls is not read.__class__:
         return False
@@ -102,10 +106,8 @@ def _is_plainly_same(value: Any, read: Any) -> bool:
         read = read.values()
     elif cls is datetime:
         zone = value.tzinfo
-        other = read.tzinfo  # pydantic makes a new `TzInfo` for each time.
-        is_same_zone = zone is other or (
-            type(zone) is type(other) and type(zone).__name__ == "TzInfo" and zone == other
-        )
+        other = read.tzinfo
+        is_same_zone = zone is other or _are_equal_pydantic_zones(zone, other)
         return bool(is_same_zone and not value.fold and value == read)
     elif cls is set:
         return bool(ATOMS.issuperset(map(type, value)) and value == read)
@@ -123,10 +125,18 @@ def _is_plainly_same(value: Any, read: Any) -> bool:
     if len(value) > FEW and ATOMS.issuperset(map(type, value)):
         return list(value) == list(read)
     for part, other in zip(value, read):  # noqa: B905 -- the lengths were compared
-        is_same = type(other) in ATOMS and part == other if type(part) in ATOMS else _is_plainly_same(part, other)
+        if type(part) in ATOMS:
+            is_same = type(other) in ATOMS and part == other
+        else:
+            is_same = _is_plainly_same(part, other)
         if not is_same:
             return False
     return True
+
+
+def _are_equal_pydantic_zones(zone: object, other: object) -> bool:
+    """pydantic makes a new `TzInfo` for each time."""
+    return type(zone) is type(other) and type(zone).__name__ == "TzInfo" and zone == other
 
 
 def container_form(value: Any, read: type, containers: Containers = Containers.KEPT_OR_REFUSED) -> Form | None:
@@ -135,9 +145,8 @@ def container_form(value: Any, read: type, containers: Containers = Containers.K
     if cls is read or read is str or isinstance(value, str | Enum) or not isinstance(value, Collection):
         return None
     if cls is defaultdict:
-        name = next(
-            (name for name, factory in _FACTORIES.items() if factory is getattr(value, "default_factory", None)), None
-        )
+        factory = getattr(value, "default_factory", None)
+        name = next((name for name, known in _FACTORIES.items() if known is factory), None)
         return Form("defaultdict", name)
     if cls in _CONTAINERS.values():
         return Form(cls.__name__, getattr(value, "maxlen", None))
@@ -163,11 +172,15 @@ def _form_of_settings(value: Any, read: Any) -> Form | None:
 
 def check_factory(value: Any, read: Any) -> None:
     """Raises Altered if the defaultdict `read`, which replaces `value`, has another value for missing keys."""
-    factories = value.default_factory, read.default_factory
-    if factories[0] is not factories[1]:
-        wanted, found = (repr(factory()) if factory else "KeyError" for factory in factories)
+    if value.default_factory is not read.default_factory:
+        wanted = _default_text(value.default_factory)
+        found = _default_text(read.default_factory)
         if wanted != found:
             raise Altered(f"a missing key of a `defaultdict` would give {found:.100} instead of {wanted:.100}")
+
+
+def _default_text(factory: Any) -> str:
+    return repr(factory()) if factory else "KeyError"
 
 
 def _form_of_order(value: Mapping[Any, Any], read: dict[Any, Any], containers: Containers) -> Form:
@@ -179,7 +192,11 @@ def _form_of_order(value: Mapping[Any, Any], read: dict[Any, Any], containers: C
 
 def _paired(value: Any, read: Any) -> tuple[list[Any], list[Any], Iterable[Any]]:
     """The parts of two containers in the same order, and their labels."""
-    kind: Any = Mapping if isinstance(read, dict) else Set if isinstance(read, Set) else Collection
+    kind: Any = Collection
+    if isinstance(read, dict):
+        kind = Mapping
+    elif isinstance(read, Set):
+        kind = Set
     if not isinstance(value, kind) or len(value) != len(read):
         raise _altered(value, read)
     if kind is Set:  # Its order differs between processes.
@@ -200,12 +217,14 @@ def _flat(container: Any) -> list[Any]:
 def _forms_of_parts(
     values: Iterable[Any], reads: Iterable[Any], labels: Iterable[Any], containers: Containers
 ) -> dict[str, Form]:
-    return {
-        str(label): form
-        for label, value, read in zip(labels, values, reads, strict=True)
-        if not (type(value) is type(read) and type(value) in ATOMS and value == read)
-        and (form := form_of(value, read, containers))
-    }
+    forms = {}
+    for label, value, read in zip(labels, values, reads, strict=True):
+        is_same_atom = type(value) is type(read) and type(value) in ATOMS and value == read
+        if is_same_atom:
+            continue
+        if form := form_of(value, read, containers):
+            forms[str(label)] = form
+    return forms
 
 
 def _form_of_record(
@@ -220,10 +239,13 @@ def _form_of_record(
     reads = kind.values_of(read)
     if values is None or reads is None:
         _check_attributes(kind, value, read)
-        names = fields = kind.fields_of(value)
+        fields = kind.fields_of(value)
+        read_fields = kind.fields_of(read)
+        names = fields.keys()
         values = fields.values()
-        reads = list(map(kind.fields_of(read).get, fields))
-    parts = _forms_of_parts(values, reads, map(kind.label, names) if kind.renamed else names, containers)
+        reads = [read_fields.get(name) for name in names]
+    labels = map(kind.label, names) if kind.renamed else names
+    parts = _forms_of_parts(values, reads, labels, containers)
     if kind.assigned_names and kind.assigned_names(value) != kind.assigned_names(read):
         return Form("model", sorted(map(kind.label, kind.assigned_names(value))), parts)
     return Form(parts=parts) if parts else None
@@ -257,13 +279,13 @@ def _form_of_time(value: Any, read: Any) -> Form | None:
     if value != read:
         raise _altered(value, read)
     is_fixed = type(zone) is timezone
-    name = (
-        value.tzname()
-        if is_fixed and zone is not UTC and value.tzname() != timezone(value.utcoffset()).tzname(None)
-        else None
-    )
-    is_same = not name and not value.fold and (not is_fixed or type(read.tzinfo) is timezone)  # pydantic has its own.
-    return None if is_same else Form("offset", [name, value.fold])
+    name = None
+    if is_fixed and zone is not UTC and value.tzname() != timezone(value.utcoffset()).tzname(None):
+        name = value.tzname()
+    has_other_zone_class = is_fixed and type(read.tzinfo) is not timezone  # pydantic has its own.
+    if name or value.fold or has_other_zone_class:
+        return Form("offset", [name, value.fold])
+    return None
 
 
 def _altered(value: object, read: object) -> Altered:
@@ -271,8 +293,9 @@ def _altered(value: object, read: object) -> Altered:
 
 
 def restored(read: Any, form: Form | None) -> Any:
-    """The original of a value that was just decoded, and may be changed. What does not fit its type is left out, since
-    the class may have changed since the form was stored."""
+    """The original of a value that was just decoded. `read` may be changed in place.
+
+    Parts of the form that do not fit the value are ignored: the class may have changed since the form was stored."""
     if form is None:
         return read
     if form.parts:
@@ -283,13 +306,17 @@ def restored(read: Any, form: Form | None) -> Any:
         case "offset", datetime() | time():
             name, fold = form.detail
             offset = read.utcoffset()
-            return read.replace(tzinfo=None if offset is None else timezone(offset, *filter(None, [name])), fold=fold)
+            if offset is None:
+                return read.replace(tzinfo=None, fold=fold)
+            zone = timezone(offset, name) if name else timezone(offset)
+            return read.replace(tzinfo=zone, fold=fold)
         case "model", _ if (kind := kind_of(read.__class__)) and kind.assigned_names:
             kind.assigned_names(read).intersection_update(map(kind.name_for, form.detail))
         case "defaultdict", dict():
             return defaultdict(_FACTORIES.get(form.detail), read)
         case "OrderedDict", dict() if form.detail:
-            return OrderedDict(map(list(read.items()).__getitem__, form.detail))
+            items = list(read.items())
+            return OrderedDict(items[place] for place in form.detail)
         case "deque", list() | tuple() | deque():
             return deque(read, form.detail)
         case name, _ if name in _CONTAINERS and isinstance(read, tuple(_CONTAINERS.values())):
@@ -315,4 +342,6 @@ def _with_parts(read: Any, parts: dict[str, Form]) -> Any:
         for key, item in zip(items[::2], items[1::2], strict=True):
             read[key] = item
         return read
-    return getattr(read, "_make", type(read))(items)
+    if hasattr(read, "_make"):  # A named tuple.
+        return read._make(items)
+    return type(read)(items)

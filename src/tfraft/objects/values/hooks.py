@@ -1,11 +1,11 @@
-"""The hooks of records: validators, constraints and `__post_init__`. They judge what comes in, not what was stored.
+"""The hooks of records: validators, constraints and `__post_init__`. They check new values, not stored ones.
 
 A plain object runs them once, but we rebuild a record whenever it is read. They run again then, for the attributes
 that they derive, but can neither refuse the record nor replace its stored values.
 
-A value that a method has built or changed is judged, unless the *complaint* of a hook also applies to something that
-the call has read. So a booking whose start has passed can get a note, or move to another field, but cannot get another
-start in the past.
+A value that a method has built or changed is *judged*: its hooks run, and each exception is a *complaint*. A complaint
+fails the call, unless it also applies to a value that the call has read. So a booking whose start has passed can get a
+note, or move to another field, but cannot get another start in the past.
 """
 
 from collections import deque
@@ -23,7 +23,7 @@ Complaints = dict[Hashable, Exception]
 @contextmanager
 def kept_as_it_is(values: dict[str, Any]) -> Iterator[list[Any]]:
     """Undo what the block changes within these values. Afterwards, the list has the objects that were changed."""
-    parts = [part for _, part in parts_in(values)][1:]
+    parts = [part for _, part in parts_in(values)][1:]  # The first is the dict `values` itself.
     before = list(map(direct_parts_of, parts))
     changed: list[Any] = []
     yield changed
@@ -48,7 +48,7 @@ def pairs_in(contents: list[Any]) -> Iterator[tuple[Any, Any]]:
 
 
 def put_back(part: Any, contents: list[Any]) -> None:
-    """Give an object the `direct_parts_of` it from earlier."""
+    """Restore the contents of an object from an earlier result of `direct_parts_of`."""
     pairs = pairs_in(contents)
     if kind := kind_of(part.__class__):
         for name, value in pairs:
@@ -58,20 +58,24 @@ def put_back(part: Any, contents: list[Any]) -> None:
     if isinstance(part, dict):
         for key, value in pairs:
             part[key] = value
+    elif isinstance(part, set):
+        part.update(contents)
     else:
-        (part.update if isinstance(part, set) else part.extend)(contents)
+        part.extend(contents)
 
 
 def complaints_about(value: Any, *, is_input: bool = False) -> Complaints:
-    """What the hooks of the records in a value have against them. This spoils the value, so pass a copy."""
+    """The exceptions that the hooks of the records in a value raise. They may change the value, so pass a copy."""
     records = [(kind, part) for _, part in parts_in(value) if (kind := kind_of(part.__class__))]
-    records.sort(key=lambda one: not one[0].has_own_json)  # These are encoded, so no hook may have spoilt them.
+    # Records with their own JSON are encoded for the check, so they come first, before any hook has changed them.
+    records.sort(key=lambda kind_and_record: not kind_and_record[0].has_own_json)
     for kind, record in records:
         kind.prepare_judging(record)
     complaints: Complaints = {}
     for kind, record in records:
         for refusal in kind.refusals_of(record, is_input=is_input):
-            complaints[refusal.name, _rule_of(refusal.cause), _if_single(refusal.value)] = refusal.error
+            key = refusal.name, _rule_of(refusal.cause), _if_single(refusal.value)
+            complaints[key] = refusal.error
     return complaints
 
 
@@ -82,7 +86,7 @@ def _rule_of(error: object) -> Hashable:
 
 
 def _if_single(value: Any) -> str:
-    """A record or a collection may have changed in a part that has nothing to do with the complaint."""
+    """The `repr` of a refused value. Empty for a record or a collection, which may have changed in unrelated parts."""
     return "" if isinstance(value, list | dict | set | tuple) or kind_of(value.__class__) else repr(value)
 
 

@@ -35,26 +35,28 @@ class KeyCodec(ValueCodec):
         super().__init__(name, annotation)
         self.is_plain = self._plain_type is not None
         self.is_text = isinstance(self.info, inspect.StrType)
-        types = list(types_in(self.info))
-        records = [one.cls for one in types if isinstance(one, _RECORDS)]
-        self.has_records = bool(self.records) or any(isinstance(one, inspect.CustomType) for one in types)
+        infos = list(types_in(self.info))
+        records = [info.cls for info in infos if isinstance(info, _RECORDS)]
+        self.has_records = bool(self.records) or any(isinstance(info, inspect.CustomType) for info in infos)
         self.has_union_of_records = self._decode_at_once is None
         loose = (*_WITH_MANY_NAMES, *_WITH_ONE_FORM) if records else _WITH_MANY_NAMES
-        self.has_many_names = any(isinstance(one, loose) for one in types) or any(
-            compared_names(cls) != declared_names(cls) for cls in records
-        )
+        has_loose_type = any(isinstance(info, loose) for info in infos)
+        self.has_many_names = has_loose_type or any(compared_names(cls) != declared_names(cls) for cls in records)
 
     def name_of(self, key: Any) -> bytes:
-        """Raises TypeMismatch."""
+        """The name of the entry for this key. Raises TypeMismatch."""
         if type(key) is self._plain_type and (text := str(key)).isascii():  # Saves a tenth of a typical call.
             return text.encode()
         data, form = self.encode(key)
-        if not isinstance(key, Hashable) or (declared_names(key.__class__) is not None and _is_by_identity(key)):
+        if not _is_hashable_by_value(key):
             raise TypeMismatch(f"{self.name} must be hashable by its value, unlike a `{type(key).__name__}`")
         if self.is_text and isinstance(key, str):
             return key.encode()
-        if mark := _mark_of(key) if form else b"":
-            data = self.json_of(self.decode(data, form and _with_first_folds(form)))
+        mark = b""
+        if form:
+            mark = _mark_of(key)
+            if mark:
+                data = self.json_of(self.decode(data, _with_first_folds(form)))
         read = self.decode(data)
         if not self.has_its_classes(read, form):
             raise TypeMismatch(f"{self.name}: the records of a union in a key need attributes that tell them apart")
@@ -67,7 +69,7 @@ class KeyCodec(ValueCodec):
         return str(name, "utf-8") if self.is_text else _hashable(self.decode(name))
 
     def original_of(self, key: Any, name: bytes) -> str:
-        """What `unpack` needs to return `key`; nothing if `key_of` does that."""
+        """The text from which `unpack` restores `key`; empty if `key_of` can restore it from its name."""
         if self.is_text or type(key) is self._plain_type:
             return ""
         packed = self.pack(key)
@@ -77,9 +79,13 @@ class KeyCodec(ValueCodec):
 def parts_of(key: Any) -> Iterator[Any]:
     """A key, and all that is in it and counts for its equality."""
     yield key
-    names = declared_names(key.__class__)
-    parts = key if isinstance(key, tuple | frozenset) else ()
-    for part in [getattr(key, name) for name in compared_names(key.__class__) or names] if names else parts:
+    if names := declared_names(key.__class__):
+        parts = [getattr(key, name) for name in compared_names(key.__class__) or names]
+    elif isinstance(key, tuple | frozenset):
+        parts = list(key)
+    else:
+        parts = []
+    for part in parts:
         yield from parts_of(part)
 
 
@@ -90,23 +96,32 @@ def _set_defaults(key: Any) -> None:
 
 
 def _mark_of(key: Any) -> bytes:
+    """A checksum of the unclear times in a key, written in spaces and tabs; empty if it has none."""
     times = (part for part in parts_of(key) if isinstance(part, datetime))
-    unclear = [one for one in times if one.replace(fold=0).utcoffset() != one.replace(fold=1).utcoffset()]
-    readings = sorted(f"{one.tzinfo} {one.replace(tzinfo=None)}" for one in unclear)
-    return f"{crc32(repr(readings).encode()):032b}".encode().translate(_MARK_DIGITS) if unclear else b""
+    unclear = [time for time in times if time.replace(fold=0).utcoffset() != time.replace(fold=1).utcoffset()]
+    if not unclear:
+        return b""
+    readings = sorted(f"{time.tzinfo} {time.replace(tzinfo=None)}" for time in unclear)
+    checksum = crc32(repr(readings).encode())
+    return f"{checksum:032b}".encode().translate(_MARK_DIGITS)
 
 
 def mark_in(name: bytes) -> bytes:
+    """The white space at the end of a name."""
     return name[len(name.rstrip()) :]
 
 
 def _with_first_folds(form: Form) -> Form:
     parts = {label: _with_first_folds(part) for label, part in form.parts.items()}
-    return structs.replace(form, detail=[form.detail[0], 0] if form.type == "zone" else form.detail, parts=parts)
+    detail = [form.detail[0], 0] if form.type == "zone" else form.detail  # The name of the zone, and the fold.
+    return structs.replace(form, detail=detail, parts=parts)
 
 
-def _is_by_identity(record: Any) -> bool:
-    return bool(hash(record) == object.__hash__(record))
+def _is_hashable_by_value(key: Any) -> bool:
+    if not isinstance(key, Hashable):
+        return False
+    is_record = declared_names(key.__class__) is not None
+    return not is_record or hash(key) != object.__hash__(key)
 
 
 def _hashable(key: Any) -> Any:
@@ -118,7 +133,8 @@ def in_one_form(key: Any, other: Callable[[Any], Any] = lambda key: key) -> Any:
     into a dict of its attributes."""
     match key:
         case Decimal():
-            return Decimal(f"{key.normalize(Context(prec=MAX_PREC)) or Decimal():f}")
+            normalized = key.normalize(Context(prec=MAX_PREC)) or Decimal()  # -0 becomes 0.
+            return Decimal(f"{normalized:f}")
         case datetime() if key.tzinfo is not None:
             return key.astimezone(UTC)
         case tuple():

@@ -47,7 +47,7 @@ class RecordKind:
     unstored_names: Collection[str] = ()
     """The fields that JSON does not have."""
     assigned_names: Callable[[Any], set[str]] | None = None
-    """Returns the set in which a record notes the fields that were given, if it has one."""
+    """Returns the set in which a record notes which fields were given explicitly; None if records have no such set."""
 
     def __init__(self, cls: Any, names: tuple[str, ...]) -> None:
         self.cls = cls
@@ -112,7 +112,7 @@ class RecordKind:
         return [getattr(record, name, MISSING) for name in self.names]
 
     def fields_of(self, record: Any) -> dict[str, Any]:
-        """What JSON has of a record. Do not change the result."""
+        """The attributes of a record that are in its JSON, by name. Do not change the result."""
         own = getattr(record, "__dict__", {})
         return own if tuple(own) == self.names else {name: getattr(record, name, MISSING) for name in self.names}
 
@@ -179,7 +179,7 @@ class RecordKind:
         """Call this for all records in a value before `refusals_of` any of them."""
 
     def refusals_of(self, record: Any, *, is_input: bool) -> Iterator[Refusal]:
-        """What the hooks have against a record. They may change it."""
+        """The exceptions that the hooks raise for a record. They may change it."""
         for hook, name in self.hooks_of(record):
             try:
                 hook()

@@ -25,7 +25,7 @@ def differences(
     nearest one around the value."""
     kind = kind_of(value.__class__)
     model = kind if isinstance(kind, Model) else model
-    parts = []
+    parts = []  # The JSON, the decoded value and the path of each part.
     if kind and kind.is_root:
         parts = [(parsed, value.root, f"{path}.root")]
     elif kind and isinstance(parsed, dict) and not (trusts_hooks and kind.reads_input):
@@ -33,22 +33,24 @@ def differences(
         others = kind.other_keys_of(value)
         dropped = [f"{path}.{key}" for key in parsed if key not in names and key not in others]
         given = {*names.values(), *kind.unstored_names}
-        yield Difference(dropped, [f"{path}.{name}" for name in kind.names if name not in given])
-        parts = [(parsed[key], getattr(value, name, None), f"{path}.{kind.label(name)}") for key, name in names.items()]
+        defaulted = [f"{path}.{name}" for name in kind.names if name not in given]
+        yield Difference(dropped, defaulted)
+        for key, name in names.items():
+            parts.append((parsed[key], getattr(value, name, None), f"{path}.{kind.label(name)}"))
     elif isinstance(parsed, dict) and isinstance(value, dict):
         unknown = [f"{path}.{key}" for key in parsed if key not in value]
         if all(key in parsed for key in value):
             yield Difference(unknown, [])
-            parts = [(parsed[key], one, path) for key, one in value.items()]
+            parts = [(parsed[key], decoded, path) for key, decoded in value.items()]
         elif len(parsed) == len(value):  # The keys of a dict were converted, or those of a TypedDict renamed.
-            parts = [(part, one, path) for part, one in zip(parsed.values(), value.values(), strict=True)]
+            parts = [(part, decoded, path) for part, decoded in zip(parsed.values(), value.values(), strict=True)]
         elif len(parsed) > len(value):
             yield Difference(unknown[-1:], [])
     elif isinstance(parsed, list) and isinstance(value, list | tuple | deque | set | frozenset):
-        parts = [(part, one, path) for part, one in zip(parsed, value, strict=False)]
-    for part, one, inner in parts:
+        parts = [(part, decoded, path) for part, decoded in zip(parsed, value, strict=False)]
+    for part, decoded, inner in parts:
         if isinstance(part, dict | list):
-            yield from differences(part, one, inner, trusts_hooks=trusts_hooks, model=model)
+            yield from differences(part, decoded, inner, trusts_hooks=trusts_hooks, model=model)
 
 
 def is_within(given: Any, again: Any) -> bool:
@@ -56,5 +58,7 @@ def is_within(given: Any, again: Any) -> bool:
     if isinstance(given, dict) and isinstance(again, dict):
         return all(key in again and is_within(part, again[key]) for key, part in given.items())
     if isinstance(given, list) and isinstance(again, list) and len(given) <= len(again):
-        return all(map(is_within, given, again)) or sorted(map(repr, given)) == sorted(map(repr, again))  # A set.
+        if all(map(is_within, given, again)):
+            return True
+        return sorted(map(repr, given)) == sorted(map(repr, again))  # A set may have another order.
     return bool(given == again)

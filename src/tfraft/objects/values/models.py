@@ -1,4 +1,4 @@
-"""The models of pydantic, and its `ValidationError`. Only this file knows pydantic, and it never loads it first.
+"""The models of pydantic, and its `ValidationError`. Only this file uses pydantic, and only if the application has.
 
 Models are encoded and decoded by the names of their attributes, in all versions of pydantic. `renaming` translates JSON
 that has aliases instead.
@@ -27,7 +27,7 @@ MAX_ERRORS: Final = 100
 
 _READS_NAMES_SINCE: Final = (2, 11)
 _WRAPS_NAMES_SINCE: Final = (2, 14)
-"""Before, pydantic forgets within a wrap validator that it was told to read by name."""
+"""Older versions of pydantic ignore the option to read by name within a wrap validator."""
 _INFO: Final = SimpleNamespace(context=None, config=None, mode="json", data=None, field_name=None)
 _TIMES: Final = {"FutureDatetime": datetime, "PastDatetime": datetime, "FutureDate": date, "PastDate": date}
 _OF_REPRESENTATION: Final = ("ser_", "val_", "use_enum_values", "coerce_numbers_to_str", "arbitrary_types_allowed")
@@ -42,7 +42,7 @@ class Aliases(NamedTuple):
 
 
 def model_kind(cls: Any) -> "Model | None":
-    """None for any other class."""
+    """The kind for a class of pydantic models; None for any other class."""
     return Model(cls) if hasattr(cls, "__pydantic_validator__") and hasattr(cls, "model_validate_json") else None
 
 
@@ -64,7 +64,9 @@ def check_pydantic(cls: type) -> None:
 
 
 def _version() -> tuple[int, ...]:
-    return tuple(map(int, re.findall(r"\d+", str(import_module("pydantic").VERSION))[:2]))
+    """The major and minor version of pydantic."""
+    numbers = re.findall(r"\d+", str(import_module("pydantic").VERSION))
+    return tuple(int(number) for number in numbers[:2])
 
 
 class Model(RecordKind):
@@ -92,7 +94,7 @@ class Model(RecordKind):
     def _types(self) -> dict[str, Any]:
         types = {}
         for name, field in self.cls.model_fields.items():
-            markers = [one for one in field.metadata if isinstance(one, StoredAs | NotRenamedFrom)]
+            markers = [item for item in field.metadata if isinstance(item, StoredAs | NotRenamedFrom)]
             types[name] = Annotated[field.annotation, *markers] if markers else field.annotation
         return types
 
@@ -186,7 +188,7 @@ class Model(RecordKind):
         return found
 
     def aliases_of(self, cls: type, name: str, label: str) -> Aliases:
-        """Those of an attribute of a class in this one, as they were when its name was `label`."""
+        """The aliases of an attribute of a class in this model, as they were when its name was `label`."""
         aliases = self.aliases.get(cls, {}).get(name, Aliases(name, []))
         if label == name:
             return aliases
@@ -231,10 +233,11 @@ class Model(RecordKind):
         pydantic = import_module("pydantic")
         field = self.cls.model_fields[name]
         modes = {"before": pydantic.BeforeValidator, "wrap": pydantic.WrapValidator, "plain": pydantic.PlainValidator}
-        steps = [one for one in field.metadata if not isinstance(one, pydantic.AfterValidator)]
-        declared = self.cls.__pydantic_decorators__.field_validators.values()
-        own = [one for one in declared if name in one.info.fields or "*" in one.info.fields]
-        steps += [modes[one.info.mode](one.func) for one in own if one.info.mode in modes]
+        steps = [item for item in field.metadata if not isinstance(item, pydantic.AfterValidator)]
+        for validator in self.cls.__pydantic_decorators__.field_validators.values():
+            applies = name in validator.info.fields or "*" in validator.info.fields
+            if applies and validator.info.mode in modes:
+                steps.append(modes[validator.info.mode](validator.func))
         annotation = _without_time_limit(field.annotation)
         return self._decoder(Annotated[annotation, *steps] if steps else annotation)
 
@@ -257,7 +260,8 @@ class Model(RecordKind):
         extra = {name: value for name, value in given.items() if name not in fields}
         model = object.__new__(self.cls)
         object.__setattr__(model, "__dict__", fields)
-        object.__setattr__(model, "__pydantic_fields_set__", given.keys() - (() if self.takes_others else extra))
+        ignored = () if self.takes_others else extra
+        object.__setattr__(model, "__pydantic_fields_set__", given.keys() - ignored)
         if not self.is_root:
             object.__setattr__(model, "__pydantic_extra__", extra if self.takes_others else None)
             object.__setattr__(model, "__pydantic_private__", None)
@@ -267,7 +271,7 @@ class Model(RecordKind):
 
     def _validators(self, *modes: str) -> list[tuple[str, Any]]:
         declared = self.cls.__pydantic_decorators__.model_validators.values()
-        return [(one.info.mode, one.func) for one in declared if one.info.mode in modes]
+        return [(validator.info.mode, validator.func) for validator in declared if validator.info.mode in modes]
 
     def hooks_of(self, record: Any) -> Iterator[tuple[Callable[[], object], str]]:
         if self.cls.__pydantic_post_init__:
@@ -284,7 +288,9 @@ class Model(RecordKind):
         return parsed
 
     def prepare_judging(self, record: Any) -> None:
-        """pydantic does not validate a default, but it may have changed in place. A literal may be a discriminator."""
+        """Mark the unset fields that must be validated as set.
+
+        pydantic does not validate a default, but it may have changed in place. A literal may be a discriminator."""
         for name in set(self.names) - record.model_fields_set:
             field = self.cls.model_fields[name]
             is_always_checked = field.is_required() or get_origin(field.annotation) is Literal
@@ -296,17 +302,19 @@ class Model(RecordKind):
             self.from_json(self.as_json(record, exclude_unset=True))
         except Exception as error:
             if hasattr(error, "error_count"):
-                for one in error.errors(include_url=False):  # type: ignore[attr-defined]
-                    yield Refusal(error, one["type"], one.get("ctx", {}).get("error"), one["input"])
+                for detail in error.errors(include_url=False):  # type: ignore[attr-defined]
+                    cause = detail.get("ctx", {}).get("error")
+                    yield Refusal(error, name=detail["type"], cause=cause, value=detail["input"])
             # A validator that expects raw input, as in `text.split(",")`, does not apply to its own result.
             elif is_input or not isinstance(error, AttributeError | TypeError):
-                yield Refusal(error, "", error, None)
+                yield Refusal(error, name="", cause=error, value=None)
 
 
 def _without_view(value: Any) -> Any:
+    """A real collection for the view of a stored one, which pydantic cannot encode. Raises TypeError for others."""
     if isinstance(value, MappingView):
         return list(value)  # type: ignore[call-overload]
-    if type(value) is value.__class__:
+    if type(value) is value.__class__:  # A view reports the class that it stands for.
         raise TypeError(f"Cannot store a `{type(value).__name__}`")
     return value.copy()
 
@@ -317,7 +325,7 @@ def _call_validator(function: Callable[..., Any], *arguments: Any) -> Any:
 
 @lru_cache(1024)
 def _required_count(function: Callable[..., Any]) -> int:
-    return sum(one.default is one.empty for one in inspect.signature(function).parameters.values())
+    return sum(parameter.default is parameter.empty for parameter in inspect.signature(function).parameters.values())
 
 
 def _unconstrained(annotation: Any, outer: tuple[Any, ...] = ()) -> Any:
@@ -328,7 +336,7 @@ def _unconstrained(annotation: Any, outer: tuple[Any, ...] = ()) -> Any:
     if get_origin(inner) in (None, Literal) or not arguments:
         return _without_time_limit(inner)
     generic: Any = Union if is_union(inner) else get_origin(inner)
-    return generic[tuple(_unconstrained(one, (*outer, annotation)) for one in arguments)]
+    return generic[tuple(_unconstrained(argument, (*outer, annotation)) for argument in arguments)]
 
 
 def _without_time_limit(annotation: Any) -> Any:
@@ -387,7 +395,7 @@ def _with_names_first(schema: Any) -> Any:
 # --- ValidationError, which has no constructor, and is made from its list of errors ---
 
 Value = tuple[tuple[str, str] | None, Any]
-"""An input, or a value of a context: with its type if it is simple, and otherwise as JSON has it."""
+"""An input, or a value of a context. Either the result of `pack_simple` and None, or None and a plain JSON value."""
 
 
 class Detail(msgspec.Struct):
@@ -410,40 +418,48 @@ class Invalid(msgspec.Struct):
 
 
 def describe_invalid(error: Any, described: Callable[[Any], Value]) -> Invalid | None:
-    """None for any other exception. `described` converts inputs and the values of contexts."""
+    """Describe a `ValidationError`; None for any other exception. `described` converts inputs and context values."""
     if type(error) is not getattr(sys.modules.get("pydantic_core"), "ValidationError", None):
         return None
     details = [
         Detail(
-            type=one["type"],
-            loc=list(one["loc"]),
-            msg=one["msg"].encode(errors="backslashreplace").decode(),
-            input=described(one["input"]),
-            ctx={name: described(value) for name, value in one["ctx"].items()} if "ctx" in one else None,
-            is_known="url" in one,
+            type=detail["type"],
+            loc=list(detail["loc"]),
+            msg=detail["msg"].encode(errors="backslashreplace").decode(),
+            input=described(detail["input"]),
+            ctx={name: described(value) for name, value in detail["ctx"].items()} if "ctx" in detail else None,
+            is_known="url" in detail,
         )
-        for one in error.errors()[:MAX_ERRORS]
+        for detail in error.errors()[:MAX_ERRORS]
     ]
     return Invalid(error.title, details, hides_input="input_value=" not in str(error))
 
 
 def recreate_invalid(invalid: Invalid, recreated: Callable[[Value], Any]) -> Exception | None:
-    """None if this process has not loaded pydantic, and so cannot expect its exception."""
+    """The `ValidationError`; None if this process has not loaded pydantic, and so cannot expect that exception."""
     core: Any = sys.modules.get("pydantic_core")
     with suppress(Exception):
         # The message of some errors depends on whether the input was JSON.
-        lines = {mode: [_line(core, one, mode, recreated) for one in invalid.details] for mode in ("python", "json")}
-        mode = min(lines, key=lambda mode: sum(not isinstance(line["type"], str) for line in lines[mode]))
+        lines = {}
+        for mode in ("python", "json"):
+            lines[mode] = [_line(core, detail, mode, recreated) for detail in invalid.details]
+        mode = min(lines, key=lambda mode: _count_custom_errors(lines[mode]))
         create: Callable[..., Exception] = core.ValidationError.from_exception_data
         return create(invalid.title, lines[mode], mode, invalid.hides_input)
     return None
+
+
+def _count_custom_errors(lines: list[dict[str, Any]]) -> int:
+    return len([line for line in lines if not isinstance(line["type"], str)])
 
 
 def _line(core: Any, detail: Detail, mode: str, recreated: Callable[[Value], Any]) -> dict[str, Any]:
     """An error of pydantic's own type if that has the same message, and otherwise a custom one."""
     context = None if detail.ctx is None else {name: recreated(value) for name, value in detail.ctx.items()}
     line = {"loc": tuple(detail.loc), "input": recreated(detail.input)}
-    known = line | {"type": detail.type} | ({} if context is None else {"ctx": context})
+    known = line | {"type": detail.type}
+    if context is not None:
+        known["ctx"] = context
     with suppress(Exception):
         message = core.ValidationError.from_exception_data("", [known], mode).errors()[0]["msg"]
         if detail.is_known and message == detail.msg:

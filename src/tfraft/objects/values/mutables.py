@@ -57,15 +57,18 @@ def paths_in(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
     """A value and all that is in it, except atoms, each with its path."""
     yield path, value
     kind = kind_of(value.__class__)
-    for label, part in kind.labelled(kind.fields_of(value)).items() if kind else enumerate(_parts_of(value)):
+    labelled_parts = kind.labelled(kind.fields_of(value)).items() if kind else enumerate(_parts_of(value))
+    for label, part in labelled_parts:
         if type(part) not in ATOMS:
             yield from paths_in(part, f"{path}/{label}")
 
 
 def contents_of(value: Any) -> list[Any]:
-    """What is directly in a mutable object. Parts that have parts count by their identity."""
+    """What is directly in a mutable object, for a later comparison. Mutable parts count by their identity.
+
+    The result also refers to these parts, so that their ids cannot be reused."""
     if kind := kind_of(value.__class__):
-        others = [(name, id(one), [one]) for name, one in kind.other_attributes_of(value).items()]
+        others = [(name, id(part), [part]) for name, part in kind.other_attributes_of(value).items()]
         assigned = sorted(kind.assigned_names(value)) if kind.assigned_names else []
         return contents_of(kind.fields_of(value)) + others + assigned
     if isinstance(value, set):

@@ -10,7 +10,7 @@ from tfraft.objects.values.models import is_field_info
 
 
 def plain_kind(cls: Any) -> RecordKind | None:
-    """None for any other class."""
+    """The kind for a dataclass or an attrs class; None for any other class."""
     if dataclasses.is_dataclass(cls):
         return _Dataclass(cls)
     return _AttrsClass(cls) if hasattr(cls, "__attrs_attrs__") else None

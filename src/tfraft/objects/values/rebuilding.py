@@ -30,6 +30,8 @@ class Rebuilder:
         self.plain_types: list[Any] = []
         """The types of the parts that msgspec decodes."""
         self._compiled: list[tuple[Any, Any, list[Read]]] = []
+        """The annotation, the model and the reader of each part. The list for the reader is empty while that part is
+        being compiled, so that recursive types can refer to it."""
         self.read = self._compile(annotation, None)
 
     def _compile(self, annotation: Any, model: Model | None) -> Read:
@@ -40,7 +42,8 @@ class Rebuilder:
         for other, other_model, found in self._compiled:
             if other is annotation and other_model is model:
                 return lambda *arguments: found[0](*arguments)
-        self._compiled.append((annotation, model, compiled := []))
+        compiled: list[Read] = []
+        self._compiled.append((annotation, model, compiled))
         cls = class_of(inner)
         if is_union(inner):
             compiled.append(self._union(inner, model))
@@ -49,11 +52,14 @@ class Rebuilder:
         elif is_typed_dict(cls) or is_named_tuple(cls):
             compiled.append(partial(_read_named, cls, self._attributes(inner, model)))
         else:
-            compiled.append(self._container(inner, [one for one in metadata if isinstance(one, msgspec.Meta)], model))
+            constraints = [item for item in metadata if isinstance(item, msgspec.Meta)]
+            compiled.append(self._container(inner, constraints, model))
         return compiled[0]
 
     def _attributes(self, annotation: Any, model: Model | None) -> dict[str, Read]:
-        return {name: self._compile(one, model) for name, one in attribute_types(annotation).items()}
+        return {
+            name: self._compile(attribute_type, model) for name, attribute_type in attribute_types(annotation).items()
+        }
 
     def _plain(self, annotation: Any, model: Model | None) -> Read:
         if model is None:
@@ -69,19 +75,30 @@ class Rebuilder:
             return self._plain(annotation, model)
         is_mapping = issubclass(cls, Mapping)
         is_fixed = cls is tuple and arguments[-1] is not ...
-        each = arguments[1:] if is_mapping else arguments if is_fixed else arguments[:1]
-        readers = [self._compile(one, model) for one in each]
-        outline: Any = list[Any]
-        if is_mapping or is_fixed:
-            outline = dict[arguments[0], Any] if is_mapping else tuple[(Any,) * len(each)]  # type: ignore[misc, valid-type]
+        outline: Any  # The type of the container without the types of its items.
+        if is_mapping:
+            item_types = arguments[1:]
+            outline = dict[arguments[0], Any]  # type: ignore[valid-type]
+        elif is_fixed:
+            item_types = arguments
+            outline = tuple[(Any,) * len(arguments)]  # type: ignore[misc]
+        else:
+            item_types = arguments[:1]
+            outline = list[Any]
+        readers = [self._compile(item_type, model) for item_type in item_types]
         read_outline = self._plain(Annotated[outline, *constraints] if constraints else outline, model)
-        make = _maker_of(cls, class_of(unwrapped(each[0])[0]))
+        first_item_type, _ = unwrapped(item_types[0])
+        make = _maker_of(cls, class_of(first_item_type))
 
         def read(parsed: Any, path: str, reading: Reading) -> Any:
             found = read_outline(parsed, path, reading)
-            parts = enumerate(parsed.values() if is_mapping else parsed)
-            items = [readers[place if is_fixed else 0](part, f"{path}[{place}]", reading) for place, part in parts]
-            return make(zip(found, items, strict=True) if is_mapping else items)
+            items = []
+            for place, part in enumerate(parsed.values() if is_mapping else parsed):
+                read_item = readers[place if is_fixed else 0]
+                items.append(read_item(part, f"{path}[{place}]", reading))
+            if is_mapping:
+                return make(zip(found, items, strict=True))  # The outline has decoded the keys.
+            return make(items)
 
         return read
 
@@ -95,9 +112,9 @@ class Rebuilder:
 
     def _union(self, annotation: Any, model: Model | None) -> Read:
         members = members_of(annotation)
-        plain = tuple(one for one in members if _is_plain(one, model))
-        others = [one for one in members if one not in plain]
-        readers = [(kind_in(unwrapped(one)[0]), self._compile(one, model)) for one in others]
+        plain = tuple(member for member in members if _is_plain(member, model))
+        others = [member for member in members if member not in plain]
+        readers = [(kind_in(unwrapped(member)[0]), self._compile(member, model)) for member in others]
         records = [(kind, read) for kind, read in readers if kind]
         rest = [read for kind, read in readers if not kind]
         if plain:
@@ -108,7 +125,7 @@ class Rebuilder:
 def _is_plain(annotation: Any, model: Model | None) -> bool:
     """Whether a type can be left to a library. In a model, a TypedDict or a named tuple may have validators."""
     found = annotations_in(annotation, enters_records=False)
-    return not any(kind_in(one) or (model is not None and attribute_types(one)) for one in found)
+    return not any(kind_in(part) or (model is not None and attribute_types(part)) for part in found)
 
 
 def _read_plain(decoder: Callable[[], Callable[[bytes], Any]], parsed: Any, path: str, reading: Reading) -> Any:
@@ -124,17 +141,21 @@ def _maker_of(cls: type, item: Any) -> Callable[[Any], Any]:
         return partial(defaultdict, item if item in EMPTY_FACTORIES else None)
     if cls in (tuple, frozenset, deque, OrderedDict):
         return cls
-    return dict if issubclass(cls, Mapping) else set if issubclass(cls, Set) else list
+    if issubclass(cls, Mapping):
+        return dict
+    return set if issubclass(cls, Set) else list
 
 
 def _read_named(cls: Any, readers: dict[str, Read], parsed: Any, path: str, reading: Reading) -> Any:
     """A TypedDict or a named tuple."""
-    is_dict = is_typed_dict(cls)
-    given = _expect(dict, parsed, path) if is_dict else dict(zip(readers, _expect(list, parsed, path), strict=False))
-    if not is_dict and len(parsed) > len(readers):
-        raise ValueError(f"Expected `array` of at most length {len(readers)} - at `{path}`")
-    if is_dict and (missing := cls.__required_keys__ - given.keys()):
-        raise _missing(min(missing), path)
+    if is_typed_dict(cls):
+        given = _expect(dict, parsed, path)
+        if missing := cls.__required_keys__ - given.keys():
+            raise _missing(min(missing), path)
+    else:
+        given = dict(zip(readers, _expect(list, parsed, path), strict=False))
+        if len(parsed) > len(readers):
+            raise ValueError(f"Expected `array` of at most length {len(readers)} - at `{path}`")
     known = [(place, name) for place, name in enumerate(given) if name in readers]
     return cls(**{name: readers[name](given[name], f"{path}[{place}]", reading) for place, name in known})
 
@@ -168,20 +189,26 @@ def _read_union(
     path: str,
     reading: Reading,
 ) -> Any:
-    """Within a model, the first of several records that fit equally well is taken, as pydantic does."""
+    """Decode the member of a union that fits best. `rest` are the readers of the members that are not records.
+
+    Within a model, the first of several records that fit equally well is taken, as pydantic does."""
     label = reading.classes.get(path)
     named = [(kind, read) for kind, read in records if label and has_name(kind.cls, label[0])]
     if label and not named:
         remedy = f"keep that class in the union, or take it as `Old{label[0]}` in migrate()"
         raise ValueError(f"Unexpected `{label[0]}`: {remedy} - at `{path}`")
-    ranks: list[list[tuple[Any, Read]]] = [[], [], []]
+    ranks: list[list[tuple[Any, Read]]] = [[], [], []]  # The records by their `distance`.
     for kind, read in named or records:
         ranks[_distance_of(kind, parsed)].append((kind.cls, read))
     if ranks[0] or ranks[1]:  # If these refuse the value, another record must not accept it by dropping attributes.
         ranks.pop()
     others = [[(None, read)] for read in rest if label is None]
+    if isinstance(parsed, dict):
+        in_order = [*ranks[:2], *others, *ranks[2:]]
+    else:
+        in_order = [*others, *ranks]
     errors = []
-    for rank in [*ranks[:2], *others, *ranks[2:]] if isinstance(parsed, dict) else [*others, *ranks]:
+    for rank in in_order:
         found = []
         for cls, read in rank:
             try:
@@ -213,7 +240,8 @@ def distance(kind: RecordKind | None, other_keys: set[str], *, is_complete: bool
     """0 if an object has exactly the attributes of a class, 1 if it has some of them, and 2 if it has others."""
     if kind and kind.is_root:
         return 1
-    if other_keys - {kind and kind.tag_field}:
+    tag_field = kind.tag_field if kind else None
+    if other_keys - {tag_field}:
         return 1 if kind and kind.takes_others else 2
     return 0 if is_complete else 1
 
@@ -227,7 +255,8 @@ def _read_record(kind: RecordKind, readers: dict[str, Read], parsed: Any, path: 
     stored = {}
     for name, key in kind.json_names.items():
         if key in given:
-            fields[name] = stored[name] = readers[name](given[key], f"{path}.{kind.label(name)}", reading)
+            stored[name] = readers[name](given[key], f"{path}.{kind.label(name)}", reading)
+            fields[name] = stored[name]
         elif name in kind.factories:
             fields[name] = kind.factories[name]()
         elif name in kind.defaults:
@@ -235,7 +264,8 @@ def _read_record(kind: RecordKind, readers: dict[str, Read], parsed: Any, path: 
         else:
             raise _missing(kind.stored_key(name), path)
     if reading.is_input:
-        return kind.build(fields, is_input=True)[0]
+        record, _ = kind.build(fields, is_input=True)
+        return record
     with kept_as_it_is(stored) as changed:
         record, have_passed = kind.build(fields, is_input=False)
     for name, value in stored.items():
@@ -252,10 +282,13 @@ def _by_key(kind: RecordKind, parsed: Any, path: str, reading: Reading) -> dict[
     if kind.tag_field:
         keys.insert(0, kind.tag_field)
     if kind.is_array:
+        # If the array is too long, its first extra item gets the key "…", which counts as an unknown field.
         parsed = dict(zip([*keys, "…"], _expect(list, parsed, path), strict=False))
     given: dict[str, Any] = _expect(dict, parsed, path)
     if kind.tag_field and given.get(kind.tag_field, kind.tag) != kind.tag:
         raise ValueError(f"Invalid value {given[kind.tag_field]!r:.100} - at `{path}.{kind.tag_field}`")
-    if kind.refuses_others and reading.is_input and (unknown := given.keys() - keys):
-        raise ValueError(f"Object contains unknown field `{min(unknown):.100}` - at `{path}`")
+    if kind.refuses_others and reading.is_input:
+        unknown = given.keys() - keys
+        if unknown:
+            raise ValueError(f"Object contains unknown field `{min(unknown):.100}` - at `{path}`")
     return given

@@ -28,8 +28,13 @@ class Reading:
 
     def fits(self, value: Any, path: str = "$") -> bool:
         """Whether the records in a value have the classes with which they were stored."""
-        labelled = ((self.classes.get(place), part) for place, part in (parts_in(value, path) if self.classes else ()))
-        return all(label is None or label[0] == type(part).__name__ for label, part in labelled)
+        if not self.classes:
+            return True
+        for place, part in parts_in(value, path):
+            label = self.classes.get(place)
+            if label is not None and label[0] != type(part).__name__:
+                return False
+        return True
 
     def set_derived(self, kind: RecordKind, record: Any, path: str) -> None:
         """Give a record the attributes that its hooks had set when it was stored."""
@@ -42,7 +47,7 @@ Read = Callable[[Any, str, Reading], Any]
 
 
 def read_model(kind: Model, readers: dict[str, Read], parsed: Any, path: str, reading: Reading) -> Any:
-    """`readers` decode the fields as their types alone."""
+    """Decode a model as it was stored. `readers` decode its fields by their types alone, without validators."""
     data = msgspec.json.encode(parsed)
     if reading.is_input:
         return kind.from_json(data)
@@ -86,7 +91,9 @@ def _is_similar(stored: Any, again: Any) -> bool:
     if isinstance(stored, dict) and isinstance(again, dict):
         return all(_is_similar(stored[name], again[name]) for name in stored.keys() & again)
     if isinstance(stored, list) and isinstance(again, list) and len(stored) == len(again):
-        return all(map(_is_similar, stored, again)) or sorted(map(repr, stored)) == sorted(map(repr, again))
+        if all(map(_is_similar, stored, again)):
+            return True
+        return sorted(map(repr, stored)) == sorted(map(repr, again))
     return bool(stored == again)
 
 
@@ -101,7 +108,8 @@ class _Rebuilt:
     reading: Reading
 
     def model(self, validated: Any, same: set[str]) -> Any:
-        """`validated` is what pydantic has made of it, if anything, in which the attributes `same` are as stored.
+        """Build the model. `validated` is pydantic's result, or None if pydantic has refused the JSON. `same` are the
+        attributes of that result that are as they were stored.
 
         Raises LookupError if the JSON does not fit the types."""
         candidates = {
@@ -111,8 +119,10 @@ class _Rebuilt:
         for name in self.readers:
             if name in candidates:
                 fields[name] = next(candidates[name])
+            elif validated is None:
+                fields[name] = self.kind.default_of(name, fields)
             else:
-                fields[name] = self.kind.default_of(name, fields) if validated is None else getattr(validated, name)
+                fields[name] = getattr(validated, name)
         if fields and not self.stored:
             raise LookupError
         model = self.kind.construct(fields, self.stored)
@@ -132,16 +142,22 @@ class _Rebuilt:
         parsed = self.stored[name]
         path = f"{self.path}.{self.kind.label(name)}"
         cause = None
-        if is_same and self.reading.fits(value := getattr(validated, name), path):
-            yield value
+        if is_same:
+            value = getattr(validated, name)
+            if self.reading.fits(value, path):
+                yield value
         try:
             yield self.readers[name](parsed, path, self.reading)
         except Exception as error:
             cause = error
-        if validated is not None and self.reading.fits(value := getattr(validated, name), path):
-            yield value
+        if validated is not None:
+            value = getattr(validated, name)
+            if self.reading.fits(value, path):
+                yield value
         with suppress(Exception):
-            if self.reading.fits(value := self.kind.converter(name)(msgspec.json.encode(parsed)), path):
+            convert = self.kind.converter(name)
+            value = convert(msgspec.json.encode(parsed))
+            if self.reading.fits(value, path):
                 yield value
         raise LookupError(name) from cause
 

@@ -28,12 +28,12 @@ ATOMS: Final = frozenset({int, float, str, bytes, bool, type(None), Decimal, UUI
 
 @lru_cache(1024)
 def kind_of(cls: type) -> RecordKind | None:
-    """What there is to know about a class of records; None for any other class."""
+    """The description of a class of records; None for any other class."""
     return model_kind(cls) or plain_kind(cls) or struct_kind(cls)
 
 
 def kind_in(annotation: Any) -> RecordKind | None:
-    """Like `kind_of`, for any type. That of a record may have arguments."""
+    """Like `kind_of`, for any annotation, including that of a generic record with arguments."""
     cls = class_of(annotation)
     return kind_of(cls) if isinstance(cls, type) else None
 
@@ -65,12 +65,12 @@ def annotations_in(annotation: Any, *, enters_records: bool = True) -> Iterator[
     seen: list[Any] = []
     remaining = [annotation]
     while remaining:
-        one, _ = unwrapped(remaining.pop())
-        if one not in seen and get_origin(one) is not Literal:
-            seen.append(one)
-            yield one
-            if enters_records or not kind_in(one):
-                remaining += [*get_args(one), *attribute_types(one).values()]
+        part, _ = unwrapped(remaining.pop())
+        if part not in seen and get_origin(part) is not Literal:
+            seen.append(part)
+            yield part
+            if enters_records or not kind_in(part):
+                remaining += [*get_args(part), *attribute_types(part).values()]
 
 
 def kinds_in(annotation: Any, *, enters_records: bool = True) -> list[RecordKind]:
@@ -85,7 +85,7 @@ def labels_in(annotation: Any) -> dict[type, list[str]]:
     A label is a list with the name of the class."""
     labels: dict[type, list[str]] = {}
     for union in filter(is_union, annotations_in(annotation)):
-        members = [one for one in members_of(union) if unwrapped(one)[0] not in tuple(ATOMS)]
+        members = [member for member in members_of(union) if unwrapped(member)[0] not in tuple(ATOMS)]
         kinds = kinds_in(union, enters_records=False) if len(members) > 1 else []
         if any(kind.tag is None for kind in kinds):
             labels |= {kind.cls: [kind.cls.__name__] for kind in kinds}
@@ -105,9 +105,11 @@ def parts_in(value: Any, path: str = "$") -> Iterator[tuple[str, Any]]:
             if type(part) not in ATOMS:
                 yield from parts_in(part, f"{path}.{label}")
     elif isinstance(value, Collection) and not isinstance(value, Enum | bytes | bytearray):
+        if hasattr(value, "casefold"):  # Text of any class.
+            return
         items = value.values() if isinstance(value, Mapping) else value
         if issubclass(type(value), dict):
             items = dict.values(value)  # type: ignore[arg-type]  # msgspec ignores the order of an OrderedDict.
-        for place, part in enumerate(() if hasattr(value, "casefold") else items):
+        for place, part in enumerate(items):
             if type(part) not in ATOMS:
                 yield from parts_in(part, f"{path}[{place}]")

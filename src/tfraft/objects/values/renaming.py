@@ -53,21 +53,29 @@ def _keys_of(cls: type, model: Model | None) -> dict[str, _Keys]:
         aliases = model.aliases_of(cls, name, stored) if model else Aliases(stored, [])
         current = model.aliases_of(cls, name, name).read if model else []
         expected = next((path[0] for path in current if len(path) == 1), name)
-        found[name] = _Keys(kind.json_names[name] if kind else name, stored, aliases.written, expected, aliases.read)
+        found[name] = _Keys(
+            python=kind.json_names[name] if kind else name,
+            stored=stored,
+            alias=aliases.written,
+            expected=expected,
+            paths=aliases.read,
+        )
     return found
 
 
 def names_by_key(cls: type, model: Model | None, given: Collection[str]) -> dict[str, str]:
     """The attributes that the `given` keys of stored or sent JSON stand for."""
-    keys = _keys_of(cls, model)
-    stored = {one.stored: name for name, one in keys.items() if one.stored in given}
+    attributes = _keys_of(cls, model)
+    stored = {keys.stored: name for name, keys in attributes.items() if keys.stored in given}
     if model is None:
         return stored
-    aliased = {one.alias: name for name, one in keys.items() if one.alias in given}
-    # The alias of one attribute may be the name of another. pydantic writes all in the order of their declaration.
+    aliased = {keys.alias: name for name, keys in attributes.items() if keys.alias in given}
+    # The alias of one attribute may be the name of another. So the table that explains more keys comes first, or else
+    # the one that has them in the given order: pydantic writes attributes in the order of their declaration.
     tables = sorted((stored, aliased), key=lambda table: (-len(table), list(table) != list(given)))
     pairs = [pair for table in tables for pair in table.items()]
-    pairs += [(path[0], name) for name, one in keys.items() for path in one.paths if len(path) == 1]
+    for name, keys in attributes.items():
+        pairs += [(path[0], name) for path in keys.paths if len(path) == 1]
     found: dict[str, str] = {}
     for key, name in pairs:
         if key in given and key not in found and name not in found.values():
@@ -76,7 +84,7 @@ def names_by_key(cls: type, model: Model | None, given: Collection[str]) -> dict
 
 
 def _has_renamed(annotation: Any) -> bool:
-    return any(renamed_among(attribute_types(one)) for one in annotations_in(annotation))
+    return any(renamed_among(attribute_types(part)) for part in annotations_in(annotation))
 
 
 def _models_with_aliases(annotation: Any) -> list[Model]:
@@ -95,7 +103,7 @@ class _Place:
         self.has_other_keys = self.has_renamed or bool(model and model.aliases) or any(map(_models_with_aliases, types))
 
     def inner(self, annotations: list[Any], model: Model | None) -> "_Place":
-        types = [unwrapped(member)[0] for one in annotations for member in members_of(one)]
+        types = [unwrapped(member)[0] for annotation in annotations for member in members_of(annotation)]
         for place in self._known:
             if place.types == types and place.model is model:
                 return place
@@ -104,23 +112,33 @@ class _Place:
 
     @cached_property
     def members(self) -> "list[_Member]":
-        return [_Member(one, self) for one in self.types if kind_in(one) or is_typed_dict(class_of(one))]
+        return [
+            _Member(annotation, self)
+            for annotation in self.types
+            if kind_in(annotation) or is_typed_dict(class_of(annotation))
+        ]
 
     @cached_property
     def values(self) -> "_Place":
         """The values of mappings."""
-        return self.inner([get_args(one)[-1] for one in self.types if _is_generic(one, Mapping)], self.model)
+        return self.inner(
+            [get_args(annotation)[-1] for annotation in self.types if _is_generic(annotation, Mapping)], self.model
+        )
 
     def item(self, index: int) -> "_Place":
         """An item of an array."""
         index = min(index, self._longest_tuple)
         if index not in self._items:
-            self._items[index] = self.inner([part for one in self.types for part in _items_at(one, index)], self.model)
+            self._items[index] = self.inner(
+                [part for annotation in self.types for part in _items_at(annotation, index)], self.model
+            )
         return self._items[index]
 
     @cached_property
     def _longest_tuple(self) -> int:
-        return max((len(attribute_types(one)) + len(get_args(one)) for one in self.types), default=0)
+        return max(
+            (len(attribute_types(annotation)) + len(get_args(annotation)) for annotation in self.types), default=0
+        )
 
 
 def _is_generic(annotation: Any, base: type) -> bool:
@@ -146,7 +164,7 @@ class _Member:
         self.kind = kind_in(annotation)
         self.model = self.kind if isinstance(self.kind, Model) else place.model
         self.keys = _keys_of(self.cls, self.model)
-        self.by_python_key = {one.python: name for name, one in self.keys.items()}
+        self.by_python_key = {keys.python: name for name, keys in self.keys.items()}
         types = attribute_types(annotation)
         self.places = {name: place.inner([types.get(name, Any)], self.model) for name in self.keys}
         self.recode: Callable[[bytes], bytes] | None = None
@@ -205,7 +223,7 @@ def old_aliases_in(annotation: Any) -> dict[str, str]:
     aliases: dict[str, str] = {}
     for model in _models_with_aliases(annotation):
         for cls in model.aliases:
-            aliases |= {one.alias: one.stored for one in _keys_of(cls, model).values() if one.alias != one.stored}
+            aliases |= {keys.alias: keys.stored for keys in _keys_of(cls, model).values() if keys.alias != keys.stored}
     return aliases
 
 
@@ -220,7 +238,7 @@ def _aliases_in(model: Model) -> Iterator[str]:
 
 
 class _Walk:
-    """One translation. `style` is the name of one of the `_Keys`."""
+    """One translation of some JSON. In its methods, `style` names the field of `_Keys` whose keys are written."""
 
     def __init__(self, renaming: Renaming, classes: Classes, *, is_reading: bool, as_input: bool) -> None:
         self._renaming = renaming
@@ -235,9 +253,14 @@ class _Walk:
         if member := self._member_for(parsed, place, path):
             return self._of_member(parsed, member, path, style)
         if isinstance(parsed, list):
-            return [self.translated(part, place.item(at), f"{path}[{at}]", style) for at, part in enumerate(parsed)]
+            return [
+                self.translated(part, place.item(position), f"{path}[{position}]", style)
+                for position, part in enumerate(parsed)
+            ]
         items = enumerate(parsed.items())
-        return {key: self.translated(part, place.values, f"{path}[{at}]", style) for at, (key, part) in items}
+        return {
+            key: self.translated(part, place.values, f"{path}[{position}]", style) for position, (key, part) in items
+        }
 
     def _of_member(self, parsed: Any, member: _Member, path: str, style: str) -> Any:
         kind = member.kind
@@ -252,17 +275,24 @@ class _Walk:
             return attribute("root", msgspec.Raw(msgspec.json.encode(parsed)), 0)
         if kind and kind.is_array:
             by_index = dict(enumerate(kind.names, start=0 if kind.tag is None else 1))
-            return [attribute(by_index[at], part, at) if at in by_index else part for at, part in enumerate(parsed)]
+            return [
+                attribute(by_index[position], part, position) if position in by_index else part
+                for position, part in enumerate(parsed)
+            ]
         names = self._names_in(parsed, member)
         result = {}
         for index, (key, part) in enumerate(parsed.items()):
             if key in names:
-                result[getattr(member.keys[names[key]], style)] = attribute(names[key], part, index)
+                name = names[key]
+                new_key = getattr(member.keys[name], style)
+                result[new_key] = attribute(name, part, index)
             elif key not in member.by_python_key:  # Otherwise, it is left from an earlier attribute with that name.
                 result.setdefault(key, part)
-        for name in member.keys.keys() - names.values() if self._is_reading else ():
-            for part in _found_at(member.keys[name].paths, parsed):
-                result.setdefault(getattr(member.keys[name], style), attribute(name, part, 0))
+        if self._is_reading:
+            for name in member.keys.keys() - names.values():
+                new_key = getattr(member.keys[name], style)
+                for part in _found_at(member.keys[name].paths, parsed):
+                    result.setdefault(new_key, attribute(name, part, 0))
         return result
 
     def _names_in(self, parsed: dict[str, Any], member: _Member) -> dict[str, str]:
@@ -271,28 +301,32 @@ class _Walk:
         return {key: name for key, name in member.by_python_key.items() if key in parsed}
 
     def _member_for(self, parsed: Any, place: _Place, path: str) -> _Member | None:
-        members = [one for one in place.members if one.has_outline_of(parsed)]
+        members = [member for member in place.members if member.has_outline_of(parsed)]
         if path in self.classes:
-            return next((one for one in members if has_name(one.cls, self.classes[path][0])), None)
+            return next((member for member in members if has_name(member.cls, self.classes[path][0])), None)
         if not self._is_reading:
-            members = [one for one in members if one.cls not in self._renaming.labelled]
-        has_others = bool(place.values.types if isinstance(parsed, dict) else place.item(0).types)
-        if not members or (len(members) == 1 and not has_others):
-            return members[0] if members else None
-        ranks: list[list[_Member]] = [[], [], []]
-        for one in members:
-            ranks[self._distance(parsed, one)].append(one)
+            members = [member for member in members if member.cls not in self._renaming.labelled]
+        inner_place = place.values if isinstance(parsed, dict) else place.item(0)
+        has_others = bool(inner_place.types)  # The JSON may also be a plain mapping or array.
+        if not members:
+            return None
+        if len(members) == 1 and not has_others:
+            return members[0]
+        ranks: list[list[_Member]] = [[], [], []]  # The members by their `distance`.
+        for member in members:
+            ranks[self._distance(parsed, member)].append(member)
         if ranks[0] or ranks[1] or has_others:
             ranks.pop()
         for rank in ranks:
             found = self._accepting(parsed, rank, path)
             if len(found) > 1 and place.model is None:
-                raise ambiguous([one.cls for one in found], path, is_input=self._renaming.is_input)
-            if found and found[0].kind and place.has_renamed and self._is_reading:
-                self.classes[path] = [found[0].cls.__name__]
+                raise ambiguous([member.cls for member in found], path, is_input=self._renaming.is_input)
             if found:
-                return found[0]
-        return None if has_others else next(one for rank in ranks for one in rank)
+                best = found[0]
+                if best.kind and place.has_renamed and self._is_reading:
+                    self.classes[path] = [best.cls.__name__]
+                return best
+        return None if has_others else next(member for rank in ranks for member in rank)
 
     def _distance(self, parsed: Any, member: _Member) -> int:
         if not isinstance(parsed, dict):
@@ -311,7 +345,10 @@ class _Walk:
                 stored = parsed if self._is_reading else self._of_member(parsed, member, path, "stored")
                 data = msgspec.json.encode(stored)
                 is_exact = msgspec.json.decode(member.recode(data)) == msgspec.json.decode(data)
-                (exact if is_exact else others).append(member)
+                if is_exact:
+                    exact.append(member)
+                else:
+                    others.append(member)
         return exact + others
 
 

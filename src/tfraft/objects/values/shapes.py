@@ -31,8 +31,21 @@ MAX_PATHS: Final = 10_000
 """Records that refer to each other can have millions of paths. The longest ones are left out."""
 
 _KINDS: Final = {
-    *("NoneType", "bool", "int", "float", "Decimal", "str", "bytes", "UUID"),
-    *("datetime", "date", "time", "timedelta", "list", "set", "frozenset"),
+    "NoneType",
+    "bool",
+    "int",
+    "float",
+    "Decimal",
+    "str",
+    "bytes",
+    "UUID",
+    "datetime",
+    "date",
+    "time",
+    "timedelta",
+    "list",
+    "set",
+    "frozenset",
 }
 
 
@@ -62,9 +75,9 @@ def _places_in(root: str, annotation: Any) -> Iterator[tuple[str, Any, tuple[Any
     while remaining:
         path, wrapped, outer = remaining.popleft()
         yield path, wrapped, outer
-        one, _ = unwrapped(wrapped)
-        if one not in outer:
-            remaining += ((path + suffix, part, (*outer, one)) for suffix, part in _parts_of(one))
+        inner, _ = unwrapped(wrapped)
+        if inner not in outer:
+            remaining += ((path + suffix, part, (*outer, inner)) for suffix, part in _parts_of(inner))
 
 
 def digest_of(shape: Shape) -> str:
@@ -74,7 +87,7 @@ def digest_of(shape: Shape) -> str:
 
 def part_of(shape: Shape, roots: Collection[str]) -> Shape:
     """The paths that start with one of these roots."""
-    return {path: one for path, one in shape.items() if root_of(path) in roots}
+    return {path: meanings for path, meanings in shape.items() if root_of(path) in roots}
 
 
 def root_of(path: str) -> str:
@@ -88,7 +101,7 @@ def is_outer_kind(path: str) -> bool:
 
 
 def _entries_of(wrapped: Any, outer: tuple[Any, ...]) -> Iterator[tuple[str, list[str]]]:
-    """What the shape has of the type itself, which is within the `outer` ones."""
+    """The path suffixes and meanings that the type itself adds to a shape. `outer` are the types around it."""
     annotation, metadata = unwrapped(wrapped)
     for marker in metadata:
         if isinstance(marker, NotRenamedFrom):
@@ -100,8 +113,11 @@ def _entries_of(wrapped: Any, outer: tuple[Any, ...]) -> Iterator[tuple[str, lis
         members: Mapping[str, Any] = cls.__members__
         yield from (_choice(member.value, name) for name, member in members.items())
     elif cls is Literal:
-        each = get_args(annotation)
-        yield from (_choice(one.value, one.name) if isinstance(one, Enum) else (f"={one!r}", []) for one in each)
+        for value in get_args(annotation):
+            if isinstance(value, Enum):
+                yield _choice(value.value, value.name)
+            else:
+                yield f"={value!r}", []
     elif is_union(annotation):
         yield from ((suffix, []) for suffix, _ in _records_among(annotation))
     elif attributes := attribute_types(annotation):
@@ -121,7 +137,9 @@ def _entries_of_record(cls: Any, attributes: dict[str, Any]) -> Iterator[tuple[s
     renamed = renamed_among(attributes)
     for place, name in enumerate(attributes):
         meanings = kind.meanings_of(name) if kind else []
-        yield f".{renamed.get(name, name)}", [f"position {place}"] if is_named_tuple(cls) else meanings
+        if is_named_tuple(cls):
+            meanings = [f"position {place}"]
+        yield f".{renamed.get(name, name)}", meanings
     if kind:
         yield f"#{cls.__name__}", []
     if kind and kind.takes_others:
@@ -129,8 +147,9 @@ def _entries_of_record(cls: Any, attributes: dict[str, Any]) -> Iterator[tuple[s
 
 
 def _choice(value: Any, name: str) -> tuple[str, list[str]]:
-    """Text says what it means, so such a member may be renamed."""
-    return f"={value!r}", [] if isinstance(value, str) else [name]
+    """The entry for a member of an enum. A text value explains itself, so the name of that member may change."""
+    meanings = [] if isinstance(value, str) else [name]
+    return f"={value!r}", meanings
 
 
 def _parts_of(annotation: Any) -> list[tuple[str, Any]]:
@@ -138,18 +157,21 @@ def _parts_of(annotation: Any) -> list[tuple[str, Any]]:
     cls = class_of(annotation)
     args = get_args(annotation)
     if is_union(annotation):
-        return [("", one) for one in args] + _records_among(annotation)
+        return [("", part) for part in args] + _records_among(annotation)
     if isinstance(cls, type) and issubclass(cls, Mapping) and len(args) == 2:
         return [("[key]", args[0]), ("", args[1])]
     if cls is tuple and ... not in args:
-        return [(f"[{place}]", one) for place, one in enumerate(args)]
+        return [(f"[{place}]", part) for place, part in enumerate(args)]
     types = attribute_types(annotation)
     renamed = renamed_among(types)
-    attributes = [(f".{renamed.get(name, name)}", one) for name, one in types.items()]
-    return attributes or [("", one) for one in args if cls is not Literal]
+    attributes = [(f".{renamed.get(name, name)}", part) for name, part in types.items()]
+    return attributes or [("", part) for part in args if cls is not Literal]
 
 
 def _records_among(union: Any) -> list[tuple[str, Any]]:
     """If a union has several records, each also has a path of its own."""
-    records = list(filter(kind_in, (unwrapped(one)[0] for one in members_of(union))))
-    return [(f"|{one.__name__}", one) for one in records if len(records) > 1]
+    members = [unwrapped(member)[0] for member in members_of(union)]
+    records = [member for member in members if kind_in(member)]
+    if len(records) <= 1:
+        return []
+    return [(f"|{record.__name__}", record) for record in records]

@@ -9,7 +9,7 @@ from tfraft.objects.values.kind import RecordKind
 
 
 def struct_kind(cls: Any) -> RecordKind | None:
-    """None for any other class."""
+    """The kind for a class of structs; None for any other class."""
     return _Struct(cls) if issubclass(cls, msgspec.Struct) else None
 
 
@@ -34,7 +34,9 @@ class _Struct(RecordKind):
             self.compared_names = self.names
 
     def meanings_of(self, name: str) -> list[str]:
-        return [f"position {self.names.index(name)}" if self.is_array else f"the key {self.stored_key(name)}"]
+        if self.is_array:
+            return [f"position {self.names.index(name)}"]
+        return [f"the key {self.stored_key(name)}"]
 
     def set_attribute(self, record: Any, name: str, value: Any) -> None:
         msgspec.structs.force_setattr(record, name, value)
@@ -43,9 +45,9 @@ class _Struct(RecordKind):
         try:
             return self.cls(**fields), True
         except Exception as error:
-            # msgspec cannot create a struct without running its `__post_init__`, whose frame still has it.
+            # msgspec cannot create a struct without running its `__post_init__`. The struct is still in that frame.
             frames = [frame for frame, _ in walk_tb(error.__traceback__)][1:]
-            found = [one for frame in frames for one in frame.f_locals.values() if type(one) is self.cls]
+            found = [local for frame in frames for local in frame.f_locals.values() if type(local) is self.cls]
             if is_input or not found:
                 raise
             return found[0], False

@@ -37,7 +37,7 @@ def is_named_tuple(cls: Any) -> bool:
 
 
 def is_union(annotation: Any) -> bool:
-    """In either spelling."""
+    """Whether this is `Union[A, B]` or `A | B`."""
     return get_origin(annotation) in (Union, UnionType)
 
 
@@ -62,7 +62,9 @@ def unwrapped(annotation: Any) -> tuple[Any, list[Any]]:
 def members_of(annotation: Any) -> list[Any]:
     """The members of a union and of the unions in it; for any other type, that type."""
     inner, _ = unwrapped(annotation)
-    return [one for member in get_args(inner) for one in members_of(member)] if is_union(inner) else [annotation]
+    if not is_union(inner):
+        return [annotation]
+    return [nested for member in get_args(inner) for nested in members_of(member)]
 
 
 def declared_types(annotation: Any, names: Iterable[str] | None = None) -> dict[str, Any]:
@@ -80,6 +82,7 @@ def _hints_of(cls: type) -> dict[str, Any]:
 
 
 def _arguments_of(annotation: Any) -> dict[Any, Any]:
+    """The value of each type variable of a generic class and of its bases."""
     cls = class_of(annotation)
     own = dict(zip(getattr(cls, "__parameters__", ()), get_args(annotation), strict=False))
     bases = [_filled(base, own) for base in getattr(cls, "__orig_bases__", ()) if get_origin(base) is not Generic]
@@ -87,7 +90,8 @@ def _arguments_of(annotation: Any) -> dict[Any, Any]:
 
 
 def _filled(annotation: Any, arguments: dict[Any, Any]) -> Any:
+    """The annotation with its type variables replaced by these `arguments`."""
     if isinstance(annotation, TypeVar):
         return arguments.get(annotation, annotation)
     variables = getattr(annotation, "__parameters__", ()) if arguments and get_origin(annotation) else ()
-    return annotation[tuple(arguments.get(one, one) for one in variables)] if variables else annotation
+    return annotation[tuple(arguments.get(variable, variable) for variable in variables)] if variables else annotation
