@@ -40,11 +40,11 @@ from typing import Any
 OTHER_CLUSTER = "this is a server of cluster"
 """The start of the reason with which a server refuses a call that is meant for another cluster."""
 REQUIRES_ROLE = "this requires the role"
-"""The start of the reason with which it refuses a user who may not make the call."""
+"""The start of the reason with which a server refuses a user who may not make the call."""
 TOO_LATE_TO_BEGIN = "the server is overloaded, and could not begin the request in time"
-"""The start of the reason with which it refuses a request whose caller is about to give up."""
+"""The start of the reason with which a server refuses a request whose caller is about to give up."""
 OVERTAKEN = "a later request of the session has been executed"
-"""The reason with which it refuses a write that is `in_order`, and comes too late."""
+"""The reason with which a server refuses a write that is `in_order`, and comes too late."""
 REFUSAL_REPLIES = (
     b"-OOM command not allowed when used memory",
     b"-BUSY the disk of ",
@@ -59,7 +59,8 @@ REFUSAL_REPLIES = (
 )
 """The starts of the replies by which a server says that a command, or even a script, was not executed."""
 AFTER_WRITES = b" (returned by a script that has written)\r\n"
-"""The end of such a reply if it is false. The leader adds it, so that no script can deny its own writes."""
+"""Ends such a reply if a script has returned it after writing. The leader adds it, so that no script can deny its own
+writes."""
 
 
 class TfRaftError(Exception):
@@ -83,7 +84,8 @@ class TfRaftError(Exception):
 
     def __reduce__(self) -> tuple[Any, ...]:
         """A pickled or copied error cannot be retried."""
-        return type(self), self.args, {name: value for name, value in vars(self).items() if name != "again"}
+        attributes = {name: value for name, value in vars(self).items() if name != "again"}
+        return type(self), self.args, attributes
 
 
 class SettingError(TfRaftError, ValueError):

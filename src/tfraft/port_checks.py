@@ -48,10 +48,13 @@ def check_methods(argument: str, value: object, port: str, methods: Methods, *, 
 def check_peers(argument: str, peers: object) -> None:
     """Raise SettingError, with what to write instead, unless `peers` can be a PeerFactory."""
     if isinstance(peers, str):
-        name = peers if peers.lower() in ("tcp", "rpc") else ""
-        write = f'peer_factory("{name}")' if name else 'peer_factory("MEMORY", network), with your MemoryNetwork'
-        raise SettingError(f"{argument} must be a function, not {described(peers)}: write {write}")
+        if peers.lower() in ("tcp", "rpc"):
+            instead = f'peer_factory("{peers}")'
+        else:
+            instead = 'peer_factory("MEMORY", network), with your MemoryNetwork'
+        raise SettingError(f"{argument} must be a function, not {described(peers)}: write {instead}")
     if getattr(peers, "__name__", "") == "peer_factory" and getattr(peers, "__module__", "").startswith("tfraft."):
         raise SettingError(f'{argument} must be the result of peer_factory: write peer_factory("TCP"), for example')
     if fault := call_fault(peers, ("server_id", "address")):
-        raise SettingError(f"{argument} {fault}" + (": write network.connect" if hasattr(peers, "connect") else ""))
+        hint = ": write network.connect" if hasattr(peers, "connect") else ""
+        raise SettingError(f"{argument} {fault}{hint}")

@@ -108,7 +108,7 @@ class PeerConnection(Protocol):
 def partial_reads_of(connection: PeerConnection | None) -> int:
     """A number that changes while a large answer or request is in transit, if the connection has `partial_reads`.
 
-    That tells a slow network from a server that is silent."""
+    It distinguishes a slow network from a server that does not answer."""
     return getattr(connection, "partial_reads", 0)
 
 

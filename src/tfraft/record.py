@@ -19,7 +19,9 @@ def record(cls: type[T]) -> type[T]:
     """Make `cls` a value type, with slots, and with equality, hash and `repr` based on its fields."""
     value: Any = dataclass(slots=True, eq=False, repr=False)(cls)
     # `dataclass` would generate them by compiling source text, and a server has more than a hundred records.
-    value.__eq__, value.__hash__ = _equality([field.name for field in fields(value) if field.compare])
+    equals, hash_of = _equality([field.name for field in fields(value) if field.compare])
+    value.__eq__ = equals
+    value.__hash__ = hash_of
     value.__repr__ = _representation([field.name for field in fields(value) if field.repr])
     made: type[T] = value
     return made
@@ -50,6 +52,7 @@ def _representation(names: list[str]) -> Callable[[Any], str]:
     """The `__repr__` method for a type with these fields. Secret fields are left out."""
 
     def __repr__(self: Any) -> str:
-        return f"{self.__class__.__qualname__}({', '.join(f'{name}={getattr(self, name)!r}' for name in names)})"
+        values = ", ".join(f"{name}={getattr(self, name)!r}" for name in names)
+        return f"{self.__class__.__qualname__}({values})"
 
     return __repr__

@@ -46,6 +46,7 @@ class Utf8Stream:
 
     def __init__(self) -> None:
         self._beginning: bytes | None = b""
+        """The first bytes, while they may still become a byte order mark; None once the encoding is known."""
         self._decoder: codecs.IncrementalDecoder | None = None
 
     def feed(self, data: bytes) -> bytes:
@@ -69,4 +70,6 @@ def items_in(text: str) -> list[str]:
     """The items of a comma-separated list. A trailing comma, as left by scripts, is ignored. Other missing items become
     empty strings."""
     items = [part.strip() for part in text.split(",")]
-    return items[:-1] if len(items) > 1 and not items[-1] else items
+    if len(items) > 1 and not items[-1]:
+        items.pop()
+    return items

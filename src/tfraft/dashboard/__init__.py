@@ -9,6 +9,10 @@ guard           access control, also against other web pages
 cluster_view    the displayed cluster: one in this process, or that of a node in this process
 forks           new clusters from an earlier state, each with its own page
 app             all of it as one ASGI application, with the event stream and the health checks
+responses, problems
+                JSON, downloads and errors as HTTP responses
+page_files      the files of the page, which are in `static/`
 http_listener   the port; `http_server` is loaded on the first connection
 page_server     the complete dashboard as a context manager
+of_server       the dashboard and the trace of a single server
 """

@@ -37,10 +37,10 @@ logger = logging.getLogger(__name__)
 
 
 async def server_sent(feed: Feed, last_event_id: str) -> AsyncIterator[bytes]:
-    """The stream for one browser, from the event after `last_event_id` on. A header event tells it to start over."""
+    """The stream for one browser, from the event after `last_event_id` on. After a header event, it starts over."""
     run, _, number = last_event_id.partition("-")
-    knows_this_run = run == _run(feed) and number.isdecimal()
-    async with aclosing(feed.follow(int(number) if knows_this_run else None)) as batches:
+    is_same_run = run == _run(feed) and number.isdecimal()
+    async with aclosing(feed.follow(int(number) if is_same_run else None)) as batches:
         async for batch in batches:
             yield _events(batch, _run(feed))
 
@@ -53,7 +53,8 @@ def _run(feed: Feed) -> str:
 def _events(batch: TraceBatch, run: str) -> bytes:
     """The lines as events. A browser that has lost the connection continues from the last number it got."""
     parts = [] if batch.header is None else [b"event: header\ndata: ", batch.header, b"\n\n"]
-    for number, line in enumerate(batch.lines, batch.last_number - len(batch.lines) + 1):
+    first_number = batch.last_number - len(batch.lines) + 1
+    for number, line in enumerate(batch.lines, first_number):
         parts += (f"id: {run}-{max(number, 0)}\ndata: ".encode(), line, b"\n\n")
     return b"".join(parts)
 
@@ -96,7 +97,14 @@ def endpoint_of(operation: ApiOperation, view: ClusterView) -> Callable[[Request
                 )
             body = await _body(request, operation.body_type) if operation.body_type else None
             query = {name: _number(request, name, default) for name, default in operation.query}
-            call = OperationCall(cluster, view, feed.started_at, request.path_params.get("id", ""), body, query)
+            call = OperationCall(
+                cluster=cluster,
+                view=view,
+                began_s=feed.started_at,
+                server_id=request.path_params.get("id", ""),
+                body=body,
+                query=query,
+            )
             done = await operation.run(call)
             return download_response(done) if isinstance(done, Download) else json_response(done)
         except Exception as error:
@@ -124,7 +132,8 @@ async def _body(request: Request, type_: type) -> object:
 
 def _number(request: Request, name: str, default: int) -> int:
     text = request.query_params.get(name, str(default))
-    if not (text.isascii() and text.isdecimal() and 1 <= int(text[:16]) < 10**15):
+    is_digits = text.isascii() and text.isdecimal()
+    if not is_digits or not 1 <= int(text[:16]) < 10**15:  # `int` would refuse a very long text.
         raise RequestRefused(400, "this is not a number", f"{name} must be an integer of at least 1")
     return int(text)
 
@@ -170,8 +179,11 @@ def live(view: ClusterView) -> ASGIApp:
         "/readyz": readiness,
         "/metrics": metrics_text,
     }
-    operations = [Route(PREFIX + one.path, endpoint_of(one, view), methods=[one.method]) for one in OPERATIONS]
-    routes = [*operations, *(Route(resource.path, handlers[resource.path]) for resource in RESOURCES)]
+    routes = [
+        Route(PREFIX + operation.path, endpoint_of(operation, view), methods=[operation.method])
+        for operation in OPERATIONS
+    ]
+    routes += [Route(resource.path, handlers[resource.path]) for resource in RESOURCES]
     app = _guarded(routes, "live", "/openapi.json lists all requests", view.hosts, view.guard)
     return view.forks.serve_with(app) if view.forks else app
 
@@ -182,9 +194,8 @@ def replay(trace: Path) -> ASGIApp:
     async def trace_file(request: Request) -> Response:
         return FileResponse(trace, media_type=TRACE_TYPE)
 
-    return _guarded(
-        [Route(f"{PREFIX}/trace", trace_file)], "replay", f"only the page and {PREFIX}/trace are available", ()
-    )
+    routes = [Route(f"{PREFIX}/trace", trace_file)]
+    return _guarded(routes, "replay", f"only the page and {PREFIX}/trace are available", hosts=())
 
 
 def debugger(answer: Callable[[bytes], bytes]) -> ASGIApp:
@@ -200,7 +211,7 @@ def debugger(answer: Callable[[bytes], bytes]) -> ASGIApp:
             return problem_response(error)
 
     routes = [Route(f"{PREFIX}/debugger", endpoint, methods=["POST"])]
-    return _guarded(routes, "debug", "only the page is available", ())
+    return _guarded(routes, "debug", "only the page is available", hosts=())
 
 
 def _guarded(

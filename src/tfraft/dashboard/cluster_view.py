@@ -34,7 +34,7 @@ class Forks(Protocol):
 
 class ClusterView(Protocol):
     """A cluster shown as `name`. `hosts` are additional host names, `guard` is the access control, and `forks` has the
-    forks, if they are supported. `lacks` is that of its `ClusterInfo`."""
+    forks, if they are supported. `lacks` names the operations that the cluster does not support (see `ClusterInfo`)."""
 
     name: str
     hosts: Sequence[str]
@@ -111,7 +111,8 @@ class ClusterOfNode:
             if self._connected is None:
                 cluster = RemoteCluster([self._address], self._credentials)
                 feed = Feed(cluster, self.name)
-                self._connected = await self._exit_stack.enter_async_context(cluster), feed
+                entered = await self._exit_stack.enter_async_context(cluster)
+                self._connected = entered, feed
             return self._connected
 
     async def local_statuses(self) -> Statuses:
@@ -119,7 +120,8 @@ class ClusterOfNode:
 
     async def end_streams(self) -> None:
         if self._connected is not None:
-            self._connected[1].close()
+            _, feed = self._connected
+            feed.close()
 
     async def close(self) -> None:
         await self._exit_stack.aclose()

@@ -186,7 +186,7 @@ def request_type(fault: LastingFault) -> type:
     if unit := fault.unit:
         fields.append((unit.field, Annotated[float, msgspec.Meta(ge=0, le=unit.maximum * unit.field_scale)]))
     name = fault.name.title().replace("-", "")
-    about = f"{fault.summary}{'; 0 ends it' if unit else ''}."
+    about = f"{fault.summary}; 0 ends it." if unit else f"{fault.summary}."
     return inspected(msgspec.defstruct(name, fields, namespace={"__doc__": about}, forbid_unknown_fields=True))
 
 

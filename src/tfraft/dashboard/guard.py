@@ -94,7 +94,8 @@ class HttpGuard:
                     admission = await self._log_in(scope, headers, required)
                     extra_headers[ROLE_HEADER] = admission.rank.name.lower()
         except RequestRefused as refusal:
-            await problem_response(refusal)(scope, receive, send_with_headers)
+            response = problem_response(refusal)
+            await response(scope, receive, send_with_headers)
             return
         try:
             async with while_admitted(self._node_guard, admission):
@@ -102,7 +103,8 @@ class HttpGuard:
         except AccessEnded as error:
             # The web server closes the connection if a response is incomplete.
             if not has_started:
-                await problem_response(error)(scope, receive, send_with_headers)
+                response = problem_response(error)
+                await response(scope, receive, send_with_headers)
 
     def _check_certificate(self, scope: Scope) -> None:
         """Raise `RequestRefused` if the node requires a certificate, and the client has none."""

@@ -115,7 +115,8 @@ class HttpServer(uvicorn.Server):
 
     async def serve_at(self, listening: socket.socket) -> None:
         """Serve the connections of this socket until `end` is called."""
-        if (tls := self._tls) is None:
+        tls = self._tls
+        if tls is None:
             await self._serve_quietly([listening])
             return
         # uvicorn does not limit TLS handshakes, so silent connections could use up the files of the process.

@@ -126,7 +126,9 @@ class _Nodes(Collector):
         known = [sample for status in self._statuses.values() if status for sample in samples_of(status)]
         info: Sample = next((sample for sample in known if sample[0] == "cluster_info"), ("cluster_info", {}, 1))
         for node, status in self._statuses.items():
-            for name, labels, value in (("up", {}, status is not None), *(samples_of(status) if status else [info])):
+            samples: list[Sample] = [("up", {}, status is not None)]
+            samples += samples_of(status) if status else [info]
+            for name, labels, value in samples:
                 families[family_of(name)].add_sample(PREFIX + name, {"node": node, **labels}, value)
         yield from (family for family in families.values() if family.samples)
 
@@ -162,9 +164,10 @@ def samples_of(status: NodeStatus) -> Iterable[Sample]:
         yield "peer_inflight", labels, peer.inflight
         if peer.answered_s is not None:
             yield "peer_rtt_seconds", labels, peer.answered_s
-    for one in status.objects:
+    for served in status.objects:
         for condition in ObjectCondition:
-            yield "object_condition", {"object": one.name, "condition": condition.value}, one.condition == condition
+            labels = {"object": served.name, "condition": condition.value}
+            yield "object_condition", labels, served.condition == condition
     if not any(name == "cluster_info" for name, _, _ in status.metrics):
         yield "cluster_info", {"cluster_id": status.cluster_id}, 1
     if not any(name == "writes_refused" for name, _, _ in status.metrics):

@@ -1,4 +1,4 @@
-"""The dashboard and the trace of a single server, as its settings ask for them."""
+"""The dashboard and the trace of a single server, if its settings enable them."""
 
 import logging
 from collections.abc import AsyncIterator
@@ -22,6 +22,7 @@ async def run_dashboard_and_trace(settings: ServeSettings, node: RaftNode, guard
             await stack.enter_async_context(Recording(SingleNode(node, settings.address), settings.trace))
         if settings.http:
             view = ClusterOfNode(node, settings.address, settings.http_hosts, guards)
-            url = (await stack.enter_async_context(ClusterPageServer(view, settings.http, guards.http_context()))).url
+            server = await stack.enter_async_context(ClusterPageServer(view, settings.http, guards.http_context()))
+            url = server.url
             logger.info("%s has its dashboard at %s, and its metrics at %s/metrics", settings.id, url, url)
         yield

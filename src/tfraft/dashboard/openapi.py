@@ -44,14 +44,18 @@ _ABOUT: Final = "Each fork offers the same requests below the path that POST /v1
 
 def description(lacks: Sequence[str] = ()) -> dict[str, Any]:
     """The document at /openapi.json, from which the page takes its buttons. It leaves out what the cluster `lacks`."""
-    types = {one for operation in OPERATIONS for one in (operation.response_type, operation.body_type) if one} | {
-        Problem
-    }
-    ordered = sorted(types - {Download}, key=lambda one: one.__name__)
+    types: set[type] = {Problem}
+    for operation in OPERATIONS:
+        types.add(operation.response_type)
+        if operation.body_type:
+            types.add(operation.body_type)
+    ordered = sorted(types - {Download}, key=lambda cls: cls.__name__)
     schemas, components = msgspec.json.schema_components(ordered, ref_template=_REFERENCES)
     by_type = dict(zip(ordered, schemas, strict=True))
     paths: dict[str, dict[str, Any]] = {}
-    for operation in (one for one in OPERATIONS if one.needs not in lacks):
+    for operation in OPERATIONS:
+        if operation.needs in lacks:
+            continue
         described = _describe_operation(operation, by_type)
         paths.setdefault(PREFIX + operation.path, {})[operation.method.lower()] = described
     paths |= {resource.path: {"get": _describe_resource(resource)} for resource in (*RESOURCES, PAGE)}
@@ -65,11 +69,11 @@ def description(lacks: Sequence[str] = ()) -> dict[str, Any]:
 
 def _describe_operation(operation: ApiOperation, schemas: dict[type, dict[str, Any]]) -> dict[str, Any]:
     """Describe one operation."""
-    content = (
-        {FILE_TYPE: {}}
-        if operation.response_type is Download
-        else {_JSON: {"schema": schemas[operation.response_type]}}
-    )
+    content: dict[str, Any]
+    if operation.response_type is Download:
+        content = {FILE_TYPE: {}}
+    else:
+        content = {_JSON: {"schema": schemas[operation.response_type]}}
     described: dict[str, Any] = {
         "operationId": _name(operation.method, operation.path),
         "summary": operation.summary,
@@ -93,7 +97,8 @@ def _describe_button(fault: Fault, button: Button) -> dict[str, Any]:
             body[fault.unit.field] = button.amount * fault.unit.field_scale
         text = "; ".join(filter(None, [fault.describe(nodes, button.amount), fault.why]))
         button = replace(button, body=body, tooltip=button.tooltip or f"{text[0].upper()}{text[1:]}.")
-    return {"name": fault.name} | {key: value for key, value in msgspec.to_builtins(button).items() if key != "amount"}
+    properties = {key: value for key, value in msgspec.to_builtins(button).items() if key != "amount"}
+    return {"name": fault.name} | properties
 
 
 def _describe_resource(resource: Resource) -> dict[str, Any]:

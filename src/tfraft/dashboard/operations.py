@@ -57,7 +57,7 @@ class ApiOperation:
     """Positive integers, with their defaults."""
     fault: Fault | None = None
     needs: str = ""
-    """Its name in `ClusterInfo.lacks`."""
+    """The name under which `ClusterInfo.lacks` lists this operation if a cluster does not support it."""
 
 
 # --- Reading the state of the cluster ---
@@ -106,7 +106,8 @@ async def _command(call: OperationCall) -> doc.ReplyDocument:
     if isinstance(reply, ErrorReply):
         raise RequestRefused(422, "the store refuses the command", f"{reply.code} {reply.message}")
     value, is_base64 = plain(reply)
-    return doc.ReplyDocument(value, round((time.perf_counter() - began) * 1000, 3), is_base64)
+    took_ms = round((time.perf_counter() - began) * 1000, 3)
+    return doc.ReplyDocument(reply=value, took_ms=took_ms, base64=is_base64)
 
 
 # --- Membership, leadership and snapshots ---
@@ -204,7 +205,11 @@ OPERATIONS: Final = (
     ApiOperation("GET", "/doctor", "Problems of the cluster, and their remedies", doc.DoctorDocument, _doctor),
     ApiOperation("GET", "/nodes/{id}", "The status of one node", doc.NodeDocument, _node),
     ApiOperation(
-        *("GET", "/nodes/{id}/log", "Entries of the log of a node", doc.LogDocument, _log),
+        "GET",
+        "/nodes/{id}/log",
+        "Entries of the log of a node",
+        doc.LogDocument,
+        _log,
         query=(("from", 1), ("limit", 100)),
     ),
     ApiOperation("GET", "/backup", "Take a backup, as tf-raft backup does", Download, _backup, needs="backup"),
@@ -217,7 +222,7 @@ OPERATIONS: Final = (
         "POST", "/voters", "Replace the voters in one step (§4.3)", doc.Done, _voters, doc.Voters, needs="change"
     ),
     ApiOperation(
-        *("POST", "/nodes/{id}:update", "Change the address of a node", doc.Done, _update, doc.Address), needs="update"
+        "POST", "/nodes/{id}:update", "Change the address of a node", doc.Done, _update, doc.Address, needs="update"
     ),
     ApiOperation(
         "POST", "/leader:transfer", "Transfer leadership (§3.10)", doc.Done, _transfer, doc.Successor, needs="transfer"

@@ -42,9 +42,8 @@ class PageServer(ABC):
         return self._listener.url
 
     async def __aenter__(self) -> Self:
-        self._listener = HttpListener(
-            listen(self._address or FIRST_ADDRESS, or_next=self._address is None), self._app, self._tls
-        )
+        listening = listen(self._address or FIRST_ADDRESS, or_next=self._address is None)
+        self._listener = HttpListener(listening, self._app, self._tls)
         return self
 
     async def __aexit__(
@@ -84,10 +83,11 @@ class Dashboard(ClusterPageServer):
     `hosts` are additional host names under which it can be reached."""
 
     def __init__(self, cluster: Cluster, address: str | None = None, name: str = "", hosts: Sequence[str] = ()) -> None:
-        # Imported here, because the LivePanel of a server process does not need the clusters in memory.
+        # Imported here, because the dashboard of a server process does not need the clusters in memory.
         from tfraft.dashboard.forks import forks_of
 
-        super().__init__(OwnCluster(cluster, name or "tf-raft", hosts, forks_of(cluster, hosts, _live)), address)
+        view = OwnCluster(cluster, name or "tf-raft", hosts, forks_of(cluster, hosts, _live))
+        super().__init__(view, address)
 
 
 class TracePageServer(PageServer):

@@ -30,6 +30,7 @@ _KINDS: Final[list[tuple[type[Exception], int, str, str]]] = [
     (TfRaftError, 500, "it failed", ""),
     (TimeoutError, 504, "there was no answer in time", "check the state before you repeat it"),
 ]
+"""The status, the title and the hint for each class of exception. The first one that matches counts."""
 
 
 _RELEASED_TYPES: Final = {

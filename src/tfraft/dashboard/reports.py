@@ -76,10 +76,15 @@ def _cluster(cluster: Cluster, name: str, now: ClusterHealth, can_fork: bool) ->
 
 
 def _node(member: Member, now: NodeStatus | None) -> NodeDocument:
-    where = member.server_id, member.address, member.redis
-    if now is None:
-        return NodeDocument(*where, member.state.value, member.detail, None, {})
-    return NodeDocument(*where, member.state.value, member.detail, replace(now, metrics=[]), by_name(now))
+    return NodeDocument(
+        id=member.server_id,
+        address=member.address,
+        redis=member.redis,
+        state=member.state.value,
+        detail=member.detail,
+        status=None if now is None else replace(now, metrics=[]),
+        metrics={} if now is None else by_name(now),
+    )
 
 
 def _entry(entry: LogEntry) -> EntryDocument:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from functools import partial
 from inspect import signature
-from typing import Any
+from typing import Any, NamedTuple
 
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.blocking import Client
@@ -20,8 +20,14 @@ from tfraft.errors import Unavailable
 from tfraft.objects.calls import CommandChannel
 from tfraft.server.config.addresses import addresses_in
 
-_Held = tuple[asyncio.Future[AsyncClient], asyncio.Task[None]]
 _CLOSED = "the client is closed: calls are possible only inside the `with` block"
+
+
+class _LoopClient(NamedTuple):
+    """The client of one event loop, once it has `opened`, and the `task` that keeps it open."""
+
+    opened: asyncio.Future[AsyncClient]
+    task: asyncio.Task[None]
 
 
 class LazyClients:
@@ -29,6 +35,7 @@ class LazyClients:
     so that nothing waits for a cluster that does not exist yet."""
 
     def __init__(self, addresses: str, options: Mapping[str, Any]) -> None:
+        # These two calls only check the arguments, so that a mistake raises here and not at the first call.
         addresses_in(addresses)
         signature(connect).bind(addresses, **options)
         self._addresses = addresses
@@ -37,8 +44,9 @@ class LazyClients:
         self.timeout_s = settings.timeout_s
         self.once_ttl_s = settings.once_ttl_s
         self._blocking: list[Client] = []
-        self._by_loop: dict[tuple[int, asyncio.AbstractEventLoop], _Held] = {}
-        """Also by process id: after a fork, the loops of the parent must be left alone."""
+        """Only the first is used. Threads that connect at the same time append theirs, and close them again."""
+        self._by_loop: dict[tuple[int, asyncio.AbstractEventLoop], _LoopClient] = {}
+        """The key includes the process id: after a fork, the loops of the parent must be left alone."""
         self.is_closed = False
 
     def client(self) -> Client:
@@ -61,8 +69,8 @@ class LazyClients:
             opened: asyncio.Future[AsyncClient] = asyncio.Future()
             task = asyncio.create_task(self._hold(opened), name="tf-raft client")
             task.add_done_callback(partial(self._forget, key))
-            self._by_loop[key] = opened, task
-        opened, _ = self._by_loop[key]
+            self._by_loop[key] = _LoopClient(opened, task)
+        opened = self._by_loop[key].opened
         return opened.result() if opened.done() else await asyncio.shield(opened)
 
     def execute(self, words: list[bytes], lease: BaseLease | None = None) -> Any:
@@ -72,10 +80,10 @@ class LazyClients:
         return await _send(await self.async_client(), words, lease)
 
     def close(self) -> None:
-        """Close all clients. Those of event loops end when their loops get to it."""
+        """Close all clients. That of an event loop closes when the loop runs next."""
         self.is_closed = True
-        for client in self._blocking[:1]:
-            client.close()
+        if self._blocking:
+            self._blocking[0].close()
         for (process_id, loop), (_, task) in list(self._by_loop.items()):
             if process_id == os.getpid():
                 with suppress(RuntimeError):  # The loop is closed.
@@ -86,7 +94,7 @@ class LazyClients:
         held = self._by_loop.get((os.getpid(), asyncio.get_running_loop()))
         self.close()
         if held is not None:
-            await asyncio.wait([held[1]])
+            await asyncio.wait([held.task])
 
     async def _hold(self, opened: asyncio.Future[AsyncClient]) -> None:
         """Keep a client open until this task is cancelled, as it is at the end of `asyncio.run`."""
@@ -95,10 +103,11 @@ class LazyClients:
             await asyncio.Future()
 
     def _forget(self, key: tuple[int, asyncio.AbstractEventLoop], task: asyncio.Task[None]) -> None:
-        opened, _ = self._by_loop.pop(key)
+        opened = self._by_loop.pop(key).opened
         if not opened.done():
-            opened.set_exception((not task.cancelled() and task.exception()) or Unavailable(_CLOSED))
-            opened.exception()  # The callers may all have been cancelled.
+            error = None if task.cancelled() else task.exception()
+            opened.set_exception(error or Unavailable(_CLOSED))
+            opened.exception()  # Avoids a warning of asyncio if all callers have been cancelled.
 
 
 class GivenClient:
@@ -143,8 +152,10 @@ class FencedClient:
 
 def _send(client: Client | AsyncClient, words: list[bytes], lease: BaseLease | None) -> Any:
     if lease is None and isinstance(client, AsyncClient) and words[0] == b"EVALMETHOD":
-        settings = client.settings  # Like `execute`, which would add a quarter to the time of a call here.
-        return convert_reply(client.cluster.write(prepare(words), settings.left_s), result_in, settings.timeout_s)
+        # A shortcut for `client.execute`, which would add a quarter to the time of a call.
+        settings = client.settings
+        reply = client.cluster.write(prepare(words), settings.left_s)
+        return convert_reply(reply, result_in, settings.timeout_s)
     if lease is None:
         return client.execute(*words)
     transaction = client.transaction(lease=lease)

@@ -40,12 +40,13 @@ from tfraft.user_text import items_in
 logger = logging.getLogger(__name__)
 
 RESTART_PAUSE_S: Final = 2.0
-"""The pause before a node starts again after an error that may pass, as a service manager would restart it."""
+"""The pause before a node restarts after an error that may be temporary, as a service manager would restart it."""
 
 _GREEN_THREADS: Final = (
     ("gevent", "gevent.monkey", "is_module_patched", "threading"),
     ("eventlet", "eventlet.patcher", "is_monkey_patched", "thread"),
 )
+"""Each library, and the module, function and argument that say whether it has replaced threads."""
 _FILE_SETTINGS = ("tls_ca", "tls_cert", "tls_key", "users")
 _NOT_EMBEDDED: Final = ("id", "data_dir", "advertise", "bootstrap", "join", "founders", "log_format", "log_level")
 
@@ -53,9 +54,9 @@ _NOT_EMBEDDED: Final = ("id", "data_dir", "advertise", "bootstrap", "join", "fou
 def members_in(given: Mapping[str, str] | str) -> Mapping[str, str]:
     """The addresses of the members by id. Raises SettingError."""
     try:
-        pairs = (
-            [[part.strip() for part in one.split("=")] for one in items_in(given)] if isinstance(given, str) else given
-        )
+        pairs: Any = given
+        if isinstance(given, str):
+            pairs = [[part.strip() for part in item.split("=")] for item in items_in(given)]
         members = msgspec.convert(dict(pairs), dict[str, Address])
     except (TypeError, ValueError):
         raise SettingError(
@@ -72,17 +73,24 @@ def settings_of(
     """The settings for the arguments of `EmbeddedNode`. Raises SettingError."""
     if server_id not in members:
         raise SettingError(f"members must have all servers, including {server_id!r}: got {', '.join(members):.200}")
-    for name in filter(given.__contains__, _NOT_EMBEDDED):
-        raise SettingError(f"{name} is only for tf-raft serve: an embedded node has its arguments, and your logging")
+    for name in _NOT_EMBEDDED:
+        if name in given:
+            raise SettingError(
+                f"{name} is only for tf-raft serve: an embedded node has its arguments, and your logging"
+            )
     address = members[server_id]
     given = {name: value for name, value in given.items() if value is not None}
-    # The application may change its working directory.
-    directory = os.fspath(data) and Path(with_home(os.fspath(data))).absolute()
+    directory = _absolute(data) if os.fspath(data) else ""
     for name in given.keys() & _FILE_SETTINGS:
         if isinstance(given[name], str | os.PathLike) and given[name]:
-            given[name] = Path(with_home(os.fspath(given[name]))).absolute()
+            given[name] = _absolute(given[name])
     own = {"id": server_id, "data_dir": directory, "advertise": address, "founders": list(members.values())}
     return from_arguments({**own, "listen": address, "resp_listen": OFF, "http_listen": OFF, **given})
+
+
+def _absolute(path: str | os.PathLike[str]) -> Path:
+    """The application may change its working directory later."""
+    return Path(with_home(os.fspath(path))).absolute()
 
 
 class NodeThread:
@@ -90,7 +98,7 @@ class NodeThread:
 
     def __init__(self, settings: ServeSettings, classes: Sequence[type[ReplicatedBase]]) -> None:
         self._settings = settings
-        self._classes = list(map(checked_class, classes))
+        self._classes = [checked_class(cls) for cls in classes]
         self._guards = Guards.of(settings)
         self._thread = threading.Thread(target=self._main, name=f"tf-raft {settings.id}", daemon=True)
         self._process_id = 0
@@ -106,7 +114,9 @@ class NodeThread:
     def role(self) -> Role | None:
         """The role of the node; None if it does not run in this process."""
         node = self._node
-        return node.raft.state.role if node is not None and self._process_id == os.getpid() else None
+        if node is None or self._process_id != os.getpid():
+            return None
+        return node.raft.state.role
 
     def start(self) -> None:
         """Start the thread. The server is also stopped when the interpreter exits."""
@@ -138,7 +148,7 @@ class NodeThread:
         self._set_ready()
 
     async def _run(self) -> None:
-        """Run the server, and again after errors that may pass, until it is stopped or removed."""
+        """Run the server until it is stopped or removed. Restart it after errors that may be temporary."""
         loop = asyncio.get_running_loop()
         loop.set_default_executor(_ExecutorUntilExit())
         loop.set_exception_handler(_log_exception)
@@ -193,9 +203,12 @@ class NodeThread:
 
 
 def _check_real_threads() -> None:
-    """In a green thread, the loop of the node would block all others for good."""
-    for library, module, question, name in _GREEN_THREADS:
-        if module in sys.modules and getattr(sys.modules[module], question)(name):
+    """In a green thread, the event loop of the node would block all other threads forever."""
+    for library, module, function, argument in _GREEN_THREADS:
+        if module not in sys.modules:
+            continue
+        is_patched = getattr(sys.modules[module], function)
+        if is_patched(argument):
             raise SettingError(
                 f"a node needs real threads, and {library} has replaced them: use workers with threads, as with "
                 "gunicorn --threads, or run `tf-raft serve --objects MODULE:CLASS` beside this program, and connect"
@@ -203,13 +216,14 @@ def _check_real_threads() -> None:
 
 
 def _check_uwsgi() -> None:
-    """Without threads, uWSGI never lets the node run. And it forks without telling Python, unless a `py-call-…` option
-    is set: workers would keep the files of the node, and wait for its threads for good when they exit."""
+    """Without threads, uWSGI never lets the node run. It also skips Python's fork handlers, unless a `py-call-…` option
+    is set: workers would keep the files of the node, and wait forever for its threads when they exit."""
     uwsgi: Any = sys.modules.get("uwsgi")
     if not hasattr(uwsgi, "worker_id"):
         return
     will_fork = uwsgi.worker_id() == 0 and (uwsgi.numproc > 1 or uwsgi.masterpid())
-    if not uwsgi.has_threads or (will_fork and not any("py-call-" in name for name in uwsgi.opt)):
+    forks_unnoticed = will_fork and not any("py-call-" in name for name in uwsgi.opt)
+    if not uwsgi.has_threads or forks_unnoticed:
         raise SettingError("a node needs threads, and must start in a worker: give uWSGI --enable-threads --lazy-apps")
 
 
@@ -225,6 +239,10 @@ class _ExecutorUntilExit(ThreadPoolExecutor):
 
 
 def _log_exception(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-    """If a process uses gRPC in several event loops, all are woken for each event, and all but one find nothing."""
-    if not (isinstance(context.get("exception"), BlockingIOError) and "PollerCompletionQueue" in context["message"]):
+    """Log errors as usual, except a harmless one of gRPC.
+
+    If a process uses gRPC in several event loops, all are woken for each event, and all but one find nothing."""
+    is_blocking = isinstance(context.get("exception"), BlockingIOError)
+    is_idle_wakeup = is_blocking and "PollerCompletionQueue" in context["message"]
+    if not is_idle_wakeup:
         loop.default_exception_handler(context)

@@ -58,14 +58,20 @@ class Replicated(ReplicatedBase):
         from tfraft.node.settings import NodeSettings  # Callers need neither a node nor the store.
         from tfraft.objects.in_memory import PrivateStore, ServerLimits
 
-        older = getattr(getattr(upgrade_from, "_backing", None), "channel", None)
+        older_backing = getattr(upgrade_from, "_backing", None)
+        older = getattr(older_backing, "channel", None)
         if upgrade_from is not None and not isinstance(older, PrivateStore):
             raise SettingError(f"upgrade_from must be a result of in_memory(), not {upgrade_from!r:.100}")
         if upgrade_from is not None and upgrade_from._name != cls._name:
             raise SettingError(f"{cls._name} would not find the data: add name={upgrade_from._name!r} to its class")
-        usual = NodeSettings()
-        limits = ServerLimits(usual.script_time_limit_s, usual.migration_time_limit_s, usual.script_effect_bytes)
-        store = PrivateStore(cls, older, CallSettings(once_ttl_s=once_ttl_s).once_ttl_s, limits)
+        defaults = NodeSettings()
+        limits = ServerLimits(
+            method_s=defaults.script_time_limit_s,
+            migration_s=defaults.migration_time_limit_s,
+            effect_bytes=defaults.script_effect_bytes,
+        )
+        settings = CallSettings(once_ttl_s=once_ttl_s)  # Checks the value.
+        store = PrivateStore(cls, older, settings.once_ttl_s, limits)
         declared = type_of(cls)
         return cast(Self, declared.instance(Caller(declared, store, has_both_styles=True)))
 
@@ -87,7 +93,8 @@ class Replicated(ReplicatedBase):
             raise TypeError("this object has a lease already, and a command can have only one")
         if not isinstance(lease, BaseLease):
             raise TypeError(f"with_lease() needs the lease that acquiring a lock returns: got {lease!r:.100}")
-        return cast(Self, caller.declared.instance(replace(caller, fenced=FencedClient(caller.channel, lease))))
+        caller = replace(caller, fenced=FencedClient(caller.channel, lease))
+        return cast(Self, caller.declared.instance(caller))
 
 
 def _caller_of(instance: Replicated, method: str) -> Caller:
@@ -98,7 +105,8 @@ def _caller_of(instance: Replicated, method: str) -> Caller:
 
 def _instance(cls: type[R], channel: CommandChannel, *, expects_blocking: bool = False) -> R:
     declared = type_of(cls)
-    return cast(R, declared.instance(Caller(declared, channel, None, expects_blocking)))
+    caller = Caller(declared, channel, expects_blocking=expects_blocking)
+    return cast(R, declared.instance(caller))
 
 
 class ObjectContext(Generic[R]):

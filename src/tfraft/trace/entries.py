@@ -15,7 +15,7 @@ from tfraft.store.transactions import apart
 LONGEST_TEXT: Final = 60
 MAX_TEXTS: Final = 5
 _MAX_WRITES: Final = 20
-"""More do not fit into any description."""
+"""More writes do not fit into any description."""
 _SHA: Final = re.compile(rb"[0-9a-f]{40}")
 
 
@@ -70,7 +70,9 @@ def _words(command: bytes, longest: int) -> str:
     try:
         words = readable(codec.decode(command))
     except CommandError:
-        return command.decode() if command.isascii() and command.decode().isprintable() else f"{len(command)} bytes"
+        if command.isascii() and command.decode().isprintable():
+            return command.decode()
+        return f"{len(command)} bytes"
     text = _word(words[0][:longest])
     for word in words[1:]:
         if len(text) > longest:
@@ -88,9 +90,12 @@ def readable(words: list[bytes]) -> list[bytes]:
         writes = [write for write in map(codec.decode, words[4:][:_MAX_WRITES]) if write[0] != b"TF.KEEP"]
     except CommandError:  # They are compressed.
         writes = [[b"much"]]
-    for write in writes:
-        shown += [*write, b"and"]
-    return shown[:-1] if writes else [*shown, b"nothing"]
+    if not writes:
+        return [*shown, b"nothing"]
+    shown += writes[0]
+    for write in writes[1:]:
+        shown += [b"and", *write]
+    return shown
 
 
 def _cut(text: str, longest: int) -> str:
@@ -100,4 +105,5 @@ def _cut(text: str, longest: int) -> str:
 def _word(data: bytes) -> str:
     """A word, in quotes if necessary to separate it from its neighbours."""
     text = data.decode(errors="backslashreplace")
-    return text if text and text.isprintable() and not set(text) & set(" \"'") else json.dumps(text, ensure_ascii=False)
+    is_plain = bool(text) and text.isprintable() and set(text).isdisjoint(" \"'")
+    return text if is_plain else json.dumps(text, ensure_ascii=False)

@@ -12,7 +12,8 @@ from tfraft.trace.step import TracedMessage
 
 _OMITTED: Final = {"term", "data", "candidate_address", "leader_address"}
 _FIELDS: Final = {
-    kind: [(one.name, one.default) for one in fields(kind) if one.name not in _OMITTED] for kind in get_args(Message)
+    kind: [(field.name, field.default) for field in fields(kind) if field.name not in _OMITTED]
+    for kind in get_args(Message)
 }
 """The fields to show for each type of message, with their defaults. Fields with the default value are omitted."""
 
@@ -21,11 +22,14 @@ def traced_message(message: Message, source: ServerId, target: ServerId) -> Trac
     """The representation of `message` on its way from `source` to `target`.
 
     Its id is a checksum of the contents, so it need not be sent with the message. Identical copies have the same id."""
-    values = ((name, getattr(message, name), default) for name, default in _FIELDS[type(message)])
-    shown = {name: _plain(value) for name, value, default in values if value != default}
+    shown = {}
+    for name, default in _FIELDS[type(message)]:
+        value = getattr(message, name)
+        if value != default:
+            shown[name] = _plain(value)
     kind = type(message).__name__
-    number = crc32(repr((kind, source, target, message.term, shown)).encode())
-    return TracedMessage(number, source, target, kind, message.term, shown)
+    checksum = crc32(repr((kind, source, target, message.term, shown)).encode())
+    return TracedMessage(id=checksum, from_=source, to=target, kind=kind, term=message.term, fields=shown)
 
 
 def is_heartbeat(message: Message) -> bool:

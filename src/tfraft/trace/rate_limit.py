@@ -16,7 +16,8 @@ class StepRateLimit:
 
     def __init__(self, per_s: float = inf) -> None:
         self._per_s = per_s
-        self._capacity = self._available = per_s / 5
+        self._capacity = per_s / 5
+        self._available = self._capacity
         self._refilled_at = -inf
         self._dropped = 0
 
@@ -31,7 +32,8 @@ class StepRateLimit:
             self._available = min(self._capacity, self._available + passed_s * per_s)
             self._refilled_at = now
             if self._available < required:
-                self._dropped += not is_heartbeat
+                if not is_heartbeat:
+                    self._dropped += 1
                 return False
         self._available -= 1
         return True

@@ -43,7 +43,9 @@ def overwritten_by(raft: RaftState, message: Message) -> str:
     last = raft.log.last_index
     if known == len(entries) or first > last:
         return ""
-    return _entries(first, last) + (f" ({text_of(raft.log.entry(first))})" if first == last else "")
+    if first == last:
+        return f"{_entries(first, last)} ({text_of(raft.log.entry(first))})"
+    return _entries(first, last)
 
 
 def on_overwriting(raft: RaftState, message: Message, lost: str) -> Sentence:

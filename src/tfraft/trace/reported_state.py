@@ -31,8 +31,8 @@ def state_of(raft: RaftState) -> Changes:
         "voters": _ids(configuration.voters),
         "old_voters": _ids(configuration.old_voters),
         "learners": _ids(configuration.learners),
-        "next": {server: one.next_index for server, one in raft.progress.items()},
-        "match": {server: one.match_index for server, one in raft.progress.items()},
+        "next": {server: progress.next_index for server, progress in raft.progress.items()},
+        "match": {server: progress.match_index for server, progress in raft.progress.items()},
     }
 
 
@@ -50,7 +50,8 @@ class ReportedState:
         self._deadline = inf
         self.last_index = 0
         """The index of the last entry that was reported."""
-        self._last_term = self._commit_index = 0
+        self._last_term = 0
+        self._commit_index = 0
 
     def take_state_changes(self, raft: RaftState, t: float, rate: float) -> Changes:
         """The fields that have changed. Marks them as reported.
@@ -83,11 +84,11 @@ class ReportedState:
         log = raft.log
         if (log.last_index, log.last_term) == (self.last_index, self._last_term):
             return None
-        first = (self.last_index if self.lacks_entries(raft) else self._commit_index) + 1
-        first = max(first, log.base_index + 1, log.last_index - MAX_ENTRIES + 1)
+        unchanged_index = self.last_index if self.lacks_entries(raft) else self._commit_index
+        first = max(unchanged_index + 1, log.base_index + 1, log.last_index - MAX_ENTRIES + 1)
         entries = log.read(first, log.last_index)
         self.last_index = log.last_index
         self._last_term = log.last_term
         self._commit_index = raft.commit_index
         kinds = entries.kinds.replace(bytes([EntryKind.VERSION]), bytes([EntryKind.NO_OP]))
-        return LogChange(first, entries.terms.tolist(), list(kinds), texts_of(entries))
+        return LogChange(from_=first, terms=entries.terms.tolist(), kinds=list(kinds), commands=texts_of(entries))

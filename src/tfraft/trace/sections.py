@@ -87,8 +87,7 @@ _ALL: Final = (
         "3.10",
         "Leadership transfer extension",
         "The leader brings one follower up to date and asks it to start an election at once, so that clients do "
-        "not have "
-        "to wait for an election timeout.",
+        "not have to wait for an election timeout.",
     ),
     Section(
         "4.1",
@@ -244,7 +243,10 @@ def in_paper(text: str) -> str:
 
 def citation(text: str) -> str:
     """These sections of the dissertation, and those of the paper beside them."""
-    return f"Dissertation {text} · {f'paper {paper}' if (paper := in_paper(text)) else 'not in the paper'}"
+    paper = in_paper(text)
+    if not paper:
+        return f"Dissertation {text} · not in the paper"
+    return f"Dissertation {text} · paper {paper}"
 
 
 def sections_of(word: str) -> list[Section]:

@@ -1,4 +1,4 @@
-"""Audience: distributes the steps of a node or a cluster to its observers."""
+"""Distributes the steps of a node or a cluster to its observers."""
 
 from collections.abc import Callable
 

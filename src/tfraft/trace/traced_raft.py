@@ -85,20 +85,22 @@ class TracedRaft(Raft):
         role = raft.role
         term = raft.current_term
         last_index = raft.log.last_index
-        outbox = [*raft.messages[-1:], *raft.replies[-1:]]
+        # The reply, if there is one, will be a new last item in one of these two lists.
+        last_before = [*raft.messages[-1:], *raft.replies[-1:]]
         lost = overwritten_by(raft, message)
         super().receive(message, now)
         changed = (raft.role, raft.current_term) != (role, term)
         if not (is_reported or changed or lost or raft.log.last_index < last_index):
             return
-        answers = [one for one in (*raft.replies[-1:], *raft.messages[-1:]) if all(one is not old for old in outbox)]
+        last_now = [*raft.replies[-1:], *raft.messages[-1:]]
+        answers = [envelope[1] for envelope in last_now if all(envelope is not old for old in last_before)]
         self._report_term(message, role, term)
-        action, sentence = on_message(raft, message, answers[0][1] if answers else None)
+        action, sentence = on_message(raft, message, answers[0] if answers else None)
         if lost:
             sentence = on_overwriting(raft, message, lost)
-        ends_here = raft.role in (role, Role.FOLLOWER)
-        self._step(action, sentence, message, sender_of(message), raft.server_id, with_state=ends_here)
-        if not ends_here:
+        has_role_step = raft.role not in (role, Role.FOLLOWER)  # That step then reports the new state.
+        self._step(action, sentence, message, sender_of(message), raft.server_id, with_state=not has_role_step)
+        if has_role_step:
             self._report_role(role, term)
 
     def server_gone(self, server: ServerId, now: float) -> None:
@@ -145,11 +147,9 @@ class TracedRaft(Raft):
     def _report_appended(self) -> None:
         """Report new entries in the leader's log, from requests and from the leader itself."""
         raft = self.state
-        if (
-            raft.role is not Role.LEADER
-            or not self._reported.lacks_entries(raft)
-            or not self._rate_limit.allows(raft.now)
-        ):
+        if raft.role is not Role.LEADER or not self._reported.lacks_entries(raft):
+            return
+        if not self._rate_limit.allows(raft.now):
             return
         first = self._reported.last_index + 1
         last = raft.log.last_index
@@ -207,14 +207,13 @@ class TracedRaft(Raft):
         """Report a step with all changes of the state, unless another step at the same moment will report them."""
         raft = self.state
         t = self._now()
-        step = Step(t, action, raft.server_id, text=sentence[0], section=sentence[1])
+        text, section = sentence
+        step = Step(t, action, raft.server_id, text=text, section=section)
         if message is not None:
             step.message = traced_message(message, source, target)
         if with_state:
-            step.state, step.log = (
-                self._reported.take_state_changes(raft, t, self._rate()),
-                self._reported.take_log_changes(raft),
-            )
+            step.state = self._reported.take_state_changes(raft, t, self._rate())
+            step.log = self._reported.take_log_changes(raft)
         self._report(step)
 
     def _allows(self, message: Message, now: float) -> bool:
