@@ -8,7 +8,7 @@ import pytest
 from tests.support.raftlab import Lab
 from tests.support.servers import CONFIG, PRE_VOTE
 from tfraft.core.fast_failover import GRACE_TIMEOUTS
-from tfraft.core.messages import Busy
+from tfraft.core.messages import Busy, PreVote
 from tfraft.core.state import Role
 
 TIMEOUT_S = PRE_VOTE.election_timeout_s
@@ -48,6 +48,17 @@ def test_the_successor_refuses_pre_votes_like_any_leader():
     lab.time_out("c")
     lab.deliver_all()
     assert (lab.leaders, terms(lab)) == (["b"], {2})
+
+
+def test_a_request_for_a_later_term_takes_no_part_in_the_tie_break():
+    lab = led_by_a()
+    lab.crash("a")
+    report(lab, "b")
+    lab.run(SOON_S)
+    log = lab.raft("c").state.log
+    lab.raft("b").receive(PreVote(3, "c", log.last_index, log.last_term), lab.now)
+    [(_, reply)] = lab.raft("b").take_effects().messages
+    assert reply.vote_granted
 
 
 def test_a_longer_log_beats_a_lower_id():

@@ -132,8 +132,8 @@ def test_snapshot_pieces_sent_by_an_earlier_leader_are_not_sent_again() -> None:
 def test_a_piece_that_is_sent_again_has_the_full_timeout() -> None:
     """§3.7: otherwise it would be sent again with each heartbeat."""
     sending = OutgoingSnapshot(snapshot_at(9), progressed_at=0.0, tried_at=0.0, offset=40)
-    sending.try_again(1.5, patience_s=1.0)
+    sending.try_again(1.5, timeout_s=1.0)
     assert sending.offset == 0
     sending.offset = 40
-    sending.try_again(2.0, patience_s=1.0)
+    sending.try_again(2.0, timeout_s=1.0)
     assert sending.offset == 40

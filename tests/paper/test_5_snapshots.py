@@ -296,7 +296,7 @@ def test_a_transfer_counts_as_overtaken_only_if_a_piece_had_arrived(arrived: lis
     raft = leader_sending()
     first = raft.state.progress["c"].sending
     assert first is not None
-    assert first.overtaken == 0
+    assert first.restarts == 0
     receive(raft, *map(wants, arrived))
     raft.propose(b"x", "x")
     settle(raft)
@@ -305,7 +305,7 @@ def test_a_transfer_counts_as_overtaken_only_if_a_piece_had_arrived(arrived: lis
     settle(raft)
     sending = raft.state.progress["c"].sending
     assert sending is not None
-    assert sending.overtaken == overtaken
+    assert sending.restarts == overtaken
 
 
 def test_snapshot_replies_of_other_terms_and_unknown_servers_are_ignored() -> None:

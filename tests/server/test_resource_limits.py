@@ -145,7 +145,7 @@ def test_the_lowest_limit_of_the_control_groups_applies(tmp_path, own, above, ex
 
 @pytest.mark.parametrize(("log_mib", "is_due"), [(15, False), (25, True)])
 def test_transfer_of_a_snapshot_delays_the_next_one_only_while_there_is_room(monkeypatch, log_mib, is_due):
-    monkeypatch.setattr(limits, "moving", lambda raft: ["a transfer"])
+    monkeypatch.setattr(limits, "active_transfers", lambda raft: ["a transfer"])
     own = Lab().node.service.limits
     own._room = limits.Room(10 << 20, limits.UNLIMITED, 0)
     assert own._may_help(SimpleNamespace(failure=None, unsaved_bytes=log_mib << 20), 0) is is_due

@@ -13,8 +13,9 @@ Read it side by side with Ongaro's dissertation, *Consensus: Bridging Theory and
     transfer              §3.10
     reads                 §6.4: linearizable on any server, by lease (§6.4.1), or with limited staleness
     overlap               an addition: over a slow network, the rounds of heartbeats for reads overlap
-    busy                  an addition: a server that executes a long command is not taken for failed
-    vacancy               an addition: followers that see their leader's process end do not wait for a timeout
+    busy                  an addition: a server that executes a long command is not treated as failed
+    fast_failover         an addition: followers that see their leader's process end do not wait for a timeout
+    log, progress         the log in memory, and the leader's nextIndex and matchIndex for one peer
     invariants            Figure 3.2, and other invariants
     raft                  inputs and effects; combines the others
 """

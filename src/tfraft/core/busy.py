@@ -1,8 +1,8 @@
-"""Servers that are busy with a long command are not taken for failed. This is an addition to the dissertation.
+"""Servers that are busy with a long command are not treated as failed. This is an addition to the dissertation.
 
 While a server executes a command, it sends neither heartbeats nor replies. If that takes long, it sends `Busy` notices
 by other means (see `node/busy.py`). A follower with a busy leader then starts no election and supports none, and a
-leader counts a busy follower as present. Afterwards, the busy server postpones its own timeouts, since the others had
+leader counts a busy follower as alive. Afterwards, the busy server postpones its own timeouts, since the others had
 nothing to answer.
 
 A notice only delays elections, so it cannot affect safety. It changes no term, renews no lease, confirms no read, and
@@ -16,7 +16,7 @@ from tfraft.core.progress import Progress
 from tfraft.core.state import RaftState
 
 GRACE_S: Final = 3.0
-"""How long a notice is valid, at least. It cannot be repeated during a call that holds the global interpreter lock."""
+"""Minimum time for which a notice is valid. No notice is sent while a call holds the global interpreter lock."""
 LIMIT_S: Final = 60.0
 """Notices are valid for at most this long after the last other message, so that a server that hangs is replaced."""
 NOT_SENT: Final = 0.0
@@ -27,8 +27,10 @@ def on_busy(raft: RaftState, notice: Busy) -> None:
     """Wait for our leader, or for one of our followers. Notices of other servers and terms are ignored."""
     if notice.term != raft.current_term:
         return
-    if (progress := raft.progress.get(notice.server_id)) is not None:
-        progress.busy_at, progress.busy_until = raft.now, valid_until(raft.now, progress.heard_at)
+    progress = raft.progress.get(notice.server_id)
+    if progress is not None:
+        progress.busy_at = raft.now
+        progress.busy_until = valid_until(raft.now, progress.heard_at)
     elif notice.server_id == raft.leader_id:
         raft.leader_busy_until = valid_until(raft.now, raft.leader_heard_at)
         raft.leader_busy_sent_at = notice.sent_at
@@ -38,8 +40,10 @@ def on_busy(raft: RaftState, notice: Busy) -> None:
 def valid_until(now: float, heard_at: float) -> float:
     """When a notice expires that arrives now, from a server whose last other message arrived at `heard_at`.
 
-    The longer a command has run, the longer its calls may be: ZUNIONSTORE spends a third of its time in one sort."""
-    return min(now + GRACE_S + (now - heard_at), heard_at + LIMIT_S)
+    The longer a command has run, the longer the next notice may take: ZUNIONSTORE spends a third of its time in one
+    sort, during which no notice can be sent."""
+    busy_for_s = now - heard_at
+    return min(now + GRACE_S + busy_for_s, heard_at + LIMIT_S)
 
 
 def leader_is_busy(raft: RaftState) -> bool:
@@ -48,9 +52,11 @@ def leader_is_busy(raft: RaftState) -> bool:
 
 
 def alive_until(progress: Progress) -> float:
-    """Until when a follower counts as present. The reply to a message that was sent after its notice ends that."""
-    has_ended = progress.acked_sent_at >= progress.busy_at
-    return progress.heard_at if has_ended else max(progress.heard_at, progress.busy_until)
+    """Until when a follower counts as alive: its last reply, or the end of its `Busy` notice."""
+    has_replied_since_notice = progress.acked_sent_at >= progress.busy_at
+    if has_replied_since_notice:
+        return progress.heard_at
+    return max(progress.heard_at, progress.busy_until)
 
 
 def follower_is_busy(raft: RaftState) -> bool:

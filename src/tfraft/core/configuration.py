@@ -3,7 +3,6 @@
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from itertools import repeat
 from typing import Final, TypeVar
 
 from tfraft.record import record
@@ -44,9 +43,12 @@ class Configuration:
         incarnations: Mapping[ServerId, int] = NEVER_LOST,
     ) -> "Configuration":
         """A configuration with these members, given as mappings from id to address, or as ids alone."""
-        lost = tuple(sorted(incarnations.items()))
         return cls(
-            sorted_members(voters), sorted_members(learners), sorted_members(old_voters), tuple(sorted(removed)), lost
+            voters=sorted_members(voters),
+            learners=sorted_members(learners),
+            old_voters=sorted_members(old_voters),
+            removed=tuple(sorted(removed)),
+            incarnations=tuple(sorted(incarnations.items())),
         )
 
     # --- Members ---
@@ -73,7 +75,9 @@ class Configuration:
         text = " ".join(self.ids)
         if self.old_voters:
             text += f", which is joint: {len(self.old_voters)} old voters, {len(self.voters)} new"
-        return text + (f"; learners {' '.join(server for server, _ in self.learners)}" if self.learners else "")
+        if self.learners:
+            text += "; learners " + " ".join(server for server, _ in self.learners)
+        return text
 
     def __contains__(self, server: object) -> bool:
         """Whether `server` votes."""
@@ -96,13 +100,13 @@ class Configuration:
 
     def incarnation_of(self, server: ServerId) -> int:
         """How often the disk of `server` had lost its data when the server got its vote."""
-        for lost, number in self.incarnations:
-            if lost == server:
-                return number
+        for member, incarnation in self.incarnations:
+            if member == server:
+                return incarnation
         return 0
 
     def is_voter(self, server: ServerId, incarnation: int) -> bool:
-        """Whether this incarnation of `server` has a vote."""
+        """Whether `server` is a voter, and its disk has not lost its data since it became one."""
         return server in self and self.incarnation_of(server) == incarnation
 
     def awaits_vote(self, server: ServerId) -> bool:
@@ -140,8 +144,10 @@ class Configuration:
 
     def with_incarnations(self, incarnations: Mapping[ServerId, int]) -> "Configuration":
         """This configuration with new incarnations for these servers."""
-        known = {**dict(self.incarnations), **incarnations}
-        return replace(self, incarnations=tuple(sorted((server, number) for server, number in known.items() if number)))
+        merged = dict(self.incarnations)
+        merged.update(incarnations)
+        above_zero = [(server, incarnation) for server, incarnation in merged.items() if incarnation]
+        return replace(self, incarnations=tuple(sorted(above_zero)))
 
     def joint_with(self, voters: Mapping[ServerId, str]) -> "Configuration":
         """The joint configuration for the transition to `voters`, none of which is still a learner."""
@@ -150,8 +156,9 @@ class Configuration:
 
     def without_old_voters(self) -> "Configuration":
         """The configuration that follows a joint one: only the new voters (§4.3)."""
-        left = {voter for voter, _ in self.old_voters}.difference(voter for voter, _ in self.voters)
-        return replace(self, old_voters=()).with_removed(left)
+        old_ids = {voter for voter, _ in self.old_voters}
+        new_ids = {voter for voter, _ in self.voters}
+        return replace(self, old_voters=()).with_removed(old_ids - new_ids)
 
     def with_removed(self, servers: Iterable[ServerId]) -> "Configuration":
         """This configuration with `servers`, which are not members, added to the removed ids."""
@@ -169,7 +176,7 @@ class Configuration:
     def has_quorum(self, servers: Iterable[ServerId]) -> bool:
         """Whether `servers` contain a majority of the voters, and of the old voters if joint. Others are ignored."""
         granted = set(servers)
-        return all(2 * sum(voter in granted for voter, _ in voters) > len(voters) for voters in self._sets_of_voters())
+        return all(is_majority(granted, voters) for voters in self._sets_of_voters())
 
     def quorum_value(self, reached: Mapping[ServerId, Number]) -> Number:
         """The highest number that a majority of the voters (of both sets, if joint) has reached. Others count as 0.
@@ -177,18 +184,19 @@ class Configuration:
         Used to compute the index stored by a quorum (§3.6.2), the last heartbeat round that it has answered (§6.4), and
         the time of its last contact (§6.2). 0 for an empty configuration."""
         if self.old_voters:
-            return min(
-                Configuration(self.voters).quorum_value(reached), Configuration(self.old_voters).quorum_value(reached)
-            )
+            among_new = Configuration(self.voters).quorum_value(reached)
+            among_old = Configuration(self.old_voters).quorum_value(reached)
+            return min(among_new, among_old)
         if not self.voters:
             return 0
-        # `map` is faster than a comprehension: a leader calls this several times for each entry.
-        return sorted(map(reached.get, dict(self.voters), repeat(0)), reverse=True)[len(self.voters) // 2]
+        values = [reached.get(voter, 0) for voter, _ in self.voters]
+        values.sort(reverse=True)
+        return values[len(values) // 2]
 
     def _sets_of_voters(self) -> tuple[tuple[tuple[ServerId, str], ...], ...]:
         return (self.voters, self.old_voters) if self.old_voters else (self.voters,)
 
-    # The names of these two methods in earlier releases.
+    # The names of `is_voter` and `quorum_value` in earlier releases.
     speaks = is_voter
     agreed = quorum_value
 
@@ -217,6 +225,12 @@ class Configuration:
 EMPTY = Configuration()
 
 
+def is_majority(servers: set[ServerId], voters: tuple[tuple[ServerId, str], ...]) -> bool:
+    """Whether more than half of `voters` are among `servers`."""
+    included = [voter for voter, _ in voters if voter in servers]
+    return 2 * len(included) > len(voters)
+
+
 def sorted_members(members: Mapping[ServerId, str] | Iterable[ServerId]) -> tuple[tuple[ServerId, str], ...]:
     """Members in the form that a configuration stores."""
     addresses = dict(members) if isinstance(members, Mapping) else dict.fromkeys(members, "")
@@ -225,7 +239,7 @@ def sorted_members(members: Mapping[ServerId, str] | Iterable[ServerId]) -> tupl
 
 def without(members: tuple[tuple[ServerId, T], ...], *servers: ServerId) -> tuple[tuple[ServerId, T], ...]:
     """All items except those of `servers`."""
-    return tuple(member for member in members if member[0] not in servers)
+    return tuple((server, value) for server, value in members if server not in servers)
 
 
 def invalid_name_reason(what: str, name: str) -> str:

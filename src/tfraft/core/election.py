@@ -1,5 +1,11 @@
 """Leader election (§3.4), with the restriction that protects committed entries (§3.6.1), PreVote (§9.6), and protection
 against disruptive servers (§4.2.3).
+
+A follower whose election timer expires first asks the others whether they would vote for it (PreVote). If a majority
+would, it increments its term and asks for real votes (RequestVote). With the votes of a majority, it becomes leader.
+
+Messages leave through two queues. Those in `raft.messages` are sent at once. Those in `raft.replies` are sent only
+after the term, the vote and the log have been saved.
 """
 
 from tfraft.core.busy import leader_is_busy
@@ -10,14 +16,15 @@ from tfraft.core.state import RaftState, Role
 
 
 def on_election_timeout(raft: RaftState) -> None:
-    """Start an election after an election timeout without a leader, unless we may not become leader (§3.4).
+    """Start an election, because no leader has contacted us for an election timeout (§3.4).
 
-    While our disk hangs, we cannot ask for votes, and each new term of ours would end the attempt of another server."""
+    We keep waiting if our leader is only busy (see `busy`), or if our disk hangs. With a hanging disk we could not save
+    our own vote, and our higher term would only disrupt the elections of other servers."""
     if not may_start_election(raft) or leader_is_busy(raft) or raft.disk_hangs:
         raft.reset_election_timer()
     elif raft.config.pre_vote:
         become_pre_candidate(raft)
-        start_election_if_pre_voted(raft)
+        start_election_if_pre_voted(raft)  # A sole voter already has its majority.
     else:
         become_candidate(raft)
 
@@ -27,22 +34,24 @@ def may_start_election(raft: RaftState) -> bool:
 
     In the second case it must still start elections (§4.2.2): it may be the only server whose log is long enough to
     replicate its removal to the others."""
-    removal_open = raft.configuration_index > raft.commit_index
-    places = raft.configurations[-2:] if removal_open else raft.configurations[-1:]
-    return any(configuration.is_voter(raft.server_id, raft.incarnation) for _, configuration in places)
+    if raft.configuration.is_voter(raft.server_id, raft.incarnation):
+        return True
+    if raft.configuration_index <= raft.commit_index or len(raft.configurations) < 2:
+        return False
+    _, previous_configuration = raft.configurations[-2]
+    return previous_configuration.is_voter(raft.server_id, raft.incarnation)
 
 
 def may_vote(raft: RaftState) -> bool:
-    """Whether this server has ever known its cluster, from its creation, an entry or a snapshot.
+    """Whether this server may vote: it has log entries or a configuration.
 
-    Every member knew its cluster before it got its vote (§4.2.1). A server that does not is either new, or has lost its
-    disk without noticing. In that case it has also lost the record of its votes, and must not vote again. A server that
-    knows about the loss may answer: its vote does not count until it is restored (see `repair`)."""
+    Every voter has one of the two (§4.2.1). A server with neither is new, or its disk was wiped. If it was wiped, the
+    server may already have voted in this term, and must not vote again. `repair` explains how it gets its vote back."""
     return raft.log.last_index > 0 or bool(raft.configuration.members)
 
 
 def on_pre_vote(raft: RaftState, request: PreVote) -> None:
-    """Say whether we would vote for this server: its term is higher, its log up-to-date, and we have no leader (§9.6).
+    """Grant a pre-vote if the candidate's term is higher, its log is up-to-date, and we have no leader (§9.6).
 
     The reply always contains our term: a server with an older term must catch up before it can win."""
     granted = (
@@ -51,12 +60,17 @@ def on_pre_vote(raft: RaftState, request: PreVote) -> None:
         and not has_leader_contact(raft)
         and raft.log.is_up_to_date(request.last_log_index, request.last_log_term)
     )
+    # When the leader's process has ended, all followers ask at once. We support only one of them (see `fast_failover`).
     if preferred_candidate(raft, request) is not None:
         granted = False
     break_tie(raft, request, granted)
-    term = raft.current_term
-    name = raft.server_id
-    reply = PreVoteReply(term, name, granted, pre_vote_term=request.term, incarnation=raft.incarnation)
+    reply = PreVoteReply(
+        term=raft.current_term,
+        server_id=raft.server_id,
+        vote_granted=granted,
+        pre_vote_term=request.term,
+        incarnation=raft.incarnation,
+    )
     raft.messages.append((request.candidate_id, reply))
 
 
@@ -93,6 +107,7 @@ def on_request_vote(raft: RaftState, request: RequestVote) -> None:
         )
     if granted:
         if raft.role is Role.PRE_CANDIDATE:
+            # Give up our own attempt, so that late pre-votes do not make us compete with this candidate.
             become_follower(raft, raft.current_term)
         raft.voted_for = request.candidate_id
         raft.reset_election_timer()
@@ -108,7 +123,9 @@ def has_leader_contact(raft: RaftState) -> bool:
         return True
     if leader_is_gone(raft):
         return False
-    return raft.role is Role.LEADER or raft.now - raft.leader_heard_at < raft.config.election_timeout_s
+    if raft.role is Role.LEADER:
+        return True
+    return raft.now - raft.leader_heard_at < raft.config.election_timeout_s
 
 
 def on_request_vote_reply(raft: RaftState, reply: RequestVoteReply) -> None:
@@ -121,7 +138,7 @@ def on_request_vote_reply(raft: RaftState, reply: RequestVoteReply) -> None:
 
 
 def count_vote(raft: RaftState, reply: PreVoteReply | RequestVoteReply) -> None:
-    """Record a granted vote, if it comes from the incarnation of the server that has the vote (see `repair`)."""
+    """Record a granted vote, unless its sender is no voter, or has lost its disk since it became one (see `repair`)."""
     if reply.vote_granted and raft.configuration.is_voter(reply.server_id, reply.incarnation):
         raft.votes_granted.add(reply.server_id)
 

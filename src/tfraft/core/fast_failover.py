@@ -1,16 +1,16 @@
 """An election without the timeout, when the network reports that the leader is gone. An addition to the dissertation.
 
 When a process ends, its machine closes its connections and refuses new ones. A follower that sees this asks its leader
-for a heartbeat. If none arrives within a short grace period, the leadership is *vacant* for this follower: it starts
-PreVote (§9.6), and no longer refuses other servers on behalf of its leader (§4.2.3). With leases, it first keeps its
-promise not to vote for an election timeout (§6.4.1).
+for a heartbeat. If none arrives within a short grace period, the follower treats the leader as gone: it starts PreVote
+(§9.6), and no longer ignores other candidates (§4.2.3). With leases, it first keeps its promise not to vote for an
+election timeout (§6.4.1).
 
-A report may be wrong. Then the heartbeat cancels it. If the heartbeat is late, the servers that still hear the leader
+A report may be wrong. Then the heartbeat cancels it. If the heartbeat is late, the servers in contact with the leader
 refuse the pre-vote, and no term changes. Without PreVote there would be no such protection, so reports are ignored.
 
 All followers get the report at the same moment, so no random timeout separates them. Instead, each supports only the
 best server that it knows of, including itself: the one with the most up-to-date log, and among equals the one with the
-lowest id. This *contest* lasts for one election timeout, since the best server may be unable to reach a majority.
+lowest id. This tie-break lasts for one election timeout, since the best server may be unable to reach a majority.
 """
 
 from math import inf
@@ -48,27 +48,33 @@ def leader_is_gone(raft: RaftState) -> bool:
 
 def is_breaking_tie(raft: RaftState) -> bool:
     """Whether this is the first attempt to replace a leader that is gone."""
-    vacancy = raft.leader_failure
-    if vacancy is None or vacancy.term != raft.current_term:
+    failure = raft.leader_failure
+    if failure is None or failure.term != raft.current_term:
         return False
-    return vacancy.begins_at <= raft.now < vacancy.begins_at + raft.config.election_timeout_s
+    return failure.begins_at <= raft.now < failure.begins_at + raft.config.election_timeout_s
 
 
 def preferred_candidate(raft: RaftState, request: PreVote) -> ServerId | None:
-    """The server that we prefer to the sender of `request` in a contest, possibly this one; otherwise None."""
-    if raft.leader_failure is None or not is_breaking_tie(raft) or request.term != raft.current_term + 1:
+    """The server that we prefer to the sender of `request` in a tie-break, possibly this one; otherwise None."""
+    if raft.leader_failure is None or not is_breaking_tie(raft):
         return None
-    best = pre_vote_request(raft) if raft.role is Role.PRE_CANDIDATE else raft.leader_failure.best_request
-    return best.candidate_id if best is not None and rank_of(best) < rank_of(request) else None
+    if request.term != raft.current_term + 1:
+        return None
+    best = raft.leader_failure.best_request
+    if raft.role is Role.PRE_CANDIDATE:
+        best = pre_vote_request(raft)
+    if best is not None and rank_of(best) < rank_of(request):
+        return best.candidate_id
+    return None
 
 
 def rank_of(request: PreVote) -> tuple[int, int, ServerId]:
-    """The place of a server in a contest; the lowest is the best."""
+    """The sort key of a candidate: the most up-to-date log comes first, then the lowest id."""
     return -request.last_log_term, -request.last_log_index, request.candidate_id
 
 
 def break_tie(raft: RaftState, request: PreVote, granted: bool) -> None:
-    """In a contest, give up our own attempt for a server that gets our pre-vote, or ask a worse one for its own."""
+    """If we grant the pre-vote, give up our own attempt. If we are the better candidate, ask for a pre-vote again."""
     if raft.leader_failure is None or not is_breaking_tie(raft):
         return
     if granted:
@@ -76,5 +82,5 @@ def break_tie(raft: RaftState, request: PreVote, granted: bool) -> None:
         become_follower(raft, raft.current_term)
         raft.reset_election_timer()
     elif preferred_candidate(raft, request) == raft.server_id:
-        # It may have refused our first request, because it got its report later than we did.
+        # The sender may have refused our first request, because it got its report later than we did.
         raft.messages.append((request.candidate_id, pre_vote_request(raft)))

@@ -12,8 +12,10 @@ from tfraft.core.state import RaftState, Role
 
 
 def is_idle(raft: RaftState) -> bool:
-    """Whether `take_effects` would return nothing and change nothing now. False may be wrong, True never is."""
-    if raft.commit_index > raft.last_applied or raft.messages or raft.settled or raft.confirmed or raft.pieces:
+    """Whether `take_effects` would return nothing and change nothing now. If in doubt, it returns False."""
+    if raft.commit_index > raft.last_applied:
+        return False
+    if raft.messages or raft.settled or raft.confirmed or raft.pieces:
         return False
     if raft.repairing or raft.installed is not None:
         return False
@@ -31,8 +33,9 @@ def is_idle(raft: RaftState) -> bool:
 
 def needs_save(raft: RaftState) -> bool:
     """Whether anything is neither on disk nor part of the save in progress."""
-    is_changed = raft.current_term != raft.saved_term or raft.voted_for != raft.saved_vote
-    return is_changed or bool(raft.dirty_from) or raft.dirty_base is not None
+    if raft.current_term != raft.saved_term or raft.voted_for != raft.saved_vote:
+        return True
+    return raft.dirty_from > 0 or raft.dirty_base is not None
 
 
 def can_send_to(raft: RaftState, progress: Progress) -> bool:
@@ -43,11 +46,12 @@ def can_send_to(raft: RaftState, progress: Progress) -> bool:
 def cluster_is_stable(raft: RaftState) -> bool:
     """Whether no membership change, repair or leadership transfer is pending, so that the leader only has reads and
     entries to process. This is the case in nearly every turn."""
-    if raft.change or raft.delayed_changes or raft.leaving or raft.transfer or raft.now >= raft.priority_check_at:
+    if raft.change or raft.delayed_changes or raft.leaving:
+        return False
+    if raft.transfer or raft.now >= raft.priority_check_at:
         return False
     for progress in raft.progress.values():
         if progress.incarnation:
             return False
-    configuration = raft.configuration
     is_committed = raft.configuration_index <= raft.commit_index
-    return is_committed and not configuration.old_voters and raft.has_vote
+    return is_committed and not raft.configuration.old_voters and raft.has_vote

@@ -175,10 +175,11 @@ class ClusterInvariants:
         first = max(first, raft.log.base_index)
         for index in range(first + 1, raft.log.last_index + 1):
             entry = raft.log.entry(index)
-            seen = self.entries.setdefault((index, entry.term), (entry, raft.log.term_at(index - 1)))
-            assert seen == (entry, raft.log.term_at(index - 1)), (
-                f"log matching: {raft.server_id} has {entry} after term {raft.log.term_at(index - 1)} at {index}, "
-                f"another server had {seen[0]} after term {seen[1]}"
+            previous_term = raft.log.term_at(index - 1)
+            seen_entry, seen_previous_term = self.entries.setdefault((index, entry.term), (entry, previous_term))
+            assert (seen_entry, seen_previous_term) == (entry, previous_term), (
+                f"log matching: {raft.server_id} has {entry} after term {previous_term} at {index}, "
+                f"another server had {seen_entry} after term {seen_previous_term}"
             )
         self.checked_to[raft.server_id] = (raft.log.last_index, raft.log.last_term)
 

@@ -44,7 +44,9 @@ class Log:
         """Whether the log contains the leader's entry at `index`: the consistency check of AppendEntries (§3.5).
 
         Always true below the base: those entries are committed, so every leader has the same ones."""
-        return index < self.base_index or (index <= self.last_index and self.term_at(index) == term)
+        if index < self.base_index:
+            return True
+        return index <= self.last_index and self.term_at(index) == term
 
     def is_up_to_date(self, last_log_index: int, last_log_term: int) -> bool:
         """Whether a log with this last entry is at least as up-to-date as ours: by term, then by index (§3.6.1)."""
@@ -73,7 +75,9 @@ class Log:
 
     def compact(self, index: int) -> None:
         """Make `index`, which must be in the log, the new base, and remove the entries up to it (§5.1)."""
-        self.base_index, self.base_term, rows = index, self.term_at(index), index - self.base_index
+        rows = index - self.base_index
+        self.base_term = self.term_at(index)
+        self.base_index = index
         del self._terms[:rows], self._kinds[:rows], self._data[:rows]
 
     def reset(self, base_index: int, base_term: int) -> None:
@@ -93,7 +97,10 @@ class Log:
         ours = self._terms[row : row + len(theirs)]
         if ours == theirs[: len(ours)]:
             return compacted + len(ours)
-        return compacted + next(place for place, term in enumerate(ours) if term != theirs[place])
+        matching = 0
+        while ours[matching] == theirs[matching]:
+            matching += 1
+        return compacted + matching
 
     def read(self, first: int, last: int) -> Entries:
         """The entries from `first` to `last` inclusive, as far as they are in the log."""
@@ -109,15 +116,20 @@ class Log:
         """The index before the longest run of entries that ends at `last` and stays within both limits."""
         end = max(last - self.base_index, 0)
         data = self._data[max(end - max_entries, 0) : end]
-        return last - bisect_right(list(accumulate(map(len, reversed(data)))), max_bytes)
+        running_sizes = list(accumulate(map(len, reversed(data))))
+        fitting = bisect_right(running_sizes, max_bytes)
+        return last - fitting
 
     def batch(self, first: int, max_entries: int, max_bytes: int) -> Entries:
         """The entries from `first` on that fit into one AppendEntries; at least one if there is any."""
         if first == self.last_index and max_entries:
             return self.read(first, first)
         row = self._row(first)
-        sizes = list(accumulate(map(len, self._data[row : row + max_entries])))
-        fitting = max(bisect_right(sizes, max_bytes), 1) if sizes else 0
+        data = self._data[row : row + max_entries]
+        running_sizes = list(accumulate(map(len, data)))
+        fitting = bisect_right(running_sizes, max_bytes)
+        if data and fitting == 0:
+            fitting = 1
         return self.read(first, first + fitting - 1)
 
     def entry(self, index: int) -> Entry:

@@ -73,9 +73,11 @@ def already_done_reason(configuration: Configuration, request: MembershipChange)
     """The result if the request is already fulfilled; an empty string if it is not."""
     match request:
         case AddServer(new_server=server, address=address, learner=learner):
-            is_there = configuration.is_learner(server) if learner else server in configuration
-            same = is_there and address in ("", configuration.address_of(server))
-            return f"{server} is already a {'learner' if learner else 'member'}" if same else ""
+            if address and address != configuration.address_of(server):
+                return ""
+            if learner:
+                return f"{server} is already a learner" if configuration.is_learner(server) else ""
+            return f"{server} is already a member" if server in configuration else ""
         case UpdateServer(server=server, address=address):
             is_there = server in configuration.members and configuration.address_of(server) == address
             return f"{server} already has the address {address}" if is_there else ""
@@ -105,15 +107,17 @@ def invalid_request_reason(raft: RaftState, request: MembershipChange) -> str:
         case UpdateServer(server=server, address=address):
             if server not in configuration.members:
                 return f"{server} is not a member"
-            return invalid_member_reason(configuration, server, address) if address else f"{server} needs an address"
+            if not address:
+                return f"{server} needs an address"
+            return invalid_member_reason(configuration, server, address)
         case ChangeServers(voters=voters):
             if not voters:
                 return "a cluster needs a voter"
-            reasons = (
-                invalid_member_reason(target_configuration(raft, request), server, address)
-                for server, address in voters
-            )
-            return next(filter(None, reasons), "") or quorum_loss_reason(raft, request)
+            target = target_configuration(raft, request)
+            for server, address in voters:
+                if reason := invalid_member_reason(target, server, address):
+                    return reason
+            return quorum_loss_reason(raft, request)
         case _:
             assert_never(request)
 
@@ -235,7 +239,8 @@ def append_configuration(raft: RaftState, configuration: Configuration, token: T
     New voters are recorded with their current incarnation: a later one counts as a different server (see `repair`).
     Removed servers are notified for a while, so that they can shut down."""
     newcomers = [server for server in configuration.ids if server not in raft.configuration]
-    configuration = configuration.with_incarnations({new: raft.progress[new].incarnation for new in newcomers})
+    incarnations = {server: raft.progress[server].incarnation for server in newcomers}
+    configuration = configuration.with_incarnations(incarnations)
     index = raft.append_entry(EntryKind.CONFIGURATION, configuration.encode())
     if configuration.is_joint:
         raft.joint_token = token
@@ -249,11 +254,15 @@ def append_configuration(raft: RaftState, configuration: Configuration, token: T
 def drop_removed_servers(raft: RaftState) -> None:
     """Stop contacting removed servers once they know that their removal is committed, or after a timeout."""
     for server, until in list(raft.leaving.items()):
-        if raft.progress[server].match_index >= raft.configuration_index <= raft.commit_index:
-            # The server has the entry. The next heartbeats inform it that the entry is committed.
-            raft.leaving[server] = until = min(until, raft.now + LAST_HEARTBEATS * raft.config.heartbeat_interval_s)
+        has_entry = raft.progress[server].match_index >= raft.configuration_index
+        is_committed = raft.configuration_index <= raft.commit_index
+        if has_entry and is_committed:
+            # The next heartbeats inform the server that its removal is committed.
+            until = min(until, raft.now + LAST_HEARTBEATS * raft.config.heartbeat_interval_s)
+            raft.leaving[server] = until
         if raft.now >= until:
-            del raft.leaving[server], raft.progress[server]
+            del raft.leaving[server]
+            del raft.progress[server]
 
 
 # --- Catching up (§4.2.1) ---
@@ -293,11 +302,11 @@ def too_slow_reason(raft: RaftState, catch_up: CatchUp) -> str:
     """Why a server cannot catch up; an empty string if it still may."""
     server = catch_up.server_id
     rounds = raft.config.catch_up_rounds
-    patience_s = raft.config.catch_up_timeout_s
+    timeout_s = raft.config.catch_up_timeout_s
     if catch_up.round > rounds:
         return f"{server} is too slow: it did not catch up in {rounds} rounds"
-    if raft.now - catch_up.progressed_at > patience_s:
-        return f"{server} made no progress for {patience_s:g} s"
+    if raft.now - catch_up.progressed_at > timeout_s:
+        return f"{server} made no progress for {timeout_s:g} s"
     return ""
 
 

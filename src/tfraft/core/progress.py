@@ -17,30 +17,32 @@ class OutgoingSnapshot:
     """When the transfer last made progress or was resumed from `acked`."""
     offset: int = 0
     acked: int = 0
-    overtaken: int = 0
+    restarts: int = 0
     """Number of earlier snapshots that were replaced by newer ones during their transfer, which had to start again."""
-    wanted: int = 0
+    requested_offset: int = 0
     """The offset requested by the server's last reply, which may be a delayed one."""
 
     def answered(self, offset: int, now: float) -> None:
         """Process a request for the bytes from `offset` on. Offset 0 means that the server has lost the earlier ones.
 
         Any other offset that is lower than `acked` belongs to a delayed reply, unless it persists (see `try_again`)."""
-        self.wanted = offset
+        self.requested_offset = offset
         if offset > self.acked:
-            self.progressed_at = self.tried_at = now
+            self.progressed_at = now
+            self.tried_at = now
             self.acked = offset
             self.offset = max(self.offset, offset)
-        elif offset == 0 < self.acked:
-            self.acked = self.offset = 0
+        elif offset == 0 and self.acked > 0:
+            self.acked = 0
+            self.offset = 0
 
-    def try_again(self, now: float, patience_s: float) -> None:
-        """Resume from the offset that the server last requested if there was no progress for `patience_s` seconds.
+    def try_again(self, now: float, timeout_s: float) -> None:
+        """Resume from the offset that the server last requested if there was no progress for `timeout_s` seconds.
 
         The server may have lost its data, and received the beginning again from a delayed message. If it has the
         complete snapshot, start again from the first byte: the reply that it is installed may have been lost."""
-        if now - self.tried_at > patience_s:
-            self.acked = self.wanted % self.snapshot.size_bytes
+        if now - self.tried_at > timeout_s:
+            self.acked = self.requested_offset % self.snapshot.size_bytes
             self.offset = self.acked
             self.tried_at = now
 
@@ -76,7 +78,6 @@ class Progress:
     sending: OutgoingSnapshot | None = None
     incarnation: int = 0
     """How often the server's disk has lost its data. Replies from earlier incarnations are ignored."""
-
     priority: int = 0
     """The priority reported by the server. A leader with a lower one transfers leadership to it (§3.10)."""
 
@@ -103,21 +104,29 @@ class Progress:
                 return
             self.sending = None
         if self.probing:
-            self.probing = self.awaiting_probe = False
+            self.probing = False
+            self.awaiting_probe = False
             self.next_index = match_index + 1
         self.match_index = max(self.match_index, match_index)
         self.next_index = max(self.next_index, self.match_index + 1)
-        while self.inflight and self.inflight[0][0] <= self.match_index:
-            self.inflight_bytes -= self.inflight.popleft()[1]
+        while self.inflight:
+            last_index, size_bytes = self.inflight[0]
+            if last_index > self.match_index:
+                break
+            self.inflight.popleft()
+            self.inflight_bytes -= size_bytes
 
     def rejected(self, prev_log_index: int, next_index: int) -> None:
         """Record that the server lacks the entry at `prev_log_index`, and probe again from `next_index`.
 
         Outdated replies are ignored: the logs are known to match up to `match_index`, and during probing only the reply
         to the outstanding probe counts."""
-        if prev_log_index <= self.match_index or (self.probing and prev_log_index != self.next_index - 1):
+        if prev_log_index <= self.match_index:
             return
-        self.next_index = max(min(prev_log_index, next_index), self.match_index + 1)
+        if self.probing and prev_log_index != self.next_index - 1:
+            return
+        next_index = min(next_index, prev_log_index)
+        self.next_index = max(next_index, self.match_index + 1)
         self.probing = True
         self.awaiting_probe = False
         self.inflight.clear()

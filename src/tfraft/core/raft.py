@@ -10,7 +10,6 @@ Only one save is in progress at a time. Meanwhile, new entries and the replies t
 the next save, and everything else continues: the slower the disk, the larger the next batch.
 """
 
-from itertools import repeat
 from random import Random
 from typing import Final, assert_never
 
@@ -47,7 +46,7 @@ much takes up to 20 ms. After a restart there may be 64 MB, and a leader that ap
 deposed."""
 SAVED_BYTES: Final = 4 * 1024 * 1024
 """Maximum size of the commands in one save of a leader; a single larger command is saved alone. A burst of writes would
-otherwise make one save so long that the leader takes its disk for hanging, and steps down."""
+otherwise make one save so long that the leader treats its disk as hung, and steps down."""
 MAX_HELD_REPLIES: Final = 1_000
 """Maximum number of replies that wait for the disk. Older ones are dropped, as the network might have done: while a
 disk hangs, each read of the cluster adds one."""
@@ -73,23 +72,23 @@ class Raft:
         saved: Saved,
         latest: Snapshot | None = None,
     ) -> None:
-        found, new_base = recover(saved, latest)
-        base = found.base
+        recovered, new_base = recover(saved, latest)
+        base = recovered.base
         self.state = RaftState(
             config=config,
             server_id=server_id,
             rng=rng,
             now=now,
-            current_term=found.current_term,
-            voted_for=found.voted_for,
-            log=Log(found.entries, base.index, base.term),
+            current_term=recovered.current_term,
+            voted_for=recovered.voted_for,
+            log=Log(recovered.entries, base.index, base.term),
             configurations=[
                 (base.configuration_index, base.configuration),
-                *configurations_in(found.entries, base.index + 1),
+                *configurations_in(recovered.entries, base.index + 1),
             ],
             saved_term=saved.current_term,
             saved_vote=saved.voted_for,
-            durable_index=base.index + len(found.entries),
+            durable_index=base.index + len(recovered.entries),
             snapshot=latest,
             # A random start, so that late replies to requests from before a restart match no new request.
             read_index_requests=rng.getrandbits(NUMBER_BITS),
@@ -98,8 +97,9 @@ class Raft:
             repairing=saved.repairing,
         )
         if latest is not None:
-            self.state.commit_index = self.state.last_applied = latest.base.index
-        if config.lease_reads and found.current_term:
+            self.state.commit_index = latest.base.index
+            self.state.last_applied = latest.base.index
+        if config.lease_reads and recovered.current_term > 0:
             # We may have answered a leader just before the restart, and its lease relies on that answer (§6.4.1).
             self.state.leader_heard_at = now
         self.state.reset_election_timer()
@@ -124,7 +124,9 @@ class Raft:
         first leader as soon as a majority is running (§3.4). A sole voter elects itself at once, also after a restart.
         Call this before the first tick."""
         raft = self.state
-        raft.skips_first_timeout = not raft.log.last_index and raft.configuration.ids[:1] == (raft.server_id,)
+        is_new_cluster = raft.log.last_index == 0
+        has_lowest_id = raft.server_id == min(raft.configuration.ids, default=None)
+        raft.skips_first_timeout = is_new_cluster and has_lowest_id
         raft.reset_election_timer()
         if raft.configuration.has_quorum((raft.server_id,)):
             # A leader that is removing itself may still have a lease that rests on our promise (§6.4.1).
@@ -187,7 +189,7 @@ class Raft:
         fast_failover.on_server_gone(self.state, server)
 
     def disk_responded(self, now: float) -> None:
-        """Report that the disk has finished a sync, although the save in progress needs more. It does not hang then."""
+        """Report that the disk has finished a sync, so it does not hang, although the save is not complete yet."""
         self.state.set_time(now)
         self.state.save_started_at = self.state.now
 
@@ -209,7 +211,8 @@ class Raft:
             raft.delayed_proposals.append((kind, data, token))
             raft.delayed_bytes += len(data)
         else:
-            raft.proposals[raft.append_entry(kind, data)] = token
+            index = raft.append_entry(kind, data)
+            raft.proposals[index] = token
 
     def query(
         self,
@@ -263,14 +266,15 @@ class Raft:
             self.state.installing = None
 
     def requeue(self, unapplied: Committed, unanswered: list[ConfirmedReads]) -> None:
-        """Accept committed entries and confirmed reads for which the state machine needs more time. `take_effects`
-        returns them again."""
+        """Take back committed entries and confirmed reads that the node had no time for in this turn. The next
+        `take_effects` returns them again."""
         raft = self.state
         raft.last_applied = unapplied.first_index - 1
         for index, token in enumerate(unapplied.tokens, unapplied.first_index):
             if token is not None:  # Its term identifies the entry, even if this server has lost its leadership.
                 raft.orphans[index, raft.log.term_at(index)] = token
-        raft.confirmed += [ReadRound(0, reads.read_index, reads.tokens) for reads in unanswered]
+        for confirmed in unanswered:
+            raft.confirmed.append(ReadRound(number=0, read_index=confirmed.read_index, tokens=confirmed.tokens))
 
     def saved(self, term: int, last_index: int) -> None:
         """Report that the save returned by `take_effects` is durable; `term` and `last_index` are those of that save.
@@ -311,7 +315,7 @@ class Raft:
                 replication.advance_commit_index(raft)
             if not cluster_is_stable(raft):
                 self._manage_cluster()
-        if raft.role is Role.LEADER:
+        if raft.role is Role.LEADER:  # Checked again: a leader that was removed has just stepped down.
             if raft.reads_waiting or raft.open_rounds:
                 reads.advance_reads(raft)
             if raft.progress:
@@ -322,21 +326,30 @@ class Raft:
         elif raft.follower_reads or raft.pending_read_index is not None:
             reads.advance_follower_reads(raft)
         repaired = raft.repairing and repair.end_repair(raft)
-        idle = raft.save_in_progress is None
-        save = self._take_save() if idle and needs_save(raft) else None
+        save = None
+        replies = []
+        if raft.save_in_progress is None:
+            if needs_save(raft):
+                save = self._take_save()
+            replies = raft.replies
+            raft.replies = []
+        else:
+            # These replies may depend on changes that the save in progress lacks, so they wait for the next one.
+            raft.replies = raft.replies[-MAX_HELD_REPLIES:]
+        committed = self._take_committed() if raft.commit_index > raft.last_applied else None
+        confirmed_reads = self._take_reads() if raft.confirmed else []
         effects = Effects(
             messages=raft.messages,
             save=save,
-            replies=raft.replies if idle else [],
+            replies=replies,
             repaired=repaired,
             pieces=raft.pieces,
             installed=raft.installed,
-            committed=self._take_committed() if raft.commit_index > raft.last_applied else None,
-            reads=self._take_reads() if raft.confirmed else [],
+            committed=committed,
+            reads=confirmed_reads,
             settled=raft.settled,
         )
         raft.messages = []
-        raft.replies = [] if idle else raft.replies[-MAX_HELD_REPLIES:]
         raft.pieces = []
         raft.installed = None
         raft.settled = []
@@ -384,11 +397,15 @@ class Raft:
             return None
         first = raft.last_applied + 1
         count = raft.commit_index - raft.last_applied
-        entries = raft.log.batch(first, count, APPLIED_BYTES) if count > 1 else raft.log.read(first, first)
+        if count == 1:
+            entries = raft.log.read(first, first)  # The usual case, and faster than `batch`.
+        else:
+            entries = raft.log.batch(first, count, APPLIED_BYTES)
         committed = Committed(first, entries, [])
         raft.last_applied += len(entries.data)
         if raft.proposals:
-            committed.tokens.extend(map(raft.proposals.pop, range(first, raft.last_applied + 1), repeat(None)))
+            for index in range(first, raft.last_applied + 1):
+                committed.tokens.append(raft.proposals.pop(index, None))
         if raft.orphans:
             self._settle_orphans(committed)
         return committed
@@ -398,10 +415,15 @@ class Raft:
         raft = self.state
         if raft.installing is not None:
             return []
-        ready = [round for round in raft.confirmed if round.read_index <= raft.last_applied]
-        if ready:
-            raft.confirmed = [round for round in raft.confirmed if round.read_index > raft.last_applied]
-        return [ConfirmedReads(round.read_index, round.tokens) for round in ready]
+        ready = []
+        waiting = []
+        for read_round in raft.confirmed:
+            if read_round.read_index <= raft.last_applied:
+                ready.append(ConfirmedReads(read_round.read_index, read_round.tokens))
+            else:
+                waiting.append(read_round)
+        raft.confirmed = waiting
+        return ready
 
     def _settle_orphans(self, committed: Committed) -> None:
         """Settle proposals from earlier terms of leadership, as far as the committed entries decide them (§3.6.3).
@@ -415,7 +437,7 @@ class Raft:
             committed.tokens.extend([None] * len(committed.entries))
         last = raft.last_applied
         commit_term = raft.log.term_at(last)
-        decided = [place for place in raft.orphans if place[0] <= last or place[1] < commit_term]
+        decided = [(index, term) for index, term in raft.orphans if index <= last or term < commit_term]
         for index, term in decided:
             token = raft.orphans.pop((index, term))
             if index <= last and raft.log.term_at(index) == term:

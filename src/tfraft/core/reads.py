@@ -5,6 +5,8 @@ leader. The read is answered when the state machine has applied the entries up t
 leader for a read index, and then answer the read themselves.
 """
 
+from math import inf
+
 from tfraft.core.effects import Token
 from tfraft.core.messages import ReadIndex, ReadIndexReply
 from tfraft.core.requests import AnswerStatus, Consistency, Witness
@@ -73,9 +75,11 @@ def lease_is_valid(raft: RaftState) -> bool:
 def advance_reads(raft: RaftState) -> None:
     """Finish the rounds that a majority has answered, then open another one for all waiting reads, if it is due."""
     close_rounds(raft)
-    if raft.reads_waiting and raft.now >= raft.overlap.next_at(len(raft.open_rounds)) and raft.has_committed_in_term:
+    if not raft.reads_waiting or not raft.has_committed_in_term:
+        return
+    if raft.now >= raft.overlap.next_at(len(raft.open_rounds)):
         open_round(raft)
-        close_rounds(raft)
+        close_rounds(raft)  # A sole voter needs no replies.
 
 
 def open_round(raft: RaftState) -> None:
@@ -95,15 +99,17 @@ def close_rounds(raft: RaftState) -> None:
     rounds = raft.open_rounds
     if not rounds:
         return
-    count = 1
-    for progress in raft.progress.values():  # As in `may_commit`: the first answer is seldom enough.
-        count += progress.acked_round >= rounds[0].number
-    if 2 * count <= len(raft.configuration.voters):
+    # A quick test first, as in `may_commit`: most replies do not complete a majority.
+    servers_answered = 1
+    for progress in raft.progress.values():
+        if progress.acked_round >= rounds[0].number:
+            servers_answered += 1
+    if 2 * servers_answered <= len(raft.configuration.voters):
         return
     answered = {server: progress.acked_round for server, progress in raft.valid_progress()}
     answered[raft.server_id] = raft.read_round
-    agreed = raft.configuration.quorum_value(answered)
-    while rounds and rounds[0].number <= agreed:
+    confirmed_round = raft.configuration.quorum_value(answered)
+    while rounds and rounds[0].number <= confirmed_round:
         raft.overlap.finished(raft.now - rounds[0].opened_at)
         confirm(raft, rounds.pop(0))
 
@@ -132,7 +138,9 @@ def on_read_index(raft: RaftState, request: ReadIndex) -> None:
 
 def query_follower(raft: RaftState, token: Token) -> None:
     """Accept a read on a follower. The leader is asked for its read index in the next request."""
-    waiting = len(raft.follower_reads) + (len(raft.pending_read_index.tokens) if raft.pending_read_index else 0)
+    waiting = len(raft.follower_reads)
+    if raft.pending_read_index is not None:
+        waiting += len(raft.pending_read_index.tokens)
     if waiting >= raft.config.max_waiting:
         raft.settle(token, AnswerStatus.OVERLOADED, f"{waiting} reads are already waiting")
     else:
@@ -150,7 +158,8 @@ def advance_follower_reads(raft: RaftState) -> None:
     asked = raft.pending_read_index
     if asked is None:
         raft.read_index_requests += 1
-        asked = raft.pending_read_index = PendingReadIndex(raft.read_index_requests, float("-inf"), raft.follower_reads)
+        asked = PendingReadIndex(raft.read_index_requests, asked_at=-inf, tokens=raft.follower_reads)
+        raft.pending_read_index = asked
         raft.follower_reads = []
     if raft.now >= asked.asked_at + raft.config.heartbeat_interval_s:
         asked.asked_at = raft.now
@@ -167,7 +176,9 @@ def ping_leader(raft: RaftState) -> None:
 
 def refuse_follower_reads(raft: RaftState) -> None:
     """Refuse the waiting reads, as there is no leader to ask. The caller may try another server."""
-    waiting = raft.follower_reads + (raft.pending_read_index.tokens if raft.pending_read_index else [])
+    waiting = list(raft.follower_reads)
+    if raft.pending_read_index is not None:
+        waiting += raft.pending_read_index.tokens
     raft.follower_reads = []
     raft.pending_read_index = None
     for token in waiting:
@@ -200,10 +211,11 @@ def query_stale(raft: RaftState, token: Token, max_staleness_s: float) -> None:
     """Accept a read of the local state if it is fresh enough. If not, the caller may try another server."""
     staleness_s = staleness(raft)
     if staleness_s <= max_staleness_s:
-        is_applied = raft.last_applied == raft.commit_index  # The age is that of the commit index.
-        raft.confirmed.append(ReadRound(0, 0 if is_applied else raft.commit_index, [token]))
+        # The staleness is that of the commit index, so the read must wait until that index is applied.
+        read_index = 0 if raft.last_applied == raft.commit_index else raft.commit_index
+        raft.confirmed.append(ReadRound(number=0, read_index=read_index, tokens=[token]))
     else:
-        age = "of unknown age" if staleness_s == float("inf") else f"{staleness_s:.3g} s old"
+        age = "of unknown age" if staleness_s == inf else f"{staleness_s:.3g} s old"
         raft.settle(token, AnswerStatus.NOT_LEADER, f"the state of {raft.server_id} is {age}")
 
 
@@ -215,6 +227,10 @@ def staleness(raft: RaftState) -> float:
     on the leader's clock. A former leader without a successor continues with its last value. The network delay of the
     fastest message is not included, as it cannot be measured."""
     if raft.role is Role.LEADER:
-        return raft.now - raft.last_quorum_contact_at() if raft.has_committed_in_term else float("inf")
-    is_known = raft.clock_offset_s < float("inf")
-    return raft.now - raft.clock_offset_s - raft.fresh_at if is_known else float("inf")
+        if not raft.has_committed_in_term:
+            return inf
+        return raft.now - raft.last_quorum_contact_at()
+    if raft.clock_offset_s == inf:
+        return inf
+    leader_now = raft.now - raft.clock_offset_s
+    return leader_now - raft.fresh_at

@@ -18,11 +18,12 @@ from tfraft.core.state import PendingChange, RaftState, Role
 
 def restore_votes(raft: RaftState) -> None:
     """Start the next step for a server that has lost its disk, unless a requested change or transfer is in progress."""
-    lost = [server for server, progress in raft.progress.items() if progress.incarnation]
-    busy = raft.transfer is not None or raft.configuration.is_joint
-    if not lost or busy or (raft.change is not None and raft.change.is_requested):
-        return
     configuration = raft.configuration
+    if raft.transfer is not None or configuration.is_joint:
+        return
+    if raft.change is not None and raft.change.is_requested:
+        return
+    lost = [server for server, progress in raft.progress.items() if progress.incarnation > 0]
     for server in lost:
         incarnation = raft.progress[server].incarnation
         if server in configuration and configuration.incarnation_of(server) < incarnation:
@@ -42,24 +43,27 @@ def promote_to_voter(raft: RaftState, server: ServerId) -> None:
     """Make a learner a voter once it is up to date."""
     address = raft.configuration.address_of(server)
     goal = raft.configuration.with_server(server, address)
-    raft.change = PendingChange(server, goal, None, {server: new_catch_up(raft, server, address)})
+    catching_up = {server: new_catch_up(raft, server, address)}
+    raft.change = PendingChange(server, goal, token=None, catching_up=catching_up)
 
 
 # --- On the server itself ---
 
 
 def end_repair(raft: RaftState) -> bool:
-    """Whether the lost data are restored, and also the vote if this server was a voter. Called once per turn.
+    """End the repair if the lost data are restored, and the vote of a former voter. Returns whether it has ended.
 
     The log must contain everything that was committed when we first heard from a leader, and the current configuration.
     A server that has since been elected has all of it (Leader Completeness, §3.6.3), and needs no contact with a
     leader."""
     if raft.repair_index is None and raft.role is not Role.LEADER:
         return False
-    if min(raft.durable_index, raft.commit_index) < max(raft.repair_index or 0, raft.configuration_index):
+    restored_index = min(raft.durable_index, raft.commit_index)
+    needed_index = max(raft.repair_index or 0, raft.configuration_index)
+    if restored_index < needed_index:
         return False
-    name = raft.server_id
     configuration = raft.configuration
-    never_voted = configuration.is_learner(name) and not configuration.awaits_vote(name)
-    raft.repairing = not (never_voted or configuration.is_voter(name, raft.incarnation))
-    return not raft.repairing
+    needs_no_vote = configuration.is_learner(raft.server_id) and not configuration.awaits_vote(raft.server_id)
+    is_repaired = needs_no_vote or configuration.is_voter(raft.server_id, raft.incarnation)
+    raft.repairing = not is_repaired
+    return is_repaired

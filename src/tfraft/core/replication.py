@@ -6,6 +6,9 @@ peer the entries from nextIndex on, without waiting for earlier replies, up to a
 A follower accepts entries only if its log contains the entry before them. If not, its reply names the conflicting term,
 and the leader moves nextIndex back by a whole term at a time. A successful reply raises matchIndex, and an entry of the
 current term is committed once a majority has stored it.
+
+Messages in `raft.messages` are sent at once; those in `raft.replies` only after the log has been saved. A server's
+`incarnation` counts how often its disk has lost its data, and is normally 0 (see `repair`).
 """
 
 from math import inf
@@ -25,18 +28,13 @@ def on_append_entries(raft: RaftState, request: AppendEntries) -> None:
 
     The reply is sent after the entries are saved."""
     if request.term < raft.current_term:
-        # Reply with our term only. The sender may lead again by now, and would count the read_round of this old request
-        # as the confirmation of one of its current rounds (§6.4).
+        # Do not echo the request's `read_round`. The sender may have been elected again since, and would take the echo
+        # as proof that it still leads, and answer reads (§6.4).
         reply = AppendEntriesReply(raft.current_term, raft.server_id, success=False, incarnation=raft.incarnation)
         raft.replies.append((request.leader_id, reply))
         return
     on_leader_contact(raft, request.term, request.leader_id)
-    if request.sent_at > raft.leader_busy_sent_at:
-        raft.leader_busy_until = -inf
-    if raft.now - raft.woke_at >= raft.config.heartbeat_interval_s:  # Others were delayed by our pause.
-        raft.clock_offset_s = min(raft.clock_offset_s, raft.now - request.sent_at)
-    if raft.repairing and raft.repair_index is None:
-        raft.repair_index = request.leader_commit
+    record_leader_state(raft, request)
     if raft.log.has_entry(request.prev_log_index, request.prev_log_term):
         store_entries(raft, request)
         raft.replies.append((request.leader_id, success_reply(raft, request)))
@@ -44,26 +42,38 @@ def on_append_entries(raft: RaftState, request: AppendEntries) -> None:
         raft.replies.append((request.leader_id, rejection_reply(raft, request)))
 
 
-def store_entries(raft: RaftState, request: AppendEntries) -> None:
-    """Append the missing entries. Existing ones are removed only from the first one with a different term on (§3.5).
+def record_leader_state(raft: RaftState, request: AppendEntries) -> None:
+    """Record what `busy`, `reads` and `repair` need from an AppendEntries. None of this is part of Figure 3.1."""
+    if request.sent_at > raft.leader_busy_sent_at:
+        raft.leader_busy_until = -inf  # The leader has finished its long command.
+    # Stale reads need the offset between the leader's clock and ours. Right after our process was paused, requests have
+    # waited in the socket, and would give a wrong offset.
+    if raft.now - raft.woke_at >= raft.config.heartbeat_interval_s:
+        raft.clock_offset_s = min(raft.clock_offset_s, raft.now - request.sent_at)
+    if raft.repairing and raft.repair_index is None:
+        raft.repair_index = request.leader_commit  # Our disk has lost its data, and must catch up to here.
 
-    Entries after those of the request are kept, because the request may be an old one. The commit index does not
-    advance beyond the entries that this request has verified."""
-    if request.prev_log_index == raft.log.last_index:  # As nearly always: there is nothing to compare.
-        fresh = request.entries
-        first = request.prev_log_index + 1
-    else:
-        known = raft.log.count_matching(request.prev_log_index, request.entries)
-        fresh = request.entries.skip(known)
-        first = request.prev_log_index + known + 1
-    if fresh.data:
-        if first <= raft.log.last_index:
-            raft.truncate_log(first)
-        raft.extend_log(fresh)
-    verified = request.prev_log_index + len(request.entries.data)
-    raft.commit_index = max(raft.commit_index, min(request.leader_commit, verified))
+
+def store_entries(raft: RaftState, request: AppendEntries) -> None:
+    """Append the entries that we lack. If one of ours conflicts with them, delete it and all that follow it (§3.5).
+
+    Without a conflict nothing is deleted, because the request may be a delayed one. The commit index does not advance
+    beyond the request's last entry: our later entries may differ from the leader's."""
+    new_entries = request.entries
+    first_new_index = request.prev_log_index + 1
+    if request.prev_log_index < raft.log.last_index:
+        already_stored = raft.log.count_matching(request.prev_log_index, request.entries)
+        new_entries = new_entries.skip(already_stored)
+        first_new_index += already_stored
+    if new_entries.data:
+        if first_new_index <= raft.log.last_index:
+            raft.truncate_log(first_new_index)
+        raft.extend_log(new_entries)
+    last_new_index = request.prev_log_index + len(request.entries.data)
+    raft.commit_index = max(raft.commit_index, min(request.leader_commit, last_new_index))
+    # For stale reads: we now have everything that was committed when the request was sent. That holds only once the
+    # leader has committed an entry of its own term; before that, its own commit index may lag.
     if raft.commit_index >= request.leader_commit and raft.has_committed_in_term:
-        # A leader that has not committed an entry of its own term may not know the latest commit index.
         raft.fresh_at = max(raft.fresh_at, request.sent_at)
 
 
@@ -85,13 +95,16 @@ def success_reply(raft: RaftState, request: AppendEntries) -> AppendEntriesReply
 def rejection_reply(raft: RaftState, request: AppendEntries) -> AppendEntriesReply:
     """Report that we lack the entry before `request`. The conflict lets the leader skip a whole term (§3.5)."""
     conflict_term = raft.log.term_at(request.prev_log_index)
-    too_short = request.prev_log_index > raft.log.last_index
+    if request.prev_log_index > raft.log.last_index:
+        conflict_index = raft.log.last_index + 1  # Our log is too short, and `conflict_term` is 0.
+    else:
+        conflict_index = raft.log.first_index_of(conflict_term)
     return AppendEntriesReply(
         term=raft.current_term,
         server_id=raft.server_id,
         success=False,
         prev_log_index=request.prev_log_index,
-        conflict_index=raft.log.last_index + 1 if too_short else raft.log.first_index_of(conflict_term),
+        conflict_index=conflict_index,
         conflict_term=conflict_term,
         read_round=request.read_round,
         sent_at=request.sent_at,
@@ -114,13 +127,15 @@ def on_append_entries_reply(raft: RaftState, reply: AppendEntriesReply) -> None:
     progress.heard_at = raft.now
     progress.priority = reply.priority
     if reply.incarnation < progress.incarnation:
-        return
+        return  # The peer sent this reply before it lost its disk.
     if reply.incarnation > progress.incarnation or has_lost_entries(progress, reply):
         # The peer has lost data: its log is unknown, and earlier replies no longer count.
-        new_progress = Progress(
-            raft.log.last_index + 1, raft.now, incarnation=reply.incarnation, priority=reply.priority
+        raft.progress[reply.server_id] = Progress(
+            next_index=raft.log.last_index + 1,
+            heard_at=raft.now,
+            incarnation=reply.incarnation,
+            priority=reply.priority,
         )
-        raft.progress[reply.server_id] = new_progress
         return
     progress.acked_round = max(progress.acked_round, reply.read_round)
     progress.acked_sent_at = max(progress.acked_sent_at, reply.sent_at)
@@ -135,13 +150,21 @@ def has_lost_entries(progress: Progress, reply: AppendEntriesReply) -> bool:
     """Whether a peer rejects a request for an entry that it had acknowledged before the request was sent.
 
     Raft assumes that this never happens, but a faulty disk or an old copy of a directory can cause it."""
-    return not reply.success and reply.prev_log_index <= progress.match_index and reply.sent_at > progress.accepted_at
+    if reply.success:
+        return False
+    was_acknowledged = reply.prev_log_index <= progress.match_index
+    was_sent_afterwards = reply.sent_at > progress.accepted_at
+    return was_acknowledged and was_sent_afterwards
 
 
 def next_index_after_rejection(raft: RaftState, reply: AppendEntriesReply) -> int:
-    """The nextIndex after a rejection: behind our last entry of the conflicting term, or before that term (§3.5)."""
-    shared = raft.log.last_index_of(reply.conflict_term)
-    return min(shared + 1, reply.prev_log_index) if shared else reply.conflict_index
+    """The peer's new nextIndex, which skips a whole conflicting term at once (§3.5)."""
+    last_index_of_term = raft.log.last_index_of(reply.conflict_term)
+    if last_index_of_term == 0:
+        # We have no entry of that term, so all of the peer's entries of that term must be replaced.
+        return reply.conflict_index
+    # The logs match up to our last entry of that term.
+    return min(last_index_of_term + 1, reply.prev_log_index)
 
 
 def advance_commit_index(raft: RaftState) -> None:
@@ -149,15 +172,16 @@ def advance_commit_index(raft: RaftState) -> None:
 
     The leader counts itself once its own disk has the entry. Entries of earlier terms are committed only together with
     a later one: Figure 3.7 shows how they could be lost otherwise (§3.6.2)."""
-    agreed = raft.quorum_match_index()
-    if agreed > raft.commit_index and raft.log.term_at(agreed) == raft.current_term:
-        raft.commit_through(agreed)
+    index = raft.quorum_match_index()
+    if index > raft.commit_index and raft.log.term_at(index) == raft.current_term:
+        raft.commit_through(index)
 
 
 def on_heartbeat_timeout(raft: RaftState) -> None:
     """Send a heartbeat to all peers in this turn (§3.4), and resend what may have been lost.
 
-    Other broadcasts do not postpone the heartbeat: under a steady load of reads, it would never be sent."""
+    Only this function restarts the heartbeat timer. If every broadcast did, a steady load of reads would keep the timer
+    from expiring, and lost messages would never be resent."""
     raft.broadcast_due = True
     raft.heartbeat_deadline = raft.now + raft.config.heartbeat_interval_s
     for progress in raft.progress.values():
@@ -169,45 +193,53 @@ def on_heartbeat_timeout(raft: RaftState) -> None:
 
 
 def must_step_down(raft: RaftState) -> bool:
-    """Whether a majority has been silent, or our own disk busy, for an election timeout (§6.2).
+    """Whether, for an election timeout, no majority has replied to us or our disk has hung (§6.2, "CheckQuorum").
 
     A leader that cannot commit must step down: clients would keep waiting, and followers would take its heartbeats as a
     sign that all is well."""
-    limit = raft.now - raft.config.election_timeout_s
-    heard = {server: alive_until(progress) for server, progress in raft.valid_progress()}
-    heard[raft.server_id] = raft.now
-    return raft.disk_hangs or raft.configuration.quorum_value(heard) < limit
+    if raft.disk_hangs:
+        return True
+    contact_times = {server: alive_until(progress) for server, progress in raft.valid_progress()}
+    contact_times[raft.server_id] = raft.now
+    quorum_contact_at = raft.configuration.quorum_value(contact_times)
+    return quorum_contact_at < raft.now - raft.config.election_timeout_s
 
 
 def replicate(raft: RaftState) -> None:
-    """Send each peer its missing entries, as far as its window allows, or a heartbeat if one is due.
+    """Send each peer its missing entries, as far as flow control allows, or a heartbeat if one is due.
 
     A peer that needs compacted entries receives a snapshot (see `snapshot`), and heartbeats meanwhile."""
-    made: dict[int, AppendEntries] = {}
+    request_cache: dict[int, AppendEntries] = {}
     for server, progress in raft.progress.items():
-        lacks_entries = progress.next_index <= raft.log.last_index
-        if progress.next_index <= raft.log.base_index:
+        needs_snapshot = progress.next_index <= raft.log.base_index
+        needs_entries = progress.next_index <= raft.log.last_index
+        if needs_snapshot:
             if raft.broadcast_due:
-                raft.messages.append((server, empty_heartbeat(raft)))
-        elif not (lacks_entries and send_entries(raft, server, progress, made)) and raft.broadcast_due:
-            raft.messages.append((server, append_entries_request(raft, progress.next_index, 0)))
+                raft.messages.append((server, heartbeat_at_index_zero(raft)))
+        elif needs_entries and progress.may_send(raft.config):
+            send_entries(raft, server, progress, request_cache)
+        elif raft.broadcast_due:
+            heartbeat = append_entries_request(raft, progress.next_index, max_entries=0)
+            raft.messages.append((server, heartbeat))
 
 
-def send_entries(raft: RaftState, server: ServerId, progress: Progress, made: dict[int, AppendEntries]) -> bool:
-    """Fill the window of one peer. Returns whether anything was sent.
+def send_entries(
+    raft: RaftState, server: ServerId, progress: Progress, request_cache: dict[int, AppendEntries]
+) -> None:
+    """Send entries to one peer, until it has all of them or too many requests are unanswered.
 
-    `made` holds the requests of this turn by nextIndex. Peers at the same index share one request, which the network
-    layer encodes only once."""
-    sent = False
+    `request_cache` holds the requests of this turn by nextIndex. Peers at the same index share one request, which the
+    network layer then encodes only once."""
     while progress.next_index <= raft.log.last_index and progress.may_send(raft.config):
-        request = made.get(progress.next_index)
+        request = request_cache.get(progress.next_index)
         if request is None:
             request = append_entries_request(raft, progress.next_index, raft.config.max_batch_entries)
-            made[progress.next_index] = request
+            request_cache[progress.next_index] = request
         raft.messages.append((server, request))
-        progress.sent(request.prev_log_index + len(request.entries.data), sum(map(len, request.entries.data)))
-        sent = True
-    return sent
+        commands = request.entries.data
+        last_index = request.prev_log_index + len(commands)
+        size_bytes = sum(map(len, commands))
+        progress.sent(last_index, size_bytes)
 
 
 def append_entries_request(raft: RaftState, next_index: int, max_entries: int) -> AppendEntries:
@@ -225,8 +257,8 @@ def append_entries_request(raft: RaftState, next_index: int, max_entries: int) -
     )
 
 
-def empty_heartbeat(raft: RaftState) -> AppendEntries:
-    """A heartbeat that every log accepts: it follows index 0, so it commits nothing."""
+def heartbeat_at_index_zero(raft: RaftState) -> AppendEntries:
+    """A heartbeat for a peer that needs a snapshot. Every log matches at index 0, and nothing is committed by it."""
     return AppendEntries(
         term=raft.current_term,
         leader_id=raft.server_id,

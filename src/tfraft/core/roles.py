@@ -1,6 +1,7 @@
 """The role transitions of Figure 3.3. Only this module changes `role`."""
 
 from collections.abc import Iterable
+from math import inf
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.entry import EntryKind
@@ -21,20 +22,22 @@ def become_follower(raft: RaftState, term: int, leader_id: ServerId | None = Non
     Waiting reads, and changes that are not in the log, get NOT_LEADER. Proposals keep waiting: only a committed entry
     at their index decides whether they were executed."""
     assert term >= raft.current_term, f"term would go back from {raft.current_term} to {term}"
-    left = raft.role
+    old_role = raft.role
     raft.role = Role.FOLLOWER
-    fresh_at = raft.last_quorum_contact_at() if left is Role.LEADER and raft.has_committed_in_term else float("-inf")
-    if term > raft.current_term or left is Role.CANDIDATE:
-        # Nobody needs the replies and vote requests of the old term any more, and entries that they acknowledge may
-        # have been truncated without a save.
+    fresh_at = -inf
+    if old_role is Role.LEADER and raft.has_committed_in_term:
+        fresh_at = raft.last_quorum_contact_at()
+    if term > raft.current_term or old_role is Role.CANDIDATE:
+        # Unsent replies and vote requests are obsolete. They may also acknowledge entries that the new leader
+        # overwrites before they are saved.
         raft.replies.clear()
     if term > raft.current_term:
         raft.current_term = term
         raft.voted_for = None
-    follow(raft, leader_id)
+    set_leader(raft, leader_id)
     raft.votes_granted.clear()
-    if left is Role.LEADER:
-        # Otherwise, keep the timer: a candidate with an outdated log must not delay the server that can win.
+    # Followers and candidates keep their timer: a candidate with an outdated log must not delay a server that can win.
+    if old_role is Role.LEADER:
         raft.reset_election_timer()
         leave_leadership(raft)
         if leader_id is None:
@@ -43,12 +46,13 @@ def become_follower(raft: RaftState, term: int, leader_id: ServerId | None = Non
             raft.fresh_at = fresh_at
 
 
-def follow(raft: RaftState, leader_id: ServerId | None) -> None:
+def set_leader(raft: RaftState, leader_id: ServerId | None) -> None:
     """Set the leader. Measurements of the previous leader's clock are discarded."""
     if raft.leader_id != leader_id:
         raft.leader_id = leader_id
-        raft.clock_offset_s = float("inf")
-        raft.fresh_at = raft.leader_busy_until = float("-inf")
+        raft.clock_offset_s = inf
+        raft.fresh_at = -inf
+        raft.leader_busy_until = -inf
     if leader_id is not None:
         settle_transfer(raft)
 
@@ -57,9 +61,11 @@ def settle_transfer(raft: RaftState) -> None:
     """Return the result of a transfer that we started as leader, now that the new leader is known (§3.10)."""
     transfer = raft.transfer
     raft.transfer = None
-    if transfer is not None and raft.leader_id == transfer.target:
+    if transfer is None:
+        return
+    if raft.leader_id == transfer.target:
         raft.settle(transfer.token, AnswerStatus.OK)
-    elif transfer is not None:
+    else:
         raft.settle(transfer.token, AnswerStatus.REFUSED, f"{raft.leader_id} leads, not {transfer.target}")
 
 
@@ -67,9 +73,12 @@ def leave_leadership(raft: RaftState) -> None:
     """Discard the state that only leaders have, and settle the requests that only a leader can fulfil."""
     raft.progress.clear()
     # The entries still have the term in which we appended them, whatever the current term is.
-    raft.orphans.update({(index, raft.log.term_at(index)): token for index, token in raft.proposals.items()})
+    for index, token in raft.proposals.items():
+        raft.orphans[index, raft.log.term_at(index)] = token
     raft.proposals.clear()
-    waiting = raft.reads_waiting + [token for one in raft.open_rounds for token in one.tokens]
+    waiting = list(raft.reads_waiting)
+    for read_round in raft.open_rounds:
+        waiting.extend(read_round.tokens)
     raft.reads_waiting = []
     raft.open_rounds = []
     if raft.change is not None:
@@ -113,7 +122,7 @@ def become_pre_candidate(raft: RaftState) -> None:
 
 
 def pre_vote_request(raft: RaftState) -> PreVote:
-    """Our question whether a server would vote for us in the next term."""
+    """The request that asks whether a server would vote for us in the next term."""
     address = raft.address_of(raft.server_id)
     return PreVote(raft.current_term + 1, raft.server_id, raft.log.last_index, raft.log.last_term, address)
 
@@ -129,10 +138,13 @@ def become_candidate(raft: RaftState, leadership_transfer: bool = False) -> None
     raft.votes_granted.clear()
     raft.replies.clear()
     raft.reset_election_timer()
-    log = raft.log
-    address = raft.address_of(raft.server_id)
     request = RequestVote(
-        raft.current_term, raft.server_id, log.last_index, log.last_term, address, leadership_transfer
+        term=raft.current_term,
+        candidate_id=raft.server_id,
+        last_log_index=raft.log.last_index,
+        last_log_term=raft.log.last_term,
+        candidate_address=raft.address_of(raft.server_id),
+        leadership_transfer=leadership_transfer,
     )
     raft.replies.extend((server, request) for server in raft.others)
 
@@ -149,13 +161,14 @@ def become_leader(raft: RaftState) -> None:
     raft.follower_reads = []
     raft.progress = {server: new_progress(raft, server) for server in raft.peers}
     if len(raft.configurations) > 1:
-        # The previous leader may have removed itself or crashed before it notified them.
-        notify_removed_servers(raft, raft.configurations[-2][1].members)
+        # The previous leader may have stopped before it notified the servers that it had removed.
+        _, previous_configuration = raft.configurations[-2]
+        notify_removed_servers(raft, previous_configuration.members)
     raft.lease_broken = False
     raft.priority_check_at = raft.now + PRIORITY_CHECK_TIMEOUTS * raft.config.election_timeout_s
     raft.receiving = None
     raft.uncommitted_bytes = raft.log.size_bytes(raft.commit_index + 1, raft.log.last_index)
-    if raft.first_version and not raft.log.last_index:
+    if raft.first_version and raft.log.last_index == 0:
         raft.append_entry(EntryKind.VERSION, b"%d" % raft.first_version)
     else:
         raft.append_entry(EntryKind.NO_OP, b"")
@@ -179,7 +192,7 @@ def new_progress(raft: RaftState, server: ServerId) -> Progress:
 
 
 def new_catch_up(raft: RaftState, server: ServerId, address: str) -> CatchUp:
-    """The first round of a new server."""
+    """The first round in which a new server catches up with our log (§4.2.1)."""
     return CatchUp(
         server,
         address,

@@ -45,7 +45,8 @@ def entries_kept_after(raft: RaftState, snapshot: Snapshot) -> int:
     earliest = log.start_of_tail(last, config.keep_entries, snapshot.size_bytes)
     limit = raft.now - PATIENCE_TIMEOUTS * config.election_timeout_s
     matches = [progress.match_index for progress in raft.progress.values() if progress.heard_at >= limit]
-    return min([index, *(match_index for match_index in matches if match_index >= earliest)])
+    within_reach = [match_index for match_index in matches if match_index >= earliest]
+    return min([index, *within_reach])
 
 
 def active_transfers(raft: RaftState) -> list[OutgoingSnapshot]:
@@ -70,18 +71,32 @@ def send_pieces(raft: RaftState, server: ServerId, progress: Progress) -> None:
     assert raft.snapshot is not None, "a log that was compacted without a snapshot"
     sending = progress.sending
     if sending is None or sending.snapshot != raft.snapshot:
-        overtaken = sending.overtaken + (sending.acked > 0) if sending is not None else 0
-        sending = progress.sending = OutgoingSnapshot(raft.snapshot, raft.now, raft.now, overtaken=overtaken)
+        restarts = count_restarts(sending)
+        sending = OutgoingSnapshot(raft.snapshot, progressed_at=raft.now, tried_at=raft.now, restarts=restarts)
+        progress.sending = sending
     piece_bytes = raft.config.snapshot_piece_bytes
     total_bytes = sending.snapshot.size_bytes
-    while sending.offset < min(total_bytes, sending.acked + raft.config.snapshot_window * piece_bytes):
-        size_bytes = min(piece_bytes, total_bytes - sending.offset)
-        address = raft.address_of(raft.server_id)
+    window_end = min(total_bytes, sending.acked + raft.config.snapshot_window * piece_bytes)
+    while sending.offset < window_end:
         request = InstallSnapshot(
-            raft.current_term, raft.server_id, sending.snapshot, sending.offset, size_bytes, leader_address=address
+            term=raft.current_term,
+            leader_id=raft.server_id,
+            snapshot=sending.snapshot,
+            offset=sending.offset,
+            size_bytes=min(piece_bytes, total_bytes - sending.offset),
+            leader_address=raft.address_of(raft.server_id),
         )
         raft.messages.append((server, request))
-        sending.offset += size_bytes
+        sending.offset += request.size_bytes
+
+
+def count_restarts(replaced: OutgoingSnapshot | None) -> int:
+    """How often a transfer has had to start again. It does not count if the server had received nothing yet."""
+    if replaced is None:
+        return 0
+    if replaced.acked > 0:
+        return replaced.restarts + 1
+    return replaced.restarts
 
 
 def on_install_snapshot_reply(raft: RaftState, reply: InstallSnapshotReply) -> None:
@@ -161,7 +176,8 @@ def on_snapshot_received(raft: RaftState, snapshot: Snapshot) -> None:
             raft.commit_through(base.index)
         else:
             raft.replace_log(base)
-            raft.installed = raft.installing = snapshot
+            raft.installed = snapshot
+            raft.installing = snapshot
             settle_replaced_proposals(raft)
     if raft.leader_id is not None and raft.leader_id != raft.server_id:
         raft.replies.append((raft.leader_id, snapshot_success_reply(raft, base)))
@@ -175,10 +191,11 @@ def stop_receiving(raft: RaftState, base: Base) -> None:
 
 def settle_replaced_proposals(raft: RaftState) -> None:
     """Settle our earlier proposals that the snapshot decides. Those that it covers may or may not be part of it."""
-    base = raft.log.base_index, raft.log.base_term
-    for index, term in [place for place in raft.orphans if place[0] <= base[0] or place[1] < base[1]]:
+    log = raft.log
+    decided = [(index, term) for index, term in raft.orphans if index <= log.base_index or term < log.base_term]
+    for index, term in decided:
         token = raft.orphans.pop((index, term))
-        if index <= base[0]:
+        if index <= log.base_index:
             raft.settle(token, AnswerStatus.TIMEOUT, "the entry was replaced by a snapshot")
         else:
             raft.settle(token, AnswerStatus.NOT_LEADER)

@@ -16,8 +16,6 @@ from tfraft.core.progress import Progress
 from tfraft.core.requests import Answer, AnswerStatus, MembershipChange
 from tfraft.record import record
 
-"""Stored separately, because looking it up takes as long as the rest of `append_entry` in Python 3.11."""
-
 
 class Role(Enum):
     """The role of a server in its current term (Figure 3.3)."""
@@ -102,7 +100,7 @@ class LeaderFailure:
     term: int
     begins_at: float
     best_request: PreVote | None = None
-    """The request of the best server that has got our pre-vote since."""
+    """The request of the best candidate to which we have granted a pre-vote since then."""
 
 
 @dataclass(slots=True)
@@ -151,7 +149,7 @@ class RaftState:
     leader_heard_at: float = float("-inf")
     """The last contact with a current leader (§4.2.3)."""
     leader_failure: LeaderFailure | None = None
-    """Set if our leader was reported gone since that contact."""
+    """Set if the network has reported since that contact that our leader's process has ended."""
     leader_busy_until: float = float("-inf")
     """Until when the leader's latest `Busy` notice is valid."""
     leader_busy_sent_at: float = float("-inf")
@@ -196,6 +194,7 @@ class RaftState:
     """Reads that need a read index from the leader, for which no ReadIndex has been sent yet."""
     pending_read_index: PendingReadIndex | None = None
     read_index_requests: int = 0
+    """The number of our latest ReadIndex."""
     receiving: IncomingSnapshot | None = None
     clock_offset_s: float = float("inf")
     """The smallest difference seen between our clock and `sent_at` of the current leader's AppendEntries."""
@@ -228,7 +227,9 @@ class RaftState:
 
     # Output for the next turn, and the tokens of waiting requests.
     messages: list[Envelope] = field(default_factory=list)
+    """Messages that can be sent at once."""
     replies: list[Envelope] = field(default_factory=list)
+    """Messages that may be sent only after the next save: replies, and also RequestVote."""
     settled: list[Settled] = field(default_factory=list)
     proposals: dict[int, Token] = field(default_factory=dict)
     """Tokens of the entries that we appended as leader of the current term, by index."""
@@ -250,14 +251,13 @@ class RaftState:
         """Update the values derived from the last of `configurations`. Call this after each change."""
         self.configuration_index, self.configuration = self.configurations[-1]
         self.has_vote = self.server_id in self.configuration
-        self.addresses = {
-            server: address
-            for _, known in self.configurations
-            for server, address in known.learners + known.old_voters + known.voters
-        }
+        self.addresses = {}
+        for _, configuration in self.configurations:
+            self.addresses.update(configuration.learners + configuration.old_voters + configuration.voters)
 
     def set_time(self, now: float) -> None:
-        """Set the time, and notice if our process was paused: otherwise, an election timer is never this late."""
+        """Set the time. A timer fires at least every two election timeouts, so a longer gap means that our process was
+        paused."""
         if now - self.now > 2 * self.config.election_timeout_s:
             self.woke_at = now
         self.now = now
@@ -279,8 +279,12 @@ class RaftState:
 
     def valid_progress(self) -> list[tuple[ServerId, Progress]]:
         """The progress of all other servers, except those that have lost their disk since they got their vote."""
-        voting = dict(self.configuration.incarnations)
-        return [(server, peer) for server, peer in self.progress.items() if peer.incarnation == voting.get(server, 0)]
+        incarnations = dict(self.configuration.incarnations)
+        return [
+            (server, progress)
+            for server, progress in self.progress.items()
+            if progress.incarnation == incarnations.get(server, 0)
+        ]
 
     def last_quorum_contact_at(self) -> float:
         """On a leader: when the latest message answered by a majority was sent. No other leader was elected before."""
@@ -289,15 +293,17 @@ class RaftState:
         return self.configuration.quorum_value(answered)
 
     def may_commit(self) -> bool:
-        """On a leader: whether enough servers have uncommitted entries that they may be a majority. Most events only
-        add one more, and this is asked after each of them."""
+        """On a leader: a quick test whether the commit index can advance. False is always right; True may be wrong.
+
+        It runs after every reply and every save, and most of them commit nothing."""
         commit_index = self.commit_index
         if commit_index == self.log.last_index:
             return False
-        ahead = int(self.durable_index > commit_index)
+        servers_ahead = 1 if self.durable_index > commit_index else 0
         for progress in self.progress.values():
-            ahead += progress.match_index > commit_index
-        return 2 * ahead > len(self.configuration.voters)
+            if progress.match_index > commit_index:
+                servers_ahead += 1
+        return 2 * servers_ahead > len(self.configuration.voters)
 
     def quorum_match_index(self) -> int:
         """On a leader: the index up to which a majority, including our own disk, has stored the log."""
@@ -320,7 +326,7 @@ class RaftState:
 
     def reset_election_timer(self) -> None:
         """Restart the election timer with a new random timeout from [T, 2T) (§3.4)."""
-        if self.skips_first_timeout and not self.current_term:
+        if self.skips_first_timeout and self.current_term == 0:
             self.election_deadline = self.now + self.config.heartbeat_interval_s
         else:
             self.election_deadline = self.now + self.config.election_timeout_s * (1 + self.rng.random())
@@ -328,7 +334,8 @@ class RaftState:
     def append_entry(self, kind: EntryKind, data: bytes) -> int:
         """Append an entry of the current term and return its index."""
         index = self.log.append(self.current_term, kind, data)
-        self.dirty_from = self.dirty_from or index
+        if not self.dirty_from:
+            self.dirty_from = index
         self.uncommitted_bytes += len(data)
         if kind is EntryKind.CONFIGURATION:
             self.configurations.append((index, Configuration.decode(data)))
@@ -339,7 +346,8 @@ class RaftState:
         """Append entries from a leader. A configuration among them takes effect at once (§4.1)."""
         first = self.log.last_index + 1
         self.log.extend(entries)
-        self.dirty_from = self.dirty_from or first
+        if not self.dirty_from:
+            self.dirty_from = first
         if EntryKind.CONFIGURATION in entries.kinds:
             self.configurations.extend(configurations_in(entries, first))
             self.apply_latest_configuration()
@@ -353,11 +361,11 @@ class RaftState:
             f"truncating at {index} would drop committed entries up to {self.commit_index}"
         )
         self.log.truncate(index)
-        self.dirty_from = min(self.dirty_from or index, index)
+        if not self.dirty_from or index < self.dirty_from:
+            self.dirty_from = index
         self.durable_index = min(self.durable_index, index - 1)
         self.saving_through = min(self.saving_through, index - 1)
-        while self.configurations[-1][0] >= index:
-            self.configurations.pop()
+        self.configurations = [(start, configuration) for start, configuration in self.configurations if start < index]
         self.apply_latest_configuration()
 
     def commit_through(self, index: int) -> None:
@@ -367,7 +375,8 @@ class RaftState:
 
     def base_at(self, index: int) -> Base:
         """The base of the log if its entries up to `index` were compacted (§5.1)."""
-        configuration_index, configuration = next(place for place in reversed(self.configurations) if place[0] <= index)
+        earlier = [(start, configuration) for start, configuration in self.configurations if start <= index]
+        configuration_index, configuration = earlier[-1]
         return Base(index, self.log.term_at(index), configuration, configuration_index)
 
     def compact_log(self, index: int) -> Base:
@@ -375,7 +384,7 @@ class RaftState:
         assert index <= min(self.last_applied, self.durable_index), f"compacting up to {index}, which is still needed"
         base = self.base_at(index)
         self.log.compact(index)
-        later = [place for place in self.configurations if place[0] > index]
+        later = [(start, configuration) for start, configuration in self.configurations if start > index]
         self.configurations = [(base.configuration_index, base.configuration), *later]
         return base
 
@@ -386,8 +395,10 @@ class RaftState:
         self.log.reset(base.index, base.term)
         self.configurations = [(base.configuration_index, base.configuration)]
         self.apply_latest_configuration()
-        self.commit_index = self.last_applied = base.index
-        self.durable_index = self.saving_through = base.index
+        self.commit_index = base.index
+        self.last_applied = base.index
+        self.durable_index = base.index
+        self.saving_through = base.index
         self.dirty_from = 0
         self.dirty_base = base
 
@@ -399,7 +410,8 @@ class RaftState:
             return
         successor = self.transfer.target if self.transfer is not None else ""
         leader = self.leader_id or successor
-        self.settled.append(Settled(token, Answer(status, b"", leader, self.address_of(leader), reason)))
+        answer = Answer(status, leader_hint=leader, leader_address=self.address_of(leader), reason=reason)
+        self.settled.append(Settled(token, answer))
 
 
 def configurations_in(entries: Entries, first_index: int) -> list[tuple[int, Configuration]]:

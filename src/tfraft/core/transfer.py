@@ -18,7 +18,8 @@ def transfer_leadership(raft: RaftState, request: TransferLeadership, token: Tok
     elif target == raft.server_id:
         raft.settle(token, AnswerStatus.OK, f"{target} is already the leader")
     elif target not in raft.others:
-        raft.settle(token, AnswerStatus.REFUSED, f"{target} is not a voter" if target else "there is no other voter")
+        reason = f"{target} is not a voter" if target else "there is no other voter"
+        raft.settle(token, AnswerStatus.REFUSED, reason)
     elif (raft.change is not None and raft.change.is_requested) or raft.configuration.is_joint:
         raft.settle(token, AnswerStatus.REFUSED, "a change of the membership is in progress")
     else:
@@ -45,7 +46,8 @@ def transfer_to_higher_priority(raft: RaftState) -> None:
         and progress.heard_at > limit
     }
     if better:
-        transfer_leadership(raft, TransferLeadership(max(better, key=lambda server: better[server])), token=None)
+        target = max(better, key=lambda server: better[server])
+        transfer_leadership(raft, TransferLeadership(target), token=None)
 
 
 def most_up_to_date(raft: RaftState) -> ServerId:
@@ -79,8 +81,9 @@ def resign(raft: RaftState) -> None:
 
 def on_timeout_now(raft: RaftState, request: TimeoutNow) -> None:
     """Start an election at once, without PreVote, at the request of the current leader (§3.10)."""
-    follows = raft.role in (Role.FOLLOWER, Role.PRE_CANDIDATE)
-    if request.term == raft.current_term and follows and raft.configuration.is_voter(raft.server_id, raft.incarnation):
+    is_follower = raft.role in (Role.FOLLOWER, Role.PRE_CANDIDATE)
+    is_voter = raft.configuration.is_voter(raft.server_id, raft.incarnation)
+    if request.term == raft.current_term and is_follower and is_voter:
         become_candidate(raft, leadership_transfer=True)
 
 
@@ -99,4 +102,5 @@ def abort_transfer(raft: RaftState) -> None:
     raft.delayed_proposals = []
     raft.delayed_bytes = 0
     for kind, data, token in delayed:
-        raft.proposals[raft.append_entry(kind, data)] = token
+        index = raft.append_entry(kind, data)
+        raft.proposals[index] = token

@@ -269,7 +269,7 @@ def peer_status(server: ServerId, progress: Progress, now: float) -> PeerStatus:
         progress.heard_at - progress.acked_sent_at if progress.acked_sent_at > 0 else None,
         snapshot_sent=sending.acked if sending else 0,
         snapshot_bytes=sending.snapshot.size_bytes if sending else 0,
-        snapshots_overtaken=sending.overtaken if sending else 0,
+        snapshots_overtaken=sending.restarts if sending else 0,
     )
 
 
