@@ -5,227 +5,132 @@
 
 The names in `__all__` are public. Each one is imported when it is first used, because many programs need only a few of
 them, and importing gRPC alone takes as long as everything else.
+
+So each name is in two lists: `_MODULES` for Python, and the imports for type checkers and editors, in which `X as X`
+marks a name as exported.
 """
 
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from tfraft.version import __version__
+from tfraft.version import __version__ as __version__
 
 if TYPE_CHECKING:
-    from tfraft.adapters.checksum import crc32c
-    from tfraft.adapters.encoding import from_bytes, to_bytes
-    from tfraft.adapters.network.grpc.server import GrpcServer
-    from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
-    from tfraft.adapters.network.tcp.server import TcpServer
-    from tfraft.adapters.network.wire.entries import MalformedMessage
-    from tfraft.adapters.state.json import LocalStateManager
-    from tfraft.adapters.state.memory import MemoryDisk, MemorySnapshotStore, MemoryStateManager
-    from tfraft.adapters.state.snapshots import FileSnapshotStore
-    from tfraft.adapters.state.wal import WalStateManager
-    from tfraft.client.asynchronous import AsyncClient
-    from tfraft.client.blocking import Client
-    from tfraft.client.changes import ChangeKind, KeyChange
-    from tfraft.client.locking.elections import AsyncElection, BlockingElection
-    from tfraft.client.locking.leases import AsyncLease, Lease
-    from tfraft.client.locking.locks import AsyncLock, BlockingLock, LockOwner
-    from tfraft.client.sending.routing import ClusterClient
-    from tfraft.client.watchers import AsyncWatcher, Watcher
-    from tfraft.clusters.cluster import Cluster, ClusterInfo, Member, NodeState
-    from tfraft.clusters.local.memory import MemoryCluster
-    from tfraft.clusters.local.open import open_cluster
-    from tfraft.clusters.local.processes import GrpcCluster, TcpCluster
-    from tfraft.clusters.remote.connect import aconnect, connect
-    from tfraft.clusters.trace.recording import Recording
-    from tfraft.core.base import Base, Snapshot
-    from tfraft.core.config import IN_PROCESS, RaftConfig
-    from tfraft.core.configuration import Configuration
-    from tfraft.core.effects import Save, Saved
-    from tfraft.core.entry import Entries, Entry, EntryKind
-    from tfraft.core.messages import Message, Reply
-    from tfraft.core.requests import (
-        AddServer,
-        Answer,
-        AnswerStatus,
-        ClientQuery,
-        ClientRequest,
-        Consistency,
-        NodeRequest,
-        RemoveServer,
-        TransferLeadership,
-        UpdateServer,
-    )
-    from tfraft.dashboard.page_server import Dashboard
-    from tfraft.embedded.node import EmbeddedNode
-    from tfraft.embedded.replicated import Replicated
-    from tfraft.errors import (
-        CommandError,
-        CorruptSnapshot,
-        CorruptState,
-        DataError,
-        DataLocked,
-        ExecutionFailed,
-        ForeignData,
-        LeaseLost,
-        LockNotAcquired,
-        MethodFailed,
-        NotLeader,
-        OutcomeUnknown,
-        Overloaded,
-        Refused,
-        ResultUnknown,
-        SessionExpired,
-        SettingError,
-        SnapshotNotWritten,
-        StorageFailed,
-        TfRaftError,
-        TypeMismatch,
-        Unavailable,
-        WatchedKeyChanged,
-    )
-    from tfraft.node.node import RaftNode
-    from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus
-    from tfraft.node.settings import NodeSettings
-    from tfraft.objects.definition import OldData, command, query
-    from tfraft.objects.values.markers import NotRenamedFrom, StoredAs
-    from tfraft.ports import (
-        Handler,
-        OnAnswer,
-        OnRead,
-        OnReply,
-        OnSaved,
-        OnSnapshot,
-        PeerConnection,
-        PeerFactory,
-        Server,
-        SnapshotStore,
-        SnapshotWriter,
-        StateMachine,
-        StateManager,
-    )
-    from tfraft.server.config.transports import peer_factory
-    from tfraft.server.durable_node import start_node
-    from tfraft.server.node_storage import STORE_CODEC
-    from tfraft.store.store import Store
-
-__all__ = [
-    "IN_PROCESS",
-    "STORE_CODEC",
-    "AddServer",
-    "Answer",
-    "AnswerStatus",
-    "AsyncClient",
-    "AsyncElection",
-    "AsyncLease",
-    "AsyncLock",
-    "AsyncWatcher",
-    "Base",
-    "BlockingElection",
-    "BlockingLock",
-    "ChangeKind",
-    "Client",
-    "ClientQuery",
-    "ClientRequest",
-    "Cluster",
-    "ClusterClient",
-    "ClusterInfo",
-    "CommandError",
-    "Configuration",
-    "Consistency",
-    "CorruptSnapshot",
-    "CorruptState",
-    "Dashboard",
-    "DataError",
-    "DataLocked",
-    "EmbeddedNode",
-    "Entries",
-    "Entry",
-    "EntryKind",
-    "Event",
-    "EventKind",
-    "ExecutionFailed",
-    "FileSnapshotStore",
-    "ForeignData",
-    "GrpcCluster",
-    "GrpcServer",
-    "Handler",
-    "KeyChange",
-    "Lease",
-    "LeaseLost",
-    "LocalStateManager",
-    "LockNotAcquired",
-    "LockOwner",
-    "LogEntry",
-    "MalformedMessage",
-    "Member",
-    "MemoryCluster",
-    "MemoryDisk",
-    "MemoryNetwork",
-    "MemoryServer",
-    "MemorySnapshotStore",
-    "MemoryStateManager",
-    "Message",
-    "MethodFailed",
-    "NodeRequest",
-    "NodeSettings",
-    "NodeState",
-    "NodeStatus",
-    "NotLeader",
-    "NotRenamedFrom",
-    "OldData",
-    "OnAnswer",
-    "OnRead",
-    "OnReply",
-    "OnSaved",
-    "OnSnapshot",
-    "OutcomeUnknown",
-    "Overloaded",
-    "PeerConnection",
-    "PeerFactory",
-    "RaftConfig",
-    "RaftNode",
-    "Recording",
-    "Refused",
-    "RemoveServer",
-    "Replicated",
-    "Reply",
-    "ResultUnknown",
-    "Save",
-    "Saved",
-    "Server",
-    "SessionExpired",
-    "SettingError",
-    "Snapshot",
-    "SnapshotNotWritten",
-    "SnapshotStore",
-    "SnapshotWriter",
-    "StateMachine",
-    "StateManager",
-    "StorageFailed",
-    "Store",
-    "StoredAs",
-    "TcpCluster",
-    "TcpServer",
-    "TfRaftError",
-    "TransferLeadership",
-    "TypeMismatch",
-    "Unavailable",
-    "UpdateServer",
-    "WalStateManager",
-    "WatchedKeyChanged",
-    "Watcher",
-    "__version__",
-    "aconnect",
-    "command",
-    "connect",
-    "crc32c",
-    "from_bytes",
-    "open_cluster",
-    "peer_factory",
-    "query",
-    "start_node",
-    "to_bytes",
-]
+    from tfraft.adapters.checksum import crc32c as crc32c
+    from tfraft.adapters.encoding import from_bytes as from_bytes
+    from tfraft.adapters.encoding import to_bytes as to_bytes
+    from tfraft.adapters.network.grpc.server import GrpcServer as GrpcServer
+    from tfraft.adapters.network.memory import MemoryNetwork as MemoryNetwork
+    from tfraft.adapters.network.memory import MemoryServer as MemoryServer
+    from tfraft.adapters.network.tcp.server import TcpServer as TcpServer
+    from tfraft.adapters.network.wire.entries import MalformedMessage as MalformedMessage
+    from tfraft.adapters.state.json import LocalStateManager as LocalStateManager
+    from tfraft.adapters.state.memory import MemoryDisk as MemoryDisk
+    from tfraft.adapters.state.memory import MemorySnapshotStore as MemorySnapshotStore
+    from tfraft.adapters.state.memory import MemoryStateManager as MemoryStateManager
+    from tfraft.adapters.state.snapshots import FileSnapshotStore as FileSnapshotStore
+    from tfraft.adapters.state.wal import WalStateManager as WalStateManager
+    from tfraft.client.asynchronous import AsyncClient as AsyncClient
+    from tfraft.client.blocking import Client as Client
+    from tfraft.client.changes import ChangeKind as ChangeKind
+    from tfraft.client.changes import KeyChange as KeyChange
+    from tfraft.client.locking.elections import AsyncElection as AsyncElection
+    from tfraft.client.locking.elections import BlockingElection as BlockingElection
+    from tfraft.client.locking.leases import AsyncLease as AsyncLease
+    from tfraft.client.locking.leases import Lease as Lease
+    from tfraft.client.locking.locks import AsyncLock as AsyncLock
+    from tfraft.client.locking.locks import BlockingLock as BlockingLock
+    from tfraft.client.locking.locks import LockOwner as LockOwner
+    from tfraft.client.sending.routing import ClusterClient as ClusterClient
+    from tfraft.client.watchers import AsyncWatcher as AsyncWatcher
+    from tfraft.client.watchers import Watcher as Watcher
+    from tfraft.clusters.cluster import Cluster as Cluster
+    from tfraft.clusters.cluster import ClusterInfo as ClusterInfo
+    from tfraft.clusters.cluster import Member as Member
+    from tfraft.clusters.cluster import NodeState as NodeState
+    from tfraft.clusters.local.memory import MemoryCluster as MemoryCluster
+    from tfraft.clusters.local.open import open_cluster as open_cluster
+    from tfraft.clusters.local.processes import GrpcCluster as GrpcCluster
+    from tfraft.clusters.local.processes import TcpCluster as TcpCluster
+    from tfraft.clusters.remote.connect import aconnect as aconnect
+    from tfraft.clusters.remote.connect import connect as connect
+    from tfraft.clusters.trace.recording import Recording as Recording
+    from tfraft.core.base import Base as Base
+    from tfraft.core.base import Snapshot as Snapshot
+    from tfraft.core.config import IN_PROCESS as IN_PROCESS
+    from tfraft.core.config import RaftConfig as RaftConfig
+    from tfraft.core.configuration import Configuration as Configuration
+    from tfraft.core.effects import Save as Save
+    from tfraft.core.effects import Saved as Saved
+    from tfraft.core.entry import Entries as Entries
+    from tfraft.core.entry import Entry as Entry
+    from tfraft.core.entry import EntryKind as EntryKind
+    from tfraft.core.messages import Message as Message
+    from tfraft.core.messages import Reply as Reply
+    from tfraft.core.requests import AddServer as AddServer
+    from tfraft.core.requests import Answer as Answer
+    from tfraft.core.requests import AnswerStatus as AnswerStatus
+    from tfraft.core.requests import ClientQuery as ClientQuery
+    from tfraft.core.requests import ClientRequest as ClientRequest
+    from tfraft.core.requests import Consistency as Consistency
+    from tfraft.core.requests import NodeRequest as NodeRequest
+    from tfraft.core.requests import RemoveServer as RemoveServer
+    from tfraft.core.requests import TransferLeadership as TransferLeadership
+    from tfraft.core.requests import UpdateServer as UpdateServer
+    from tfraft.dashboard.page_server import Dashboard as Dashboard
+    from tfraft.embedded.node import EmbeddedNode as EmbeddedNode
+    from tfraft.embedded.replicated import Replicated as Replicated
+    from tfraft.errors import CommandError as CommandError
+    from tfraft.errors import CorruptSnapshot as CorruptSnapshot
+    from tfraft.errors import CorruptState as CorruptState
+    from tfraft.errors import DataError as DataError
+    from tfraft.errors import DataLocked as DataLocked
+    from tfraft.errors import ExecutionFailed as ExecutionFailed
+    from tfraft.errors import ForeignData as ForeignData
+    from tfraft.errors import LeaseLost as LeaseLost
+    from tfraft.errors import LockNotAcquired as LockNotAcquired
+    from tfraft.errors import MethodFailed as MethodFailed
+    from tfraft.errors import NotLeader as NotLeader
+    from tfraft.errors import OutcomeUnknown as OutcomeUnknown
+    from tfraft.errors import Overloaded as Overloaded
+    from tfraft.errors import Refused as Refused
+    from tfraft.errors import ResultUnknown as ResultUnknown
+    from tfraft.errors import SessionExpired as SessionExpired
+    from tfraft.errors import SettingError as SettingError
+    from tfraft.errors import SnapshotNotWritten as SnapshotNotWritten
+    from tfraft.errors import StorageFailed as StorageFailed
+    from tfraft.errors import TfRaftError as TfRaftError
+    from tfraft.errors import TypeMismatch as TypeMismatch
+    from tfraft.errors import Unavailable as Unavailable
+    from tfraft.errors import WatchedKeyChanged as WatchedKeyChanged
+    from tfraft.node.node import RaftNode as RaftNode
+    from tfraft.node.reporting.status import Event as Event
+    from tfraft.node.reporting.status import EventKind as EventKind
+    from tfraft.node.reporting.status import LogEntry as LogEntry
+    from tfraft.node.reporting.status import NodeStatus as NodeStatus
+    from tfraft.node.settings import NodeSettings as NodeSettings
+    from tfraft.objects.definition import OldData as OldData
+    from tfraft.objects.definition import command as command
+    from tfraft.objects.definition import query as query
+    from tfraft.objects.values.markers import NotRenamedFrom as NotRenamedFrom
+    from tfraft.objects.values.markers import StoredAs as StoredAs
+    from tfraft.ports import Handler as Handler
+    from tfraft.ports import OnAnswer as OnAnswer
+    from tfraft.ports import OnRead as OnRead
+    from tfraft.ports import OnReply as OnReply
+    from tfraft.ports import OnSaved as OnSaved
+    from tfraft.ports import OnSnapshot as OnSnapshot
+    from tfraft.ports import PeerConnection as PeerConnection
+    from tfraft.ports import PeerFactory as PeerFactory
+    from tfraft.ports import Server as Server
+    from tfraft.ports import SnapshotStore as SnapshotStore
+    from tfraft.ports import SnapshotWriter as SnapshotWriter
+    from tfraft.ports import StateMachine as StateMachine
+    from tfraft.ports import StateManager as StateManager
+    from tfraft.server.config.transports import peer_factory as peer_factory
+    from tfraft.server.durable_node import start_node as start_node
+    from tfraft.server.node_storage import STORE_CODEC as STORE_CODEC
+    from tfraft.store.store import Store as Store
 
 _MODULES = {
     "tfraft.adapters.checksum": ["crc32c"],
@@ -326,7 +231,9 @@ _MODULES = {
 _MODULE_OF = {name: module for module, names in _MODULES.items() for name in names}
 
 
-if not TYPE_CHECKING:  # Otherwise, type checkers would accept any name.
+# Hidden from type checkers: they cannot evaluate this `__all__`, and with `__getattr__` they would accept any name.
+if not TYPE_CHECKING:
+    __all__ = sorted([*_MODULE_OF, "__version__"])
 
     def __getattr__(name: str) -> object:
         """Import a public name when it is first used (PEP 562)."""
@@ -338,4 +245,4 @@ if not TYPE_CHECKING:  # Otherwise, type checkers would accept any name.
 
 
 def __dir__() -> list[str]:
-    return sorted({*globals(), *__all__})
+    return sorted({*globals(), *_MODULE_OF})

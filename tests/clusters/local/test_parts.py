@@ -341,12 +341,12 @@ def test_each_public_name_can_be_imported() -> None:
 def test_names_imported_for_type_checkers_are_the_public_names() -> None:
     tree = ast.parse(Path(tfraft.__file__).read_text())
     imported = {
-        name.name
+        name.asname  # Without `as`, a name is not exported.
         for node in ast.walk(tree)
         if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("tfraft")
         for name in node.names
     }
-    assert imported | {"__version__"} == set(tfraft.__all__)
+    assert imported == set(tfraft.__all__)
 
 
 def test_import_of_the_package_and_a_memory_cluster_does_not_load_grpc() -> None:
