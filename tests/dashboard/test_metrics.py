@@ -10,9 +10,9 @@ from tests.dashboard.test_api import CALM
 from tests.support.cluster_lab import QuickCluster, leader_of, run, until
 from tests.support.project import ROOT
 from tfraft.dashboard.app import why_not_ready
-from tfraft.dashboard.deploy import ALERTS, FILES, PANELS
 from tfraft.dashboard.metrics import METRICS, PREFIX, family_of
 from tfraft.dashboard.page_server import Dashboard
+from website.monitoring import ALERTS, FILES, PANELS
 
 
 def test_metrics_include_all_nodes_even_stopped_ones() -> None:
@@ -57,7 +57,7 @@ def test_metric_names_follow_the_conventions_of_prometheus() -> None:
         assert text.endswith(".")
 
 
-@pytest.mark.parametrize("expression", [alert.expression for alert in ALERTS] + [panel[1] for panel in PANELS])
+@pytest.mark.parametrize("expression", [alert.expression for alert in ALERTS] + [panel.expression for panel in PANELS])
 def test_metrics_in_alerts_and_panels_exist(expression: str) -> None:
     for name in re.findall(r"tfraft_([a-z_]+)", expression):
         assert family_of(name) in METRICS
@@ -65,7 +65,7 @@ def test_metrics_in_alerts_and_panels_exist(expression: str) -> None:
 
 @pytest.mark.parametrize("name", FILES)
 def test_deployed_files_are_up_to_date_with_the_table_of_metrics(name: str) -> None:
-    """Run `python -m tfraft.dashboard.deploy deploy` to update them."""
+    """Run `python -m website.monitoring` to update them."""
     assert (ROOT / "deploy" / name).read_text(encoding="utf-8") == FILES[name]()
 
 

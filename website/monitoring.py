@@ -1,0 +1,260 @@
+"""Writes the alert rules for Prometheus and the Grafana dashboard in deploy/: `python -m website.monitoring`."""
+
+import json
+from pathlib import Path
+from textwrap import indent
+from typing import Any, Final
+
+from tfraft.dashboard.metrics import METRICS, PREFIX
+from tfraft.record import record
+from tfraft.security.tls import WARN_BEFORE
+
+DEPLOY: Final = Path(__file__).parents[1] / "deploy"
+
+
+@record
+class Alert:
+    """An alert that fires when `expression` has been true for `duration`."""
+
+    name: str
+    expression: str
+    duration: str
+    severity: str
+    summary: str
+    remedy: str
+
+
+@record
+class Chart:
+    """A panel of the Grafana dashboard."""
+
+    title: str
+    expression: str
+    legend: str
+    unit: str
+
+
+# The expressions are PromQL, whose comments are copied to the file. `up` is Prometheus' own metric for its targets: a
+# server that is down has no other metrics.
+
+_NO_LEADER: Final = """\
+# No server has a leader. Per cluster, so that the leader of one does not hide that another has none.
+max by (job, namespace, cluster_id) (
+    (tfraft_has_leader or tfraft_is_leader or tfraft_up == 0)
+    * on (job, namespace, instance, node) group_left (cluster_id)
+    max by (job, namespace, instance, node, cluster_id) (tfraft_cluster_info)
+  or on (job, namespace, instance, node)
+    (tfraft_has_leader or tfraft_is_leader or tfraft_up == 0)
+) == 0
+or
+# All servers of a cluster that was seen within the last day are down, so they report no metrics at all.
+max by (job, namespace, cluster_id) (
+  max by (job, namespace, instance) (up)
+  * on (job, namespace, instance) group_right ()
+  max by (job, namespace, instance, cluster_id) (last_over_time(tfraft_cluster_info[1d]))
+) == 0
+or on (job, namespace)
+# All targets of a job with tf-raft in its name are down.
+max by (job, namespace) (up{job=~".*tf-?raft.*"}) == 0"""
+
+_DOWN: Final = """\
+tfraft_up == 0
+or
+up{job=~".*tf-?raft.*"} == 0
+or
+# A target that was a server within the last day, whatever the name of its job.
+up == 0 and on (job, namespace, instance)
+  max by (job, namespace, instance, cluster_id) (last_over_time(tfraft_cluster_info[1d]))"""
+
+ALERTS: Final = (
+    Alert(
+        name="TfRaftNoLeader",
+        expression=_NO_LEADER,
+        duration="30s",
+        severity="critical",
+        summary="There is no leader: writes and linearizable reads wait.",
+        remedy="Use tf-raft status to see which servers are running and connected; a majority is needed.",
+    ),
+    Alert(
+        name="TfRaftDown",
+        expression=_DOWN,
+        duration="1m",
+        severity="warning",
+        summary="A server is not running, or does not answer.",
+        remedy="Start it again with its data, or replace it with a new id.",
+    ),
+    Alert(
+        name="TfRaftWritesRefused",
+        expression="tfraft_writes_refused == 1",
+        duration="1m",
+        severity="critical",
+        summary="A server has no disk or no memory left, so writes that add data are refused.",
+        remedy="Free space, or change the limit: min_free_disk_bytes, max_memory_bytes.",
+    ),
+    Alert(
+        name="TfRaftObjectNotServed",
+        expression='tfraft_object_condition{condition=~"failed|refused"} == 1',
+        duration="30s",
+        severity="critical",
+        summary=(
+            "The migration of a replicated object has failed on a server, or its class does not fit the stored data."
+        ),
+        remedy="Stop the deploy, and roll that server back. tf-raft doctor shows the reason.",
+    ),
+    Alert(
+        name="TfRaftLeaderChanges",
+        expression="increase(tfraft_leader_changes_total[10m]) > 3",
+        duration="0s",
+        severity="warning",
+        summary="The leader changes repeatedly.",
+        remedy="Compare the latency of the disk and of the network with the election timeout.",
+    ),
+    Alert(
+        name="TfRaftSlowDisk",
+        expression="histogram_quantile(0.99, rate(tfraft_wal_fsync_duration_seconds_bucket[5m])) > 0.1",
+        duration="5m",
+        severity="warning",
+        summary="The disk takes more than 100 ms to make a write durable.",
+        remedy="Use a separate disk for the log, or a longer election timeout.",
+    ),
+    Alert(
+        name="TfRaftFollowerBehind",
+        expression="tfraft_peer_match_lag_entries > 1000 and deriv(tfraft_peer_match_lag_entries[5m]) > 0",
+        duration="5m",
+        severity="warning",
+        summary="A follower is behind its leader, and the gap is growing.",
+        remedy="Check whether its disk, processor or network connection is slower than those of the others.",
+    ),
+    Alert(
+        name="TfRaftCertificateExpires",
+        expression=f"tfraft_certificate_expiry_timestamp_seconds - time() < {WARN_BEFORE.days} * 86400",
+        duration="5m",
+        severity="warning",
+        summary=f"The certificate of a server, or that of its authority, expires within {WARN_BEFORE.days} days.",
+        remedy="Replace its files, for example with tf-raft cert. No restart is needed.",
+    ),
+)
+
+PANELS: Final = (
+    Chart(title="Leader", expression="tfraft_is_leader", legend="{{node}}", unit="short"),
+    Chart(title="Term", expression="tfraft_term", legend="{{node}}", unit="short"),
+    Chart(
+        title="Committed commands per second",
+        expression="rate(tfraft_store_commands_total[1m])",
+        legend="{{node}}",
+        unit="ops",
+    ),
+    Chart(
+        title="Commit latency, 99th percentile",
+        expression="histogram_quantile(0.99, rate(tfraft_commit_duration_seconds_bucket[1m]))",
+        legend="{{node}}",
+        unit="s",
+    ),
+    Chart(
+        title="Disk sync latency, 99th percentile",
+        expression="histogram_quantile(0.99, rate(tfraft_wal_fsync_duration_seconds_bucket[1m]))",
+        legend="{{node}}",
+        unit="s",
+    ),
+    Chart(
+        title="Replication lag in entries", expression="tfraft_peer_match_lag_entries", legend="{{peer}}", unit="short"
+    ),
+    Chart(title="Round trip time to followers", expression="tfraft_peer_rtt_seconds", legend="{{peer}}", unit="s"),
+    Chart(
+        title="Requests by outcome",
+        expression="sum by (outcome) (rate(tfraft_proposals_total[1m]))",
+        legend="{{outcome}}",
+        unit="ops",
+    ),
+    Chart(
+        title="Redis commands",
+        expression="sum by (command) (rate(tfraft_resp_commands_total[1m]))",
+        legend="{{command}}",
+        unit="ops",
+    ),
+    Chart(
+        title="Failed Redis commands",
+        expression='sum by (command, outcome) (rate(tfraft_resp_commands_total{outcome!="ok"}[1m]))',
+        legend="{{command}} {{outcome}}",
+        unit="ops",
+    ),
+    Chart(title="Redis clients", expression="tfraft_resp_connections", legend="{{node}}", unit="short"),
+    Chart(title="Watches", expression="tfraft_watches", legend="{{node}}", unit="short"),
+    Chart(title="Locks", expression="tfraft_locks", legend="{{node}}", unit="short"),
+    Chart(
+        title="Calls of objects",
+        expression="sum by (object, outcome) (rate(tfraft_object_calls_total[1m]))",
+        legend="{{object}} {{outcome}}",
+        unit="ops",
+    ),
+    Chart(title="Keys", expression="tfraft_store_keys", legend="{{node}}", unit="short"),
+    Chart(title="Memory", expression="tfraft_process_resident_memory_bytes", legend="{{node}}", unit="bytes"),
+)
+
+_RULES_HEADER: Final = """\
+# Alert rules for Prometheus. `python -m website.monitoring` writes this file.
+groups:
+  - name: tf-raft
+    rules:
+"""
+
+
+def alert_rules() -> str:
+    """The alert rules for Prometheus, as YAML."""
+    rules = "\n".join(_rule(alert) for alert in ALERTS)
+    return _RULES_HEADER + indent(rules, " " * 6)
+
+
+def _rule(alert: Alert) -> str:
+    """One item of the list of rules. A JSON string is also a quoted string of YAML."""
+    return f"""\
+- alert: {alert.name}
+  expr: |-
+{indent(alert.expression, " " * 4)}
+  for: {alert.duration}
+  labels:
+    severity: {alert.severity}
+  annotations:
+    summary: {json.dumps(alert.summary)}
+    description: {json.dumps(alert.remedy)}
+"""
+
+
+def grafana() -> str:
+    """The dashboard for import into Grafana, with a variable for the Prometheus data source."""
+    dashboard = {
+        "title": "tf-raft",
+        "uid": "tf-raft",
+        "schemaVersion": 39,
+        "refresh": "10s",
+        "time": {"from": "now-30m", "to": "now"},
+        "templating": {"list": [{"name": "prometheus", "type": "datasource", "query": "prometheus"}]},
+        "panels": [_panel(number, chart) for number, chart in enumerate(PANELS)],
+    }
+    return json.dumps(dashboard, indent=2, ensure_ascii=False) + "\n"
+
+
+def _panel(number: int, chart: Chart) -> dict[str, Any]:
+    return {
+        "id": number + 1,
+        "type": "timeseries",
+        "title": chart.title,
+        "description": _meaning(chart.expression),
+        "datasource": {"type": "prometheus", "uid": "${prometheus}"},
+        "gridPos": {"x": 8 * (number % 3), "y": 8 * (number // 3), "w": 8, "h": 8},
+        "fieldConfig": {"defaults": {"unit": chart.unit}, "overrides": []},
+        "targets": [{"refId": "A", "expr": chart.expression, "legendFormat": chart.legend}],
+    }
+
+
+def _meaning(expression: str) -> str:
+    """The descriptions of the metrics in an expression."""
+    return " ".join(summary for name, (_, summary) in METRICS.items() if PREFIX + name in expression)
+
+
+FILES: Final = {"prometheus-alerts.yml": alert_rules, "grafana-dashboard.json": grafana}
+
+
+if __name__ == "__main__":
+    for name, make in FILES.items():
+        (DEPLOY / name).write_text(make(), encoding="utf-8")
