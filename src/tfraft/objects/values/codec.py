@@ -191,7 +191,9 @@ class ValueCodec:
         return data, form
 
     def encode_for_field(self, value: object) -> tuple[bytes, Form | None, bool]:
-        """Like `encode`. The third result says whether the value must also be passed to `judge`."""
+        """Like `encode`. The third result says whether the value must also be passed to `judge`.
+
+        This runs for each value, so it returns a plain tuple: a named one takes six times as long to create."""
         try:
             data = encode_unchecked(value)
             if type(value) is self._plain_type and len(data) < _SURELY_READ_BYTES:

@@ -75,8 +75,7 @@ def form_of(value: Any, read: Any, containers: Containers) -> Form | None:
     if type(value) is OrderedDict and type(read) is dict and value.keys() == read.keys() and list(value) != list(read):
         return _form_of_order(value, read, containers)
     if isinstance(read, list | tuple | dict | set | frozenset | deque):
-        values, reads, labels = _paired(value, read)
-        parts = _forms_of_parts(values, reads, labels, containers)
+        parts = _forms_of_items(value, read, containers)
     elif read == value:
         parts = {}
     else:
@@ -190,8 +189,8 @@ def _form_of_order(value: Mapping[Any, Any], read: dict[Any, Any], containers: C
     return Form("OrderedDict", [places[key] for key in value], as_added.parts if as_added else {})
 
 
-def _paired(value: Any, read: Any) -> tuple[list[Any], list[Any], Iterable[Any]]:
-    """The parts of two containers in the same order, and their labels."""
+def _forms_of_items(value: Any, read: Any, containers: Containers) -> dict[str, Form]:
+    """The forms of the items of a container, by their position; in a set, by their `repr`."""
     kind: Any = Collection
     if isinstance(read, dict):
         kind = Mapping
@@ -204,10 +203,10 @@ def _paired(value: Any, read: Any) -> tuple[list[Any], list[Any], Iterable[Any]]
         if not all(member in twins for member in value):
             raise _altered(value, read)
         ordered = [twins[member] for member in value]
-        return list(value), ordered, map(repr, ordered)
+        return _forms_of_parts(list(value), ordered, map(repr, ordered), containers)
     values = _flat(value) if kind is Mapping else list(value)
     reads = _flat(read)
-    return values, reads, range(len(reads))
+    return _forms_of_parts(values, reads, range(len(reads)), containers)
 
 
 def _flat(container: Any) -> list[Any]:

@@ -25,10 +25,11 @@ def differences(
     nearest one around the value."""
     kind = kind_of(value.__class__)
     model = kind if isinstance(kind, Model) else model
+    uses_whole_input = trusts_hooks and kind is not None and kind.reads_input
     parts = []  # The JSON, the decoded value and the path of each part.
     if kind and kind.is_root:
         parts = [(parsed, value.root, f"{path}.root")]
-    elif kind and isinstance(parsed, dict) and not (trusts_hooks and kind.reads_input):
+    elif kind and isinstance(parsed, dict) and not uses_whole_input:
         names = names_by_key(kind.cls, model, parsed)
         others = kind.other_keys_of(value)
         dropped = [f"{path}.{key}" for key in parsed if key not in names and key not in others]
