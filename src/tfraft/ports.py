@@ -225,7 +225,7 @@ class SnapshotStore(Protocol):
         is damaged."""
 
     def create(self, base: Base) -> SnapshotWriter:
-        """Start writing a snapshot of the state at `base`. At most one of our own and one from a leader are open."""
+        """Start writing a snapshot of the state at `base`. At most two are open: a local one, and a received one."""
 
     def read(self, snapshot: Snapshot, offset: int, size_bytes: int, on_read: "OnRead") -> None:
         """Pass this part of `snapshot` to `on_read`; None if it is no longer the latest one or cannot be read."""

@@ -37,8 +37,7 @@ class AsyncClient(AwaitedScans):
     """A client of a cluster. Any number of calls may run concurrently.
 
     Every call raises `CommandError` if the command is invalid or the store answers with an error, `Refused` or
-    `Unavailable` if it was not executed, and `OutcomeUnknown` if a write may or may not take effect. `close` is called
-    once, when the client is closed."""
+    `Unavailable` if it was not executed, and `OutcomeUnknown` if a write may or may not take effect."""
 
     def __init__(
         self, cluster: ClusterClient, settings: CallSettings, close: Callable[[], Awaitable[object]] | None = None

@@ -57,11 +57,12 @@ class Member:
 class ClusterInfo:
     """What to show a user at start: the `kind` (`memory` or `RPC`), the data directory if any, and remarks on ports.
 
-    `is_ours`: we can start and stop the nodes and inject network faults. `has_slow_motion`: time can be slowed down
-    for the nodes. `objects` are the classes of the replicated objects that we have given to the nodes.
-    The nodes of a student may have `only_commands` of the store, and may keep their logs to themselves.
-    `lacks` names the requests that they always refuse, so that these are not offered: `add`, `remove`, `change`,
-    `update`, `transfer`, `snapshot` or `backup`."""
+    `is_ours`: this process can start and stop the nodes, and inject network faults. `has_slow_motion`: time can be
+    slowed down for the nodes. `objects` are the classes of the replicated objects that the nodes were given.
+
+    The other fields describe the nodes of a student. `only_commands` are the commands that they support, if they lack
+    others. `shows_logs`: their logs can be read. `lacks` names the requests that they always refuse: `add`, `remove`,
+    `change`, `update`, `transfer`, `snapshot` or `backup`."""
 
     kind: str
     data_dir: str | None
@@ -112,7 +113,7 @@ class Cluster(Protocol):
         for a read without an answer; the text names what could not be reached."""
 
     async def status(self, server_id: ServerId) -> NodeStatus | None:
-        """The status of a node; None if it is down, or silent for a second. A remote leader gets five."""
+        """The status of a node; None if it is down, or does not answer within 1 s (5 s for a remote leader)."""
 
     async def log(self, server_id: ServerId, first: int, last: int) -> list[LogEntry]:
         """The entries of a node's log from `first` to `last`, as far as it has them."""

@@ -34,7 +34,7 @@ class AnswerStatus(IntEnum):
 
 @record
 class Answer:
-    """The answer to any of the requests below. `leader_hint` and `leader_address` are empty if no leader is known.
+    """The answer to any `NodeRequest`. `leader_hint` and `leader_address` are empty if no leader is known.
 
     For a successful batch, `answers` contains one answer per request, in order."""
 

@@ -98,10 +98,11 @@ _STALE: Final = Consistency.STALE
 class RaftNode:
     """One server: the `ports.Handler` of its network server, and the only user of its state manager and state machine.
 
-    Create it with `create`, and use it as an async context manager, which stops it at the end. Simulations use the
-    constructor and `start`, which need no coroutine; `machine` must then contain the state of the `latest` snapshot.
-    They also replace `work_clock`, which measures how long scripts run. `equipment` is for the service of the store,
-    and the samples of `metrics` are added to those of the node."""
+    Create it with `create`, and use it as an async context manager, which stops it at the end.
+
+    The constructor and `start` are for simulations, because they need no coroutine; `machine` must then contain the
+    state of the `latest` snapshot. Simulations also replace `work_clock`, which measures how long scripts run.
+    `equipment` is for the service of the store, and the samples of `metrics` are added to those of the node."""
 
     def __init__(
         self,

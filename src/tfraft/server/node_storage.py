@@ -55,7 +55,7 @@ def _encode(words: list[str]) -> bytes:
 
 
 STORE_CODEC: Final = Codec(to_json=show_command, from_json=read_command)
-"""Shows a command as a list of words; one with words that are not UTF-8 is shown in base64."""
+"""For `LocalStateManager`: writes a command of the store as a list of words, or in base64 if it is not UTF-8."""
 
 
 def create_storage(

@@ -42,7 +42,7 @@ Examples:
 
 \b
 Exit codes:
-  0 safe    2 wrong arguments    3 no server answers    4 the cluster refuses to be read
+  0 safe    2 wrong arguments    3 no server answers    4 the cluster refuses the read
   5 the object has no data    6 data would be dropped    7 a migration is needed, or fails
 """
 
@@ -74,13 +74,19 @@ AllowNew = Annotated[
 TimeLimit = Annotated[
     float,
     typer.Option(
-        "--migration-time-limit-s", metavar="S", envvar="TFRAFT_MIGRATION_TIME_LIMIT_S", help="As on the servers."
+        "--migration-time-limit-s",
+        metavar="S",
+        envvar="TFRAFT_MIGRATION_TIME_LIMIT_S",
+        help="The time limit of a migration, as set on the servers.",
     ),
 ]
 EffectBytes = Annotated[
     int,
     typer.Option(
-        "--script-effect-bytes", metavar="BYTES", envvar="TFRAFT_SCRIPT_EFFECT_BYTES", help="As on the servers."
+        "--script-effect-bytes",
+        metavar="BYTES",
+        envvar="TFRAFT_SCRIPT_EFFECT_BYTES",
+        help="The size limit of its writes, as set on the servers.",
     ),
 ]
 

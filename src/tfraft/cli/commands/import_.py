@@ -53,7 +53,7 @@ def command(
     timeout_s: Timeout = 60.0,
     as_json: AsJson = False,
 ) -> int:
-    """Carries all databases, types, expiry times and function libraries of Redis 6.2 to 8 or Valkey, and then compares
+    """Copies all databases, types, expiry times and function libraries of Redis 6.2 to 8 or Valkey, and then compares
     the cluster with the source; of a file of commands, only the replies are checked. All of the source is read before
     the cluster changes, which needs room in TMPDIR. Stop its writers first. After an interruption, repeat the command
     with --flush or --replace."""

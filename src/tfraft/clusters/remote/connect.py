@@ -60,7 +60,7 @@ def connect(
     decode_responses: bool = False,
     once_ttl_s: float | None = None,
 ) -> Client:
-    """The same for programs without asyncio: the calls of this client block, and can be made in any thread.
+    """Like `aconnect`, for programs without asyncio: the calls of this client block, and work in any thread.
 
     After a fork, the client in the child process opens new connections at its first call, with a session of its own."""
     settings = CallSettings(timeout_s, decode_responses=decode_responses, once_ttl_s=once_ttl_s)

@@ -91,14 +91,14 @@ class NodeStatus:
 
     `catching_up` means that the node has not been up to date since it found its leader, or loads a snapshot. `lag_s` is
     the time for which it has had a leader without being up to date, and `saving_s` the time for which it has waited for
-    its disk. It `is_behind` if one of these, or the wait for an answer of the leader, is longer than an election
-    explains. It then sends its clients away.
+    its disk. `is_behind` is true if one of these times, or the wait for an answer of the leader, is longer than four
+    election timeouts, and at least 1 s. The node then turns its clients away, so that they use another server.
 
     `objects` says for each class of a replicated object whether the node could serve the stored data.
 
     `setup_problems` are what the server has found wrong with its own files and settings. `shared_settings` has what it
     has loaded for each setting that must be equal on all servers, with a digest in place of the contents of a file.
-    `why_not_ready` is set while the setup of the server is a reason to keep clients away from it. `unreached_s` has
+    `why_not_ready` is set if /readyz fails because the server has found another cluster. `unreached_s` has
     the voters to which its last attempt to connect has failed, with the seconds since that attempt began.
 
     Fields that an older release does not send are empty or 0."""

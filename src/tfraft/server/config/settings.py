@@ -106,7 +106,7 @@ class ServeSettings:
     )
     advertise: Annotated[
         Address | None,
-        About("HOST:PORT", ADDRESS_FORM, "The address at which others reach this server, if it is not listen."),
+        About("HOST:PORT", ADDRESS_FORM, "The address at which others reach this server, if it differs from listen."),
     ] = None
     resp_listen: Annotated[
         AddressOrOff | None,
@@ -176,11 +176,13 @@ class ServeSettings:
     transport: Annotated[
         Transport, About("tcp|grpc", "tcp or grpc", "The protocol for messages to other servers; all accept both.")
     ] = Transport.TCP
-    bootstrap: Annotated[bool, _switch("Without data: create a new cluster with this server alone.")] = False
+    bootstrap: Annotated[bool, _switch("If there are no data, create a new cluster with this server alone.")] = False
     join: Annotated[
         tuple[Address, ...],
         About(
-            "HOST:PORT,…", f"{ADDRESS_FORM}, or several with commas", "Without data: join the cluster of these servers."
+            "HOST:PORT,…",
+            f"{ADDRESS_FORM}, or several with commas",
+            "If there are no data, join the cluster of these servers.",
         ),
     ] = ()
     founders: Annotated[
@@ -188,7 +190,7 @@ class ServeSettings:
         About(
             "HOST:PORT,…",
             f"{ADDRESS_FORM}, or several with commas",
-            "Without data: create a cluster with these servers once all are running, or join theirs.",
+            "If there are no data, create a cluster with these servers once all run, or join theirs.",
         ),
     ] = ()
     tls_cert: Annotated[
@@ -253,7 +255,7 @@ class ServeSettings:
     script_time_limit_s: Annotated[
         float,
         msgspec.Meta(gt=0, le=3600),
-        _seconds("Stop a Lua script that uses more processor time, or a slower method.", 3600),
+        _seconds("Stop a Lua script that uses more processor time, or an object's method that takes longer.", 3600),
     ] = _NODE.script_time_limit_s
     migration_time_limit_s: Annotated[
         float,

@@ -64,11 +64,14 @@ def connector(cluster_id: str, own_id: ServerId, credentials: Credentials = NO_C
 
 
 class TcpServer(BaseServer):
-    """The Server of a node. Accepts frames and gRPC on one port, with access control by `guard`; see `BaseServer`.
+    """The Server of a node. Accepts tf-raft's own protocol and gRPC on one port, with access control by `guard`.
 
-    It has at most `max_connections`. Clients can keep only three quarters of them: further clients are served, but are
-    disconnected when their place is needed. So peers and operators can always connect. Large requests of clients
-    wait for the `budget`."""
+    Port 0 selects a free port. Other nodes connect to `advertise`, if given. Calls from another cluster than
+    `cluster_id`, or for another server than `server_id`, are refused; empty values are not compared.
+
+    It has at most `max_connections`. Clients beyond three quarters of that number are served, but may be disconnected
+    to make room for a new connection. So peers and operators can always connect. Large requests of clients wait for
+    the `budget`."""
 
     def __init__(
         self,
