@@ -5,7 +5,6 @@ from collections.abc import Callable
 
 import pytest
 
-from tfraft.store.state import database as module
 from tfraft.store.state.buckets import BUCKETS
 from tfraft.store.state.database import Database
 from tfraft.store.state.deadlines import Deadlines
@@ -291,7 +290,7 @@ def test_expiry_of_a_key_does_not_remove_it_from_a_snapshot_in_progress(database
 
 def test_dissolve_frees_a_database_in_steps(database: Database, monkeypatch: pytest.MonkeyPatch) -> None:
     """Freeing a million keys in one step would block a server for 100 ms."""
-    monkeypatch.setattr(module, "FREED_AT_ONCE", 2)
+    monkeypatch.setattr("tfraft.store.state.keyspace.FREED_AT_ONCE", 2)
     for number in range(7):
         database.put(b"%d" % number, b"v")
     left = [len(database) for _ in database.dissolve()]

@@ -8,7 +8,7 @@ from tfraft.errors import CorruptState
 from tfraft.store import Store
 from tfraft.store.codec import encode
 from tfraft.store.snapshots.fingerprint import Fingerprint
-from tfraft.store.state.shared import Script
+from tfraft.store.state.libraries import Script
 from tfraft.store.types.consumer_group import ConsumerGroup
 from tfraft.store.types.list_value import ListValue
 from tfraft.store.types.sorted_set_value import SortedSetValue

@@ -1,7 +1,7 @@
 """A draft of the store: commands have the same effects on it as on the real state, which does not change.
 
 A draft is a second set of databases that share their buckets with the real ones. To them, the real buckets are frozen,
-so the copy-on-write that protects snapshots (see `database`) protects the real data, too. Creating a draft takes some
+so the copy-on-write that protects snapshots (see `keyspace`) protects the real data, too. Creating a draft takes some
 microseconds whatever the size of the store, and to undo its changes, it is simply dropped.
 
 A draft is valid only until the real state changes. Once it is built, its log time may advance only as long as nothing
@@ -14,9 +14,9 @@ from typing import Final, cast
 from zlib import crc32
 
 from tfraft.store.state.buckets import BUCKETS, Bucket
-from tfraft.store.state.database import Database
+from tfraft.store.state.database import Database, Shared
 from tfraft.store.state.deadlines import Deadlines
-from tfraft.store.state.shared import Shared
+from tfraft.store.state.keyspace import Keyspace
 from tfraft.store.types.overlay import overlay_of
 from tfraft.store.types.values import Value
 
@@ -48,7 +48,7 @@ class DraftDatabase(Database):
     def over(cls, real: Database, time_ms: int) -> "DraftDatabase":
         """A draft of `real` in which all can expire that is due by `time_ms`."""
         draft = cls.__new__(cls)
-        for name in Database.__slots__:
+        for name in Keyspace.__slots__ + Database.__slots__:
             setattr(draft, name, getattr(real, name))
         draft._buckets = cast(list[Bucket], _Buckets(real._buckets))
         draft._frozen = real._buckets

@@ -16,7 +16,7 @@ from tfraft.store.failures import CommandFailed
 from tfraft.store.scripting.finding import replace_scripts
 from tfraft.store.scripting.shebang import parse_shebang
 from tfraft.store.scripting.stored import MAX_UNLOADED, sha_of
-from tfraft.store.state.shared import Shared
+from tfraft.store.state.database import Shared
 
 _WAY_TO_COMMANDS: Final = re.compile(
     rb"""\bredis\.p?call\s*\(\s*(['"])(?P<name>\w+)\1\s*[,)]"""

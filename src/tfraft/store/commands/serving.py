@@ -24,9 +24,8 @@ from tfraft.store.command import ALL_BUT_LAST, Command, Declarations
 from tfraft.store.commands.feed import name_next_client
 from tfraft.store.compat import redis70
 from tfraft.store.putting_back import put_back
-from tfraft.store.state.database import Database
+from tfraft.store.state.database import Database, Shared
 from tfraft.store.state.deliveries import Delivery, Items
-from tfraft.store.state.shared import Shared
 from tfraft.store.state.waiters import LATER, SERVER_BYTES, Place, Waiter
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.stream_value import StreamValue, awaited_in

@@ -30,8 +30,8 @@ from tfraft.store.scripting.calls import ScriptCalls
 from tfraft.store.scripting.runtime import LuaFunction, OutOfMemory, Runtime, reply_of
 from tfraft.store.scripting.shebang import Flags, parse_shebang
 from tfraft.store.scripting.stored import note_use, parse_call, sha_of
-from tfraft.store.state.database import Database
-from tfraft.store.state.shared import Script, Shared
+from tfraft.store.state.database import Database, Shared
+from tfraft.store.state.libraries import Script
 
 MEMORY_BYTES: Final = 128 * 1024 * 1024
 """All that a script may allocate, including garbage."""

@@ -11,9 +11,8 @@ from typing import Final
 
 from tfraft.store import codec, registry, replies
 from tfraft.store.command import TWO_KEYS, Command, Declarations
-from tfraft.store.state.database import Database
-from tfraft.store.state.deliveries import Items
-from tfraft.store.state.shared import Shared, TakenItems
+from tfraft.store.state.database import Database, Shared
+from tfraft.store.state.deliveries import Items, TakenItems
 from tfraft.store.state.waiters import LATER
 
 command = Declarations("key")

@@ -13,8 +13,7 @@ from tfraft.store.arguments import to_integer, wrong_subcommand
 from tfraft.store.failures import CommandFailed
 from tfraft.store.scripting.shebang import Flags
 from tfraft.store.scripting.stored import ScriptInvocation, checked_key_count
-from tfraft.store.state.libraries import APPEND, FLUSH, REPLACE, Libraries, Library
-from tfraft.store.state.shared import Script
+from tfraft.store.state.libraries import APPEND, FLUSH, REPLACE, Libraries, Library, Script
 
 _NAME: Final = re.compile(rb"\w+")
 _BAD_NAME: Final = (

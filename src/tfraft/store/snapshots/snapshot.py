@@ -28,10 +28,9 @@ from tfraft.errors import CorruptState
 from tfraft.store.failures import CommandFailed
 from tfraft.store.snapshots.snapshot_pieces import PIECE_BYTES
 from tfraft.store.state.buckets import Frozen, free_buckets
-from tfraft.store.state.database import Database
-from tfraft.store.state.deliveries import Delivery
-from tfraft.store.state.libraries import decode_library, encode_library
-from tfraft.store.state.shared import Script, Shared, TakenItems
+from tfraft.store.state.database import Database, Shared
+from tfraft.store.state.deliveries import Delivery, TakenItems
+from tfraft.store.state.libraries import Script, decode_library, encode_library
 from tfraft.store.state.waiters import Waiter
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import DeadlinesByField, ExpiringHashValue

@@ -9,6 +9,7 @@ from collections import Counter, OrderedDict
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
+from tfraft.record import record
 from tfraft.store.state.waiters import Place
 
 
@@ -45,6 +46,17 @@ class Delivery(NamedTuple):
     """Whether the deadline is the second one. From cluster version 5 on, neither has an effect."""
     is_claimed: bool = False
     """Whether the items must not be put back unless the server asks for it, as the client may have them."""
+
+
+@record
+class TakenItems:
+    """What a command has taken for a waiting client that may not have it yet (see `compat/waiting.py`)."""
+
+    deadline_ms: int
+    """When it is put back."""
+    database: int
+    words: list[bytes]
+    reply: bytes
 
 
 class Deliveries:

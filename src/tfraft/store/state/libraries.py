@@ -1,4 +1,4 @@
-"""The libraries of FUNCTION LOAD in the replicated state: their code, and the functions that it has registered.
+"""Lua code in the replicated state: scripts, and the libraries of FUNCTION LOAD with the functions that they register.
 
 Only a server that executes a function needs Lua (see `scripting/functions.py`). All others store what the leader found.
 """
@@ -8,12 +8,21 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from tfraft.record import record
 from tfraft.store.failures import CommandFailed
 from tfraft.store.types.overlay import Overlay
 
 APPEND: Final = b"APPEND"
 REPLACE: Final = b"REPLACE"
 FLUSH: Final = b"FLUSH"
+
+
+@record
+class Script:
+    """A script in Lua. If `is_loaded`, it was stored by SCRIPT LOAD and stays; otherwise EVAL has stored it."""
+
+    text: bytes
+    is_loaded: bool
 
 
 class LibraryFunction(NamedTuple):

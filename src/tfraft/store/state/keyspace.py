@@ -1,0 +1,259 @@
+"""The keys of one database, in buckets that allow snapshots while commands are being executed (ch. 5).
+
+A snapshot shows the state of a single moment, but must not delay commands. `freeze` therefore copies only the list of
+buckets, and the first command that changes a frozen bucket replaces it with a copy (copy-on-write). Buckets are small:
+with a million keys, each has about 60, and is copied in 10 µs. Hashes and sets are changed in place, so `for_change`
+copies them as well, once per snapshot; for a large one, only the changed members are recorded (see `moments`).
+
+Statistics that clients can request at any time (the number of keys, the number with a deadline) and the choice of a
+random key use counters that every change updates. Scanning all buckets takes up to 10 ms, during which the server,
+which may be the leader, answers no requests.
+"""
+
+from array import array
+from collections.abc import Collection, Iterator
+from itertools import chain, compress
+from typing import Final
+from zlib import crc32
+
+from tfraft.store.state.buckets import (
+    BUCKETS,
+    EMPTY,
+    FREED_AT_ONCE,
+    GROUP_BITS,
+    Bucket,
+    Frozen,
+    places_in,
+)
+from tfraft.store.state.deadlines import Deadlines, is_current
+from tfraft.store.types.chunked_value import ChunkedValue
+from tfraft.store.types.expiring_hash import ExpiringHashValue
+from tfraft.store.types.field_deadlines import FieldDeadlines
+from tfraft.store.types.moments import Moments
+from tfraft.store.types.values import Value
+
+BUCKET_MASK: Final = BUCKETS - 1
+"""The *place* of a key, the position of its bucket, is `crc32(key) & BUCKET_MASK`."""
+
+_SWAPS: Final = -1
+"""The position of the number of swaps in the result of `versions`."""
+_SWAP_BITS: Final = 40
+"""The version of a key contains the number of swaps, in the bits above the number of its last change."""
+
+
+class Keyspace:
+    """Keys with their values and deadlines. The bucket of a key depends only on its bytes, not on Python's hash seed.
+
+    This class stores and reads them. Its subclass `Database` adds the methods that change them. Deadlines are in
+    milliseconds since 1970."""
+
+    # A bucket that is also in `_frozen` at the same position must not be modified: either a snapshot needs it, or it is
+    # the shared empty bucket. One comparison covers both cases.
+    __slots__ = (
+        "_buckets",
+        "_deadlines",
+        "_field_deadlines",
+        "_filled",
+        "_frozen",
+        "_is_frozen",
+        "_moments",
+        "_sizes",
+        "_sum_of_deadlines_ms",
+        "_used",
+        "_versions",
+        "changes",
+        "expiring",
+        "swaps",
+    )
+
+    def __init__(self) -> None:
+        self._buckets = [EMPTY] * BUCKETS
+        self._frozen = [EMPTY] * BUCKETS
+        self._is_frozen = False
+        # For each bucket, the number of the last change to any of its keys.
+        self._versions = array("Q", bytes(8 * BUCKETS))
+        # 1 for each position with a bucket. Makes iteration fast when there are few keys.
+        self._used = bytearray(BUCKETS)
+        # 1 for each bucket that contains keys, and the number of keys per group of buckets.
+        self._filled = bytearray(BUCKETS)
+        self._sizes = [0] * (BUCKETS >> GROUP_BITS)
+        self._moments = Moments()
+        self._deadlines = Deadlines()
+        self._sum_of_deadlines_ms = 0
+        self._field_deadlines: FieldDeadlines | None = None
+        self.expiring = 0
+        """The number of keys with a deadline."""
+        self.changes = 0
+        """The total number of changes to any key."""
+        self.swaps = 0
+        """Increases whenever SWAPDB exchanges this database with another one."""
+
+    # --- Keys and values ---
+
+    def __len__(self) -> int:
+        return sum(self._sizes)
+
+    def get(self, key: bytes) -> Value | None:
+        """The value of `key`, or None. It is not copied, and must not be modified."""
+        return self._buckets[crc32(key) & BUCKET_MASK].values.get(key)
+
+    def for_change(self, key: bytes, names: Collection[bytes] | None = None) -> Value | None:
+        """The value of `key`, or None. It may be modified in place, followed by `put_back`.
+
+        Of a hash or a set, only the members `names` may be modified, until the next call for this key."""
+        place = crc32(key) & BUCKET_MASK
+        value = self._buckets[place].values.get(key)
+        if names is not None and isinstance(value, dict):
+            value.will_change(names)
+        if self._frozen[place].values.get(key) is not value or value is None or isinstance(value, bytes):
+            return value
+        if isinstance(value, ChunkedValue):
+            value = self._own(place).put(key, value.successor())
+        else:
+            moment = None if names is None else self._moments.of(key, value)
+            if moment is not None and names is not None:
+                moment.note(names)
+            else:
+                # The version stays the same, because only some servers may be taking a snapshot.
+                value = self._own(place).put(key, value.copy())
+        return value
+
+    def keys(self) -> Iterator[bytes]:
+        """All keys, in an order that is the same on all servers that have applied the same commands."""
+        return chain.from_iterable(bucket.values for bucket in self._with_keys())
+
+    def items(self) -> Iterator[tuple[bytes, Value]]:
+        """All keys with their values, in the same order as `keys`."""
+        return chain.from_iterable(bucket.values.items() for bucket in self._with_keys())
+
+    def places(self, first: int = 0) -> Iterator[int]:
+        """The positions of all buckets with keys, starting at `first`, in ascending order."""
+        return places_in(self._filled, first)
+
+    def keys_at(self, place: int) -> list[bytes]:
+        """The keys in one of the `BUCKETS` buckets. A key never moves to another bucket."""
+        return list(self._buckets[place].values)
+
+    def _with_keys(self) -> Iterator[Bucket]:
+        return map(self._buckets.__getitem__, self.places())
+
+    def _own(self, place: int) -> Bucket:
+        """The bucket at `place`, copied first if it must not be modified."""
+        bucket = self._buckets[place]
+        if bucket is self._frozen[place]:
+            bucket = self._buckets[place] = bucket.copy()
+            self._used[place] = 1
+        return bucket
+
+    # --- Versions, for WATCH ---
+
+    @property
+    def revision(self) -> int:
+        """A number that increases with each change of this database, and is the same on all servers."""
+        return self.changes + (self.swaps << _SWAP_BITS)
+
+    def version_of(self, key: bytes) -> int:
+        """A number that increases whenever `key` changes. It may also increase when another key changes."""
+        return self._versions[crc32(key) & BUCKET_MASK] + (self.swaps << _SWAP_BITS)
+
+    def versions(self) -> dict[int, int]:
+        """The versions of all buckets that have ever changed, by position, and the number of swaps at position -1."""
+        swaps = {_SWAPS: self.swaps} if self.swaps else {}
+        return swaps | {place: self._versions[place] for place in compress(range(BUCKETS), self._versions)}
+
+    def set_versions(self, versions: dict[int, int]) -> None:
+        """Set the versions of the buckets to those returned by `versions`, and all others to 0.
+
+        This also restores the number of changes, which is always the highest version."""
+        versions = versions.copy()
+        self.swaps = versions.pop(_SWAPS, 0)
+        self.changes = max(versions.values(), default=0)
+        self._versions = array("Q", bytes(8 * BUCKETS))
+        for place, version in versions.items():
+            self._versions[place] = version
+
+    def _note_change(self, place: int) -> None:
+        self._versions[place] = self.changes = self.changes + 1
+
+    # --- Deadlines ---
+
+    def deadline_of(self, key: bytes) -> int | None:
+        """When `key` expires; None if it has no deadline or does not exist."""
+        return self._buckets[crc32(key) & BUCKET_MASK].deadlines.get(key)
+
+    def field_deadline_of(self, key: bytes) -> int | None:
+        """When the first field of the hash `key` expires; None if none has a deadline."""
+        value = None if self._field_deadlines is None else self.get(key)
+        return value.next_deadline_ms() if isinstance(value, ExpiringHashValue) else None
+
+    def next_deadline_ms(self) -> int | None:
+        """The earliest deadline of any key or field; None if there is none."""
+        of_field = None if self._field_deadlines is None else self._field_deadlines.first(self.get)
+        while self.expiring and (first := self._deadlines.first()) is not None:
+            if is_current(first, self._buckets):
+                return first[0] if of_field is None else min(first[0], of_field[0])
+            self._deadlines.update(first[1], self._buckets)
+        return None if of_field is None else of_field[0]
+
+    def may_have_deadlines(self) -> bool:
+        """Whether any key or field may have a deadline. Fast, as it is called before every query."""
+        return self.expiring > 0 or self._field_deadlines is not None
+
+    def _forget_deadline(self, bucket: Bucket, key: bytes) -> None:
+        self._sum_of_deadlines_ms -= bucket.deadlines.pop(key)
+        self.expiring -= 1
+
+    def _note_field_deadlines(self, key: bytes, fields: ExpiringHashValue) -> None:
+        if self._field_deadlines is None:
+            self._field_deadlines = FieldDeadlines()
+        self._field_deadlines.note(key, fields)
+
+    # --- Snapshots ---
+
+    def freeze(self) -> Frozen:
+        """The state at this moment. It stays unchanged until `thaw` or the next `freeze`.
+
+        Call `release` for each bucket that is no longer needed, so that changes do not have to copy it."""
+        frozen = Frozen(self._buckets.copy(), bytes(self._used))
+        self._frozen = frozen.buckets
+        self._moments = frozen.moments
+        self._is_frozen = True
+        return frozen
+
+    @property
+    def is_in_use(self) -> bool:
+        """Whether a frozen state is in use: `freeze` was called, and `thaw` was not."""
+        return self._is_frozen
+
+    def is_frozen(self, frozen: Frozen) -> bool:
+        """Whether `frozen`, returned by `freeze`, is still valid."""
+        return self._frozen is frozen.buckets
+
+    def thaw(self, frozen: Frozen) -> None:
+        """Stop copying buckets for `frozen`, which `freeze` returned."""
+        if self.is_frozen(frozen):
+            self._frozen, self._moments = [EMPTY] * BUCKETS, Moments()
+            self._is_frozen = False
+
+    # --- All keys at once ---
+
+    def exchange(self, other: "Keyspace") -> None:
+        """Exchange all keys with `other`.
+
+        Each database keeps its number, so that commands in the same log entry continue with the right one."""
+        for name in Keyspace.__slots__:
+            own = getattr(self, name)
+            setattr(self, name, getattr(other, name))
+            setattr(other, name, own)
+
+    def dissolve(self) -> Iterator[None]:
+        """Free the memory of a database that is no longer used, in steps: a million keys at once would take 100 ms."""
+        freed = 0
+        for place in self.places():
+            size = len(self._buckets[place].values)
+            freed += size
+            self._buckets[place] = EMPTY
+            self._sizes[place >> GROUP_BITS] -= size
+            if freed >= FREED_AT_ONCE:
+                freed = 0
+                yield
