@@ -88,9 +88,12 @@ def test_a_twin_is_internal_and_has_the_handler_and_version_of_its_command():
     assert (plain.run(Database(), [b"WHICH"]), twin.run(Database(), [b"tf.which"])) == (replies.FALSE, replies.TRUE)
 
 
-@pytest.mark.parametrize("name", [module.name for module in pkgutil.iter_modules(commands.__path__)])
+MODULES = list(pkgutil.walk_packages(commands.__path__, f"{commands.__name__}."))
+
+
+@pytest.mark.parametrize("name", [module.name for module in MODULES if not module.ispkg])
 def test_the_commands_of_every_module_are_registered(name):
-    declared = import_module(f"{commands.__name__}.{name}").command.commands
+    declared = import_module(name).command.commands
     assert [ALL_COMMANDS.get(command.name.encode()) for command in declared] == declared
 
 
