@@ -196,3 +196,12 @@ def test_a_query_waits_for_log_time_if_a_state_machine_of_the_user_needs_it():
 def test_changes_are_those_of_a_state_machine_that_counts_them(sessions, store, run):
     run("SET a 1")
     assert (Sessions(store).changes, sessions.changes) == (1, 0)
+
+
+def test_a_request_on_a_draft_does_not_change_the_real_session(sessions):
+    register(sessions, 5)
+    draft = sessions.draft(Appender(), time_ms=0, client_ids=[5, 6])
+    assert apply(draft, b"a", client_id=5, sequence_num=1) == done(1)
+    assert apply(draft, b"a", client_id=6, sequence_num=1) == expired(6)
+    assert draft.has_outcome(5, 1)
+    assert not sessions.has_outcome(5, 1)

@@ -93,7 +93,7 @@ class Session:
         return sequence_num in self._outcomes
 
     def is_past(self, sequence_num: int) -> bool:
-        """Whether a request with a higher number than this one, which is not confirmed, has been executed."""
+        """Whether a request with a higher number has been executed. Valid only from `lowest_unanswered` on."""
         return self._highest > sequence_num
 
     def store(self, sequence_num: int, outcome: Outcome) -> None:
@@ -109,7 +109,8 @@ class Session:
         answered = range(self.lowest_unanswered, lowest_unanswered)
         # Iterate over whichever is smaller: the confirmed numbers or the stored outcomes.
         is_small = lowest_unanswered - self.lowest_unanswered < len(self._outcomes)
-        for number in answered if is_small else list(self._outcomes):
+        candidates = answered if is_small else list(self._outcomes)
+        for number in candidates:
             if number in answered and (outcome := self._outcomes.pop(number, None)) is not None:
                 self._stored_bytes -= _size(outcome)
         self.lowest_unanswered = lowest_unanswered

@@ -8,6 +8,9 @@ least recently used one.
 The sessions are part of the replicated state, so they depend only on the log. Log time is the latest timestamp of any
 entry applied so far; no replica reads its own clock.
 
+Start reading at `Sessions.apply`, which gets each committed command. `_apply_in_session` detects repeated requests, and
+`_execute` calls the state machine. The protocols at the end of this file describe its optional abilities.
+
 The cluster version is kept here, too (see `node/service/cluster_version.py`). It comes first in a snapshot, so that a
 server that does not support it refuses the snapshot before it reads anything else.
 """
@@ -28,7 +31,9 @@ from tfraft.version import LAST_UNLOGGED_VERSION
 
 _SNAPSHOT_KIND: Final = b"tf-raft sessions"
 _SNAPSHOT_FORMAT: Final = 2
-"""The header has log time and the cluster version. Format 1, without the version, is written until there is one."""
+"""In this format, the header has log time and the cluster version."""
+_FORMAT_WITHOUT_VERSION: Final = 1
+"""In this format, the header has only log time. It is written until the log contains a cluster version."""
 
 _HEAD = msgspec.msgpack.Decoder(int | tuple[int, int])
 _ROWS = msgspec.msgpack.Decoder(list[SessionRow] | int)
@@ -36,7 +41,7 @@ _ENCODER = msgspec.msgpack.Encoder()
 _SHOWN_CHARACTERS: Final = 1000  # Maximum length of an error message.
 
 FATAL: Final = (MemoryError, PackageMissing, KeyboardInterrupt, SystemExit)
-"""The exceptions in a state machine that affect only one server, and stop it."""
+"""Exceptions that may occur on one server but not on the others. If the state machine raises one, the server stops."""
 
 
 class Machine(Protocol):
@@ -56,18 +61,18 @@ class Machine(Protocol):
 
 
 class Sessions:
-    """A state machine with client sessions. `apply` and `register` accept any bytes and never raise.
+    """Wraps a state machine, and adds client sessions. `apply` and `register` accept any bytes and never raise.
 
-    They return None if so much expires before the entry that it takes several steps. Call them again with the same
-    entry, before anything else uses the state machine."""
+    Both first advance log time to the timestamp of the entry. If too many keys expire for one step, they return None.
+    Call them again with the same entry, before anything else uses the state machine."""
 
     __slots__ = (
         "_advance_machine",
         "_generation",
         "_machine",
+        "_machine_with_time",
+        "_machine_with_versions",
         "_sessions",
-        "_timed",
-        "_versioned",
         "error",
         "is_advancing",
         "next_deadline_ms",
@@ -79,29 +84,32 @@ class Sessions:
 
     def __init__(self, machine: Machine) -> None:
         self._machine = machine
-        self._timed = machine if isinstance(machine, HasTime) else None
+        self._machine_with_time = machine if isinstance(machine, HasTime) else None
+        self._machine_with_versions = machine if isinstance(machine, HasVersions) else None
         self._advance_machine: Callable[[int], bool | None] = _nothing_expires
+        """Sets the log time of the state machine. Returns True if it must be called again to remove expired items."""
+        self.next_deadline_ms: Callable[[], int | None] = _no_deadline
+        """Returns when the next item in the state machine expires, in log time; None if nothing will."""
+        if self._machine_with_time is not None:
+            self._advance_machine = self._machine_with_time.advance
+            self.next_deadline_ms = self._machine_with_time.next_deadline_ms
         if isinstance(machine, AdvancesInSteps):
             self._advance_machine = machine.advance_some
-        elif self._timed is not None:
-            self._advance_machine = self._timed.advance
-        self.next_deadline_ms = _never if self._timed is None else self._timed.next_deadline_ms
-        """Returns when the next item in the state machine expires, in log time; None if nothing will."""
         self.query_at = machine.query_at if isinstance(machine, AnswersAtTime) else self._query_at
         """Answers a query without changing the state; see `AnswersAtTime`."""
         self.query_locally = getattr(machine, "query_locally", lambda query, now_ms: machine.query(query))
-        """Answers a query at once. The store uses the time for replies such as that of TTL."""
+        """Answers a query without advancing log time. The store uses `now_ms` for replies such as that of TTL."""
         self._sessions: OrderedDict[int, Session] = OrderedDict()  # The least recently used session comes first.
         self.time_ms = 0
         """Log time, in milliseconds since 1970; it never goes back."""
-        # Sessions of earlier generations may be part of a snapshot in progress: they are copied before they change.
         self._generation = 0
+        """Increases when a snapshot or a fingerprint starts. These may still be reading the sessions of earlier
+        generations, so such a session is copied before it changes (copy-on-write)."""
         self.is_advancing = False
-        """Whether only a part of what expires before the next entry has been removed. A snapshot must wait then."""
+        """Whether the removal of expired items has started but not finished. No snapshot may start meanwhile."""
         self.error: BaseException | None = None
         """The last exception that the state machine raised, with traceback. The caller logs it and resets it to
         None."""
-        self._versioned = machine if isinstance(machine, HasVersions) else None
         self.version = 0
         """The cluster version of the latest VERSION entry that was applied; 0 if there was none."""
         self.set_version(0)
@@ -109,13 +117,13 @@ class Sessions:
     @property
     def newest_version(self) -> int:
         """The newest cluster version that the state machine supports; 0 if it has no versions."""
-        return 0 if self._versioned is None else self._versioned.newest_version
+        return 0 if self._machine_with_versions is None else self._machine_with_versions.newest_version
 
     def set_version(self, version: int) -> None:
-        """Let the state machine behave as in this cluster version from now on; 0 for a log without one."""
+        """Set the cluster version, which determines the behaviour of the state machine. 0 means the log has none."""
         self.version = version
-        if self._versioned is not None:
-            self._versioned.version = version or LAST_UNLOGGED_VERSION
+        if self._machine_with_versions is not None:
+            self._machine_with_versions.version = version or LAST_UNLOGGED_VERSION
 
     def check_version(self, version: int) -> None:
         """Raise ForeignData if the state machine has versions, but not this one."""
@@ -141,14 +149,20 @@ class Sessions:
         return len(self._sessions)
 
     def apply(self, data: bytes) -> Outcome | None:
-        """Execute the command of an entry, encoded by `CommandEnvelope.encode`; within a session, only once."""
+        """Execute the command in a committed entry, and return its outcome. `data` is an encoded `CommandEnvelope`.
+
+        A command with a client id is executed only once, however often it is in the log."""
         try:
-            command = CommandEnvelope.decode(data)
+            request = CommandEnvelope.decode(data)
         except EnvelopeError as error:
             return Outcome(OutcomeKind.REFUSED, reason=str(error))
-        if command.time_ms > self.time_ms and self._advance(command.time_ms):
-            return None
-        return self._apply_in_session(command) if command.client_id else self._execute(command.command)
+        if request.time_ms > self.time_ms:
+            needs_more_steps = self._advance(request.time_ms)
+            if needs_more_steps:
+                return None
+        if request.client_id:
+            return self._apply_in_session(request)
+        return self._execute(request.command)
 
     def register(self, index: int, data: bytes) -> Outcome | None:
         """Open a session for the entry at `index`, encoded by `Registration.encode`; `index` is the client id.
@@ -158,8 +172,10 @@ class Sessions:
             registration = Registration.decode(data)
         except EnvelopeError as error:
             return Outcome(OutcomeKind.REFUSED, reason=str(error))
-        if registration.time_ms > self.time_ms and self._advance(registration.time_ms):
-            return None
+        if registration.time_ms > self.time_ms:
+            needs_more_steps = self._advance(registration.time_ms)
+            if needs_more_steps:
+                return None
         self._sessions[index] = Session(registration.timeout_ms, self.time_ms, self._generation)
         while len(self._sessions) > max(registration.max_sessions, 1):
             self._sessions.popitem(last=False)
@@ -170,18 +186,22 @@ class Sessions:
         return client_id in self._sessions and self._sessions[client_id].has_outcome(sequence_num)
 
     def is_past(self, client_id: int, sequence_num: int) -> bool:
-        """Whether a request of this session with a higher number has been executed."""
+        """Whether the session has already executed a request with a higher sequence number."""
         return client_id in self._sessions and self._sessions[client_id].is_past(sequence_num)
 
     def draft(self, machine: Machine, time_ms: int, client_ids: Iterable[int]) -> "Sessions":
-        """A draft of these sessions around `machine`, a draft of the state machine at `time_ms`.
+        """A temporary copy of the sessions of `client_ids`, for trying out commands (see `store/draft.py`).
 
-        It supports only `apply`, for commands of these clients with this timestamp."""
+        `machine` is a draft of the state machine at `time_ms`. The copy supports only `apply`, for commands of these
+        clients with this timestamp."""
         draft = Sessions.__new__(Sessions)
         draft._machine = machine
         draft.time_ms = max(time_ms, self.time_ms)
         draft.error = None
-        draft._sessions = OrderedDict((one, self._sessions[one]) for one in client_ids if one in self._sessions)
+        draft._sessions = OrderedDict()
+        for client_id in client_ids:
+            if client_id in self._sessions:
+                draft._sessions[client_id] = self._sessions[client_id]
         draft._generation = -1  # Each session is copied before it changes.
         return draft
 
@@ -190,7 +210,7 @@ class Sessions:
         return self._machine.query(query)
 
     def _query_at(self, query: bytes, now_ms: int) -> bytes | None:
-        if self._timed is not None and self._timed.needs_time(query, now_ms):
+        if self._machine_with_time is not None and self._machine_with_time.needs_time(query, now_ms):
             return None
         return self._machine.query(query)
 
@@ -199,15 +219,17 @@ class Sessions:
 
         Like the snapshot of the state machine, it may be abandoned by raising SnapshotGivenUp."""
         machine_pieces = self._machine.snapshot()
-        machine_piece = next(machine_pieces, b"")
-        yield from self._own_pieces()
-        yield machine_piece
+        first_machine_piece = next(machine_pieces, b"")  # This fixes the moment that the machine's snapshot shows.
+        yield from self._session_pieces()
+        yield first_machine_piece
         yield from machine_pieces
 
-    def _own_pieces(self) -> Iterator[bytes]:
+    def _session_pieces(self) -> Iterator[bytes]:
         self._generation += 1
-        form, head = (_SNAPSHOT_FORMAT, (self.time_ms, self.version)) if self.version else (1, self.time_ms)
-        return write_stream(_SNAPSHOT_KIND, form, head, _rows(list(self._sessions.items())))
+        rows = _session_rows(list(self._sessions.items()))
+        if self.version:
+            return write_stream(_SNAPSHOT_KIND, _SNAPSHOT_FORMAT, (self.time_ms, self.version), rows)
+        return write_stream(_SNAPSHOT_KIND, _FORMAT_WITHOUT_VERSION, self.time_ms, rows)
 
     def restore(self, pieces: Iterable[bytes]) -> None:
         """Replace sessions and state with those of a snapshot. The pieces may be split anywhere.
@@ -218,8 +240,12 @@ class Sessions:
     def restoring(self, pieces: Iterable[bytes]) -> Iterator[None]:
         """Like `restore`, but in steps if the state machine supports it. Apply and query nothing until it ends."""
         reader = StreamReader(pieces)
-        head = reader.header(_SNAPSHOT_KIND, _SNAPSHOT_FORMAT, _HEAD, oldest=1)
-        time_ms, version = (head, 0) if isinstance(head, int) else head
+        head = reader.header(_SNAPSHOT_KIND, _SNAPSHOT_FORMAT, _HEAD, oldest=_FORMAT_WITHOUT_VERSION)
+        if isinstance(head, int):
+            time_ms = head
+            version = 0
+        else:
+            time_ms, version = head
         self.check_version(version)
         sessions = OrderedDict((row[0], Session.of_row(row, self._generation)) for row in reader.rows(_ROWS))
         if isinstance(self._machine, RestoresInSteps):
@@ -232,7 +258,7 @@ class Sessions:
         self.is_advancing = False
 
     def fingerprint(self) -> Generator[None, None, str | None]:
-        """Compute a fingerprint of the sessions and the state as of the first step, in steps.
+        """Compute a checksum of the sessions and the state, in small steps. It shows the moment of the first step.
 
         The result is None if the state machine has no fingerprint, or if a snapshot is in progress."""
         if not isinstance(self._machine, HasFingerprint):
@@ -242,27 +268,24 @@ class Sessions:
         if self.version:
             fingerprint.add(("version", self.version))
         self._generation += 1
-        sessions = enumerate(_rows(list(self._sessions.items())))
+        rows = _session_rows(list(self._sessions.items()))
         try:
             yield from self._machine.fingerprint(fingerprint)
         except SnapshotGivenUp:
             return None
-        # Include the order, as it decides which session is closed first. Leave out error texts: they may differ between
-        # versions.
-        yield from fingerprint.add_all(
-            ("session", place, *row[:-1], [outcome[:-1] for outcome in row[-1]]) for place, (_, row) in sessions
-        )
+        yield from fingerprint.add_all(_for_fingerprint(position, row) for position, (_, row) in enumerate(rows))
         return str(fingerprint)
 
     def digest(self) -> str:
         """A SHA-256 in hexadecimal of log time, the sessions, and the state machine's own digest, if it has one."""
-        rows = [row for _, row in _rows(list(self._sessions.items()))]
+        rows = [row for _, row in _session_rows(list(self._sessions.items()))]
         digest = hashlib.sha256(_ENCODER.encode((self.time_ms, rows)))
         if isinstance(self._machine, _HasDigest):
             digest.update(self._machine.digest().encode())
         return digest.hexdigest()
 
     def _execute(self, command: bytes) -> Outcome:
+        """Pass a command to the state machine. If that raises an exception, the outcome is FAILED."""
         try:
             response = self._machine.apply(command)
             if type(response) is not bytes:
@@ -275,48 +298,52 @@ class Sessions:
             self.error = error
             return Outcome(OutcomeKind.FAILED, reason=f"{RAISED}{text_of(error)}")
 
-    def _apply_in_session(self, command: CommandEnvelope) -> Outcome:
-        session = self._use(command.client_id)
+    def _apply_in_session(self, request: CommandEnvelope) -> Outcome:
+        """Execute a new request, and store its outcome. A repeated request gets the stored outcome instead."""
+        session = self._touch_session(request.client_id)
         if session is None:
-            reason = f"there is no session {command.client_id}: it has expired, or was never opened"
+            reason = f"there is no session {request.client_id}: it has expired, or was never opened"
             return Outcome(OutcomeKind.EXPIRED, reason=reason)
-        session.forget_below(command.lowest_unanswered)
-        outcome = session.outcome_of(command.sequence_num)
-        if outcome is None:
-            if command.in_order and session.is_past(command.sequence_num):
-                return Outcome(OutcomeKind.REFUSED, reason=OVERTAKEN)
-            outcome = self._execute(command.command)
-            session.store(command.sequence_num, outcome)
+        session.forget_below(request.lowest_unanswered)  # The client has received all earlier responses.
+        known_outcome = session.outcome_of(request.sequence_num)
+        if known_outcome is not None:
+            return known_outcome
+        if request.in_order and session.is_past(request.sequence_num):
+            return Outcome(OutcomeKind.REFUSED, reason=OVERTAKEN)
+        outcome = self._execute(request.command)
+        session.store(request.sequence_num, outcome)
         return outcome
 
-    def _use(self, client_id: int) -> Session | None:
-        """The session, ready to be changed and marked as the most recently used; None if there is none."""
+    def _touch_session(self, client_id: int) -> Session | None:
+        """Mark a session as used now, and return it for modification; None if it has expired or never existed."""
         session = self._sessions.get(client_id)
         if session is None:
             return None
-        if self._has_ended(session):  # It was kept by a less recently used session with a longer timeout.
+        # `_advance` stops at the first live session, so it misses expired ones behind a session with a longer timeout.
+        if self._has_expired(session):
             del self._sessions[client_id]
             return None
         if session.generation != self._generation:
-            session = self._sessions[client_id] = session.copy(self._generation)
+            session = session.copy(self._generation)
+            self._sessions[client_id] = session
         session.last_used_ms = self.time_ms
         self._sessions.move_to_end(client_id)
         return session
 
-    def _has_ended(self, session: Session) -> bool:
+    def _has_expired(self, session: Session) -> bool:
         return self.time_ms - session.last_used_ms > session.timeout_ms
 
     def _advance(self, time_ms: int) -> bool:
         """Advance log time and remove expired sessions, starting with the least recently used.
 
-        Returns whether the state machine needs further steps; log time is then unchanged."""
+        Returns True if the state machine has more expired items to remove. Log time is then unchanged."""
         self.is_advancing = bool(self._advance_machine(time_ms))
         if self.is_advancing:
             return True
         self.time_ms = time_ms
         while self._sessions:
             client_id = next(iter(self._sessions))
-            if not self._has_ended(self._sessions[client_id]):
+            if not self._has_expired(self._sessions[client_id]):
                 break
             del self._sessions[client_id]
         return False
@@ -325,8 +352,8 @@ class Sessions:
 def machine_pieces(pieces: Iterable[bytes]) -> Iterable[bytes]:
     """The part of a snapshot of `Sessions` that belongs to the state machine."""
     reader = StreamReader(pieces)
-    reader.header(_SNAPSHOT_KIND, _SNAPSHOT_FORMAT, _HEAD, oldest=1)
-    deque(reader.rows(_ROWS), maxlen=0)
+    reader.header(_SNAPSHOT_KIND, _SNAPSHOT_FORMAT, _HEAD, oldest=_FORMAT_WITHOUT_VERSION)
+    deque(reader.rows(_ROWS), maxlen=0)  # Skip the sessions.
     return reader.rest()
 
 
@@ -401,7 +428,7 @@ class _HasDigest(Protocol):
     def digest(self) -> str: ...
 
 
-def _never() -> int | None:
+def _no_deadline() -> int | None:
     return None
 
 
@@ -409,12 +436,23 @@ def _nothing_expires(time_ms: int) -> bool:
     return False
 
 
-def _rows(sessions: list[tuple[int, Session]]) -> Iterator[tuple[int, SessionRow]]:
+def _session_rows(sessions: list[tuple[int, Session]]) -> Iterator[tuple[int, SessionRow]]:
+    """The snapshot row of each session, preceded by its size in bytes."""
     return (session.to_row(client_id) for client_id, session in sessions)
 
 
+def _for_fingerprint(position: int, row: SessionRow) -> object:
+    """The parts of a session that must be equal on all servers.
+
+    The position is included, as it decides which session is closed first. Error texts are left out, as they may differ
+    between releases."""
+    *numbers, outcomes = row
+    without_reasons = [(sequence_num, kind, response) for sequence_num, kind, response, _reason in outcomes]
+    return "session", position, *numbers, without_reasons
+
+
 def as_bytes(result: object, machine: object, method: str) -> bytes:
-    """The result of a method of `machine`, copied if it could change. Raises TypeError unless it consists of bytes."""
+    """Convert the result of a method of `machine` to immutable `bytes`. Raises TypeError unless it is bytes-like."""
     if isinstance(result, bytes | bytearray | memoryview):
         return bytes(result)
     if isinstance(result, Coroutine):
@@ -424,7 +462,7 @@ def as_bytes(result: object, machine: object, method: str) -> bytes:
 
 
 def text_of(error: BaseException) -> str:
-    """A short text that can be stored in a snapshot, whatever the state machine raised."""
+    """A short description of any exception, in valid UTF-8, so that it can be stored in a snapshot."""
     try:
         return repr(error)[:_SHOWN_CHARACTERS].encode(errors="backslashreplace").decode()
     except Exception:

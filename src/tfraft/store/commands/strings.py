@@ -24,23 +24,25 @@ from tfraft.store.types.values import MAX_VALUE_BYTES
 command = Declarations("string")
 
 Options = dict[bytes, bytes]
-"""Options in upper case, each with its argument, or an empty value."""
+"""The options of a call by their names in upper case: `NX EX 60` becomes `{b"NX": b"", b"EX": b"60"}`."""
 
-_WITH_VALUE: Final = TIME_OPTIONS | {b"IFEQ", b"IFNE", b"BYINT", b"BYFLOAT", b"LBOUND", b"UBOUND"}
-_GROUPS: Final = (
+_OPTIONS_WITH_VALUE: Final = TIME_OPTIONS | {b"IFEQ", b"IFNE", b"BYINT", b"BYFLOAT", b"LBOUND", b"UBOUND"}
+_EXCLUSIVE_OPTIONS: Final = (
     TIME_OPTIONS | {b"KEEPTTL", b"PERSIST"},
     frozenset((b"NX", b"XX", b"IFEQ", b"IFNE")),
     frozenset((b"BYINT", b"BYFLOAT")),
 )
-"""At most one of each group is allowed. If the same option is repeated, its last value counts."""
+"""At most one option of each group is allowed. If the same option is repeated, its last value counts."""
 
 _DELEX_OPTIONS: Final = frozenset((b"IFEQ", b"IFNE"))
 _MSETEX_OPTIONS: Final = TIME_OPTIONS | {b"KEEPTTL", b"NX", b"XX"}
 _SET_OPTIONS: Final = _MSETEX_OPTIONS | _DELEX_OPTIONS | {b"GET"}
+_OPTIONS_THAT_READ: Final = frozenset((b"GET", b"IFEQ", b"IFNE"))
+"""With these options, SET uses the old value, which must therefore be a string."""
 _GETEX_OPTIONS: Final = TIME_OPTIONS | {b"PERSIST"}
 _INCREX_OPTIONS: Final = _GETEX_OPTIONS | {b"BYINT", b"BYFLOAT", b"LBOUND", b"UBOUND", b"SATURATE", b"ENX"}
 
-_EVERY_SECOND: Final = KeyPositions(first=1, last=-1, step=2)
+_KEY_VALUE_PAIRS: Final = KeyPositions(first=1, last=-1, step=2)
 
 
 def string_at(database: Database, key: bytes) -> bytes | None:
@@ -52,24 +54,29 @@ def string_at(database: Database, key: bytes) -> bytes | None:
 
 
 def _parse_options(words: list[bytes], allowed: Collection[bytes]) -> Options:
+    """Raises BadSyntax if an option is not `allowed`, lacks its value, or excludes another one."""
     options: Options = {}
     rest = iter(words)
     for word in rest:
         name = word.upper()
-        value = next(rest, None) if name in _WITH_VALUE else b""
+        value = next(rest, None) if name in _OPTIONS_WITH_VALUE else b""
         if name not in allowed or value is None:
             raise BadSyntax
         options[name] = value
-    if any(len(group & options.keys()) > 1 for group in _GROUPS):
+    if any(len(group & options.keys()) > 1 for group in _EXCLUSIVE_OPTIONS):
         raise BadSyntax
     return options
 
 
-def _allows(options: Options, before: bytes | None) -> bool:
-    """Whether the conditions NX, XX, IFEQ and IFNE are met by the string `before`, None if there is none."""
-    if before is None:
+def _conditions_hold(options: Options, old_value: bytes | None) -> bool:
+    """Whether NX, XX, IFEQ or IFNE allows the write. `old_value` is None if the key does not exist."""
+    if old_value is None:
         return b"XX" not in options and b"IFEQ" not in options
-    return b"NX" not in options and options.get(b"IFEQ", before) == before != options.get(b"IFNE")
+    if b"IFEQ" in options:
+        return old_value == options[b"IFEQ"]
+    if b"IFNE" in options:
+        return old_value != options[b"IFNE"]
+    return b"NX" not in options
 
 
 def _deadline_in(options: Options, database: Database, args: list[bytes]) -> int | None:
@@ -87,6 +94,12 @@ def _deadline_in(options: Options, database: Database, args: list[bytes]) -> int
 # --- Whole strings ---
 
 
+def _access_of_set(args: list[bytes]) -> str:
+    """What SET does to its key (see `Command.access`): it overwrites it, and with the option GET also reads it."""
+    has_get = any(option.upper() == b"GET" for option in args[3:])
+    return "RW access update" if has_get else "OW update"
+
+
 @command(
     "SET key value [NX | XX | IFEQ value | IFNE value] [GET] "
     "[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
@@ -94,28 +107,33 @@ def _deadline_in(options: Options, database: Database, args: list[bytes]) -> int
     arity=-3,
     flags="write denyoom",
     example='greeting "hello world"',
-    access=lambda args: "RW access update" if b"GET" in map(bytes.upper, args[3:]) else "OW update",
+    access=_access_of_set,
     later_options=options_since(2, b"IFEQ", b"IFNE", start=3),
 )
 def set_(database: Database, args: list[bytes]) -> bytes:
-    """Set a key to a string. An existing value of any type is overwritten."""
-    if len(args) == 3:
-        database.put(args[1], args[2])
+    """Set a key to a string. An existing value of any type is overwritten.
+
+    `args` has all words of the command, such as `[b"SET", b"greeting", b"hello"]`. The result is the encoded reply."""
+    key = args[1]
+    value = args[2]
+    if len(args) == 3:  # There are no options.
+        database.put(key, value)
         return replies.OK
     options = _parse_options(args[3:], _SET_OPTIONS)
     deadline_ms = _deadline_in(options, database, args)
-    before = database.get(args[1])
-    if not isinstance(before, bytes | None):
-        if not options.keys().isdisjoint((b"GET", b"IFEQ", b"IFNE")):
+    old_value = database.get(key)
+    if not isinstance(old_value, bytes | None):
+        if options.keys() & _OPTIONS_THAT_READ:
             raise WrongType
-        before = b""
-    is_allowed = _allows(options, before)
-    if is_allowed and b"KEEPTTL" in options:
-        database.put_back(args[1], args[2], b"set")
-    elif is_allowed:
-        database.put(args[1], args[2], deadline_ms)
+        old_value = b""  # For NX and XX, it only matters that the key exists.
+    is_allowed = _conditions_hold(options, old_value)
+    if is_allowed:
+        if b"KEEPTTL" in options:
+            database.put_back(key, value, event=b"set")  # Unlike `put`, this keeps the key's deadline.
+        else:
+            database.put(key, value, deadline_ms)
     if b"GET" in options:
-        return replies.bulk_or_nil(before)
+        return replies.bulk_or_nil(old_value)
     return replies.OK if is_allowed else replies.NIL
 
 
@@ -168,8 +186,10 @@ def getdel(database: Database, args: list[bytes]) -> bytes:
 def delex(database: Database, args: list[bytes]) -> bytes:
     """Remove a key if its string is equal to a value, or is not. Returns 1 if it was removed, else 0."""
     options = _parse_options(args[2:], _DELEX_OPTIONS)
-    is_allowed = not options or _allows(options, string_at(database, args[1]))
-    return replies.integer(is_allowed and database.remove(args[1]))
+    if options and not _conditions_hold(options, string_at(database, args[1])):
+        return replies.integer(0)
+    was_removed = database.remove(args[1])
+    return replies.integer(1 if was_removed else 0)
 
 
 @command("SETEX key seconds value", since=1, arity=4, flags="write denyoom", access="OW update", example="token 60 abc")
@@ -230,7 +250,7 @@ def mget(database: Database, args: list[bytes]) -> bytes:
     arity=-3,
     args_step=2,
     flags="write denyoom",
-    keys=_EVERY_SECOND,
+    keys=_KEY_VALUE_PAIRS,
     access="OW update",
     example="apples 3 pears 4",
 )
@@ -247,7 +267,7 @@ def mset(database: Database, args: list[bytes]) -> bytes:
     arity=-3,
     args_step=2,
     flags="write denyoom",
-    keys=_EVERY_SECOND,
+    keys=_KEY_VALUE_PAIRS,
     access="OW insert",
     example="plums 5 cherries 6",
 )
@@ -280,7 +300,9 @@ def msetex(database: Database, args: list[bytes]) -> bytes:
     options = _parse_options(args[end:], _MSETEX_OPTIONS)
     deadline_ms = _deadline_in(options, database, args)
     exist = [database.get(key) is not None for key in args[2:end:2]]
-    if (b"NX" in options and any(exist)) or (b"XX" in options and not all(exist)):
+    if b"NX" in options and any(exist):
+        return replies.integer(0)
+    if b"XX" in options and not all(exist):
         return replies.integer(0)
     for key, value in zip(args[2:end:2], args[3:end:2], strict=True):
         if b"KEEPTTL" in options:
@@ -342,7 +364,9 @@ def _add(database: Database, key: bytes, increment: int) -> bytes:
 def incrbyfloat(database: Database, args: list[bytes]) -> bytes:
     """Add to a floating-point number. Returns the new value."""
     before = string_at(database, args[1])
-    text = format_float(float_sum(to_long_double(b"0" if before is None else before), to_long_double(args[2])))
+    number = to_long_double(b"0" if before is None else before)
+    increment = to_long_double(args[2])
+    text = format_float(float_sum(number, increment))
     database.put_back(args[1], text, b"incrbyfloat")
     return replies.bulk(text)
 
@@ -367,8 +391,8 @@ def increx(database: Database, args: list[bytes]) -> bytes:
     text, reply = _add_within_bounds(string_at(database, args[1]) or b"0", options)
     if text is None:
         return reply
-    keeps = b"ENX" in options and database.deadline_of(args[1]) is not None
-    if b"PERSIST" in options or (deadline_ms is not None and not keeps):
+    keeps_deadline = b"ENX" in options and database.deadline_of(args[1]) is not None
+    if b"PERSIST" in options or (deadline_ms is not None and not keeps_deadline):
         database.put(args[1], text, deadline_ms, b"incrby")
     else:
         database.put_back(args[1], text, b"incrby")
@@ -379,7 +403,8 @@ def _add_within_bounds(before: bytes, options: Options) -> tuple[bytes | None, b
     """The new value, None if nothing changes, and the reply."""
     is_float = b"BYFLOAT" in options
     parse: Callable[[bytes], int] = to_long_double if is_float else to_integer
-    lowest, highest = (b"-inf", b"inf") if is_float else (b"%d" % MIN_INTEGER, b"%d" % MAX_INTEGER)
+    lowest = b"-inf" if is_float else b"%d" % MIN_INTEGER
+    highest = b"inf" if is_float else b"%d" % MAX_INTEGER
     number = parse(before)
     increment = parse(options.get(b"BYFLOAT", options.get(b"BYINT", b"1")))
     lower = parse(options.get(b"LBOUND", lowest))
@@ -387,15 +412,15 @@ def _add_within_bounds(before: bytes, options: Options) -> tuple[bytes | None, b
     if lower > upper:
         raise CommandFailed(b"ERR LBOUND is greater than UBOUND")
     total = float_sum(LongDouble(number), LongDouble(increment)) if is_float else number + increment
-    show = _double if is_float else replies.integer
+    reply_for = _double if is_float else replies.integer
     if not lower <= total <= upper:
         if b"SATURATE" not in options:
-            return None, replies.array([show(number), show(0)])
+            return None, replies.array([reply_for(number), reply_for(0)])
         total = min(max(total, lower), upper)
         if is_float and is_infinite(LongDouble(total)):
             raise CommandFailed(NOT_FINITE)
     text = format_float(LongDouble(total)) if is_float else b"%d" % total
-    return text, replies.array([show(total), show(total - number)])
+    return text, replies.array([reply_for(total), reply_for(total - number)])
 
 
 def _double(number: int) -> bytes:
@@ -457,7 +482,10 @@ def getrange(database: Database, args: list[bytes]) -> bytes:
     value = string_at(database, args[1]) or b""
     if last < start < 0:
         return replies.bulk(b"")  # Both would be moved to the first byte, and include it.
-    start, last = (max(offset + len(value), 0) if offset < 0 else offset for offset in (start, last))
+    if start < 0:
+        start = max(start + len(value), 0)
+    if last < 0:
+        last = max(last + len(value), 0)
     return replies.bulk(value[start : last + 1])
 
 

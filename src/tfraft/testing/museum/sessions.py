@@ -231,7 +231,7 @@ def sessions_in_a_snapshot_are_younger_than_the_state(self: Sessions) -> Generat
     as executed, but is missing from the state."""
     pieces = list(self._machine.snapshot())
     yield from (b"", b"")  # Commands are applied between the pieces.
-    yield from self._own_pieces()
+    yield from self._session_pieces()
     yield from pieces
 
 
